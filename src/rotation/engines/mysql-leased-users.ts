@@ -69,9 +69,12 @@ export class MysqlLeasedUsers implements LeasedUsers {
     const usernames = users.map(({ username }) => username);
     const existing = await this.#users(`User ${this.#among(usernames)}`);
     const identified = await defaultIdentification(this.#client);
-    const byVerb = Map.groupBy(users, ({ username }) => existing.includes(username) ? "ALTER" : "CREATE");
-    for (const [verb, batch] of byVerb) {
-      const accounts = batch.map((user) => `${accountOf(user.username)} ${identified(user.password)}`);
+    for (const verb of ["CREATE", "ALTER"]) {
+      const batch = users.filter((user) => existing.includes(user.username) === (verb === "ALTER"));
+      if (batch.length === 0) continue;
+      const accounts = batch.map(
+        (user) => `${accountOf(user.username)} ${identified(user.password)}`,
+      );
       // The server's defaults could end a lease early, or reject a repetition of this call.
       const options = isMariadb ? "" : " PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY";
       await run(
@@ -106,11 +109,17 @@ export class MysqlLeasedUsers implements LeasedUsers {
   async #prepare(): Promise<void> {
     await this.#requireWritable();
     const seconds = maxWaitMs / 1000;
-    await this.#client.run(`SET lock_wait_timeout = ${seconds}, innodb_lock_wait_timeout = ${seconds}`);
+    await this.#client.run(
+      `SET lock_wait_timeout = ${seconds}, innodb_lock_wait_timeout = ${seconds}`,
+    );
   }
 
   /** All accounts share their locks, so after one timeout no user is tried alone. */
-  async #change(removal: UserRemoval, users: readonly string[], statement: (accounts: string) => string): Promise<void> {
+  async #change(
+    removal: UserRemoval,
+    users: readonly string[],
+    statement: (accounts: string) => string,
+  ): Promise<void> {
     let timeout: RotationError | undefined;
     await removal.run(users, async (batch) => {
       if (timeout !== undefined) throw timeout;

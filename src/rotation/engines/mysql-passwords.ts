@@ -136,7 +136,9 @@ export async function identification(
 }
 
 /** Makes `IDENTIFIED` clauses for the server's default plugin. */
-export async function defaultIdentification(client: MysqlClient): Promise<(password: string) => string> {
+export async function defaultIdentification(
+  client: MysqlClient,
+): Promise<(password: string) => string> {
   const withHashes = client.isMariadb && (await takesHashes(client));
   return (password) => {
     const hash = withHashes ? hashOf("mysql_native_password", password) : undefined;

@@ -3,7 +3,7 @@ import { quoted, type Login } from "../functions/login.ts";
 import { misconfigured } from "../functions/rotation-function.ts";
 import type { LeasedUser, LeasedUsers } from "../strategies/leased-users.ts";
 import type { PostgresClient } from "./postgres-client.ts";
-import { roleOf, transact, untimed, verifierMaker } from "./postgres-roles.ts";
+import { roleOf, transactionSettings, untimed, verifierMaker } from "./postgres-roles.ts";
 import { maxWaitMs, problemOf, untilNone, UserRemoval } from "./user-removal.ts";
 
 type ConnectTo = (dbname: string) => Promise<PostgresClient>;
@@ -80,7 +80,11 @@ export class PostgresLeasedUsers implements LeasedUsers {
     if (users.length === 0) return {};
     const removal = new UserRemoval();
     const forbid = (batch: readonly string[], waitMs: number): Promise<void> =>
-      commit(client, waitMs, batch.map((user) => `ALTER ROLE ${client.name(user)} NOLOGIN`));
+      commit(
+        client,
+        waitMs,
+        batch.map((user) => `ALTER ROLE ${client.name(user)} NOLOGIN`),
+      );
     if ((await problemOf(forbid(users, maxWaitMs / 4))) !== undefined) {
       // A user's own transaction can hold the lock on its role.
       await this.#endSessions(new UserRemoval(), users);
@@ -134,7 +138,10 @@ export class PostgresLeasedUsers implements LeasedUsers {
       await removal.run(owners, async (batch, waitMs) => {
         const names = batch.map(name).join(", ");
         // After REASSIGN in the same transaction, DROP OWNED finds only privileges.
-        const statements = [`REASSIGN OWNED BY ${names} TO ${name(role)}`, `DROP OWNED BY ${names}`];
+        const statements = [
+          `REASSIGN OWNED BY ${names} TO ${name(role)}`,
+          `DROP OWNED BY ${names}`,
+        ];
         await using other = dbname === null ? undefined : await this.#connectTo(dbname);
         await commit(other ?? this.#client, waitMs, await this.#asMemberOf(batch, statements));
       });
@@ -165,6 +172,15 @@ export class PostgresLeasedUsers implements LeasedUsers {
   }
 }
 
-function commit(client: PostgresClient, lockWaitMs: number, statements: readonly string[]): Promise<void> {
-  return transact(client, "COMMIT", [`SET LOCAL lock_timeout = ${lockWaitMs}`, ...statements]);
+/**
+ * One message is one transaction, which rolls back by itself. After BEGIN, a failure would leave
+ * it open, and a pooler in statement mode would disconnect.
+ */
+async function commit(
+  client: PostgresClient,
+  lockWaitMs: number,
+  statements: readonly string[],
+): Promise<void> {
+  const settings = [transactionSettings, `SET LOCAL lock_timeout = ${lockWaitMs}`];
+  await client.run(["SET TRANSACTION READ WRITE", ...settings, ...statements].join("; "));
 }

@@ -166,7 +166,7 @@ function writtenValue({ text }: PostgresClient, { key, value }: Setting): string
  * Overrides, for one transaction, settings from `ALTER ROLE … SET` that could interfere. Nothing is
  * set for the session, which a pooler passes on to other clients.
  */
-const transactionSettings = [
+export const transactionSettings = [
   "SET LOCAL statement_timeout = 0",
   // Otherwise a user-defined operator could run as the superuser (CVE-2018-1058).
   "SET LOCAL search_path = pg_catalog, pg_temp",
@@ -176,16 +176,6 @@ const transactionSettings = [
   "SELECT set_config('synchronous_commit', 'local', true) " +
     "WHERE current_setting('synchronous_commit') = 'off'",
 ].join("; ");
-
-  /** Sends the whole transaction in one message, which even a pooler in statement mode accepts. */
-  export async function transact({ run }: PostgresClient, end: "COMMIT" | "ROLLBACK", statements: readonly string[]): Promise<void> {
-    await run(["BEGIN READ WRITE", transactionSettings, ...statements, end].join("; ")).catch(
-      async (error: unknown) => {
-        await run("ROLLBACK").catch(() => undefined);
-        throw error;
-      },
-    );
-  }
 
 /** Runs a query without the role's `statement_timeout`, inside or outside a transaction. */
 export function untimed({ run }: PostgresClient, query: string): Promise<readonly unknown[]> {
@@ -200,21 +190,29 @@ export function untimed({ run }: PostgresClient, query: string): Promise<readonl
  */
 export async function newVerifier(
   client: PostgresClient,
-login: Login, credential: Credential): Promise<string> {
-return (await verifierMaker(client, login))(credential);
+  login: Login,
+  credential: Credential,
+): Promise<string> {
+  return (await verifierMaker(client, login))(credential);
 }
 
 /** Reads the server's settings once, for any number of verifiers. */
-export async function verifierMaker(client: PostgresClient, { tls }: Login): Promise<(credential: Credential) => string> {
+export async function verifierMaker(
+  client: PostgresClient,
+  { tls }: Login,
+): Promise<(credential: Credential) => string> {
   const [kind, rounds] = await untimed(
     client,
     "SHOW password_encryption; SELECT current_setting('scram_iterations', true)",
   );
-return ({ username, password }) => {
-  if (tls === "verified" && kind !== "scram-sha-256") return md5Verifier(username, password);
-  // The setting exists since release 16.
-  return scramVerifier(password, { salt: systemEntropy.bytes(16), rounds: Number(rounds ?? 4096) });
-};
+  return ({ username, password }) => {
+    if (tls === "verified" && kind !== "scram-sha-256") return md5Verifier(username, password);
+    // The setting exists since release 16.
+    return scramVerifier(password, {
+      salt: systemEntropy.bytes(16),
+      rounds: Number(rounds ?? 4096),
+    });
+  };
 }
 
 /** Undefined if the role has no password, or the session may not read it. */

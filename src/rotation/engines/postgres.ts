@@ -19,7 +19,7 @@ import {
   newVerifier,
   roleOf,
   storedVerifier,
-  transact,
+  transactionSettings,
   twinStatements,
   untimed,
 } from "./postgres-roles.ts";
@@ -133,7 +133,7 @@ class PostgresSession implements Session {
       logIn: async (credential) =>
         new PostgresSession(await this.#connect(credential), this.#login, this.#connect),
       exists,
-      drop: (username) => transact(this.#client, "COMMIT", [`DROP ROLE ${client.name(username)}`]),
+      drop: (username) => this.#transact("COMMIT", [`DROP ROLE ${client.name(username)}`]),
     };
     return await tryTwinOnThrowAway(means, change).catch((error: unknown) => {
       throw !hasRule && isLoginRejection(error) ? rejection : error;
@@ -162,17 +162,28 @@ class PostgresSession implements Session {
   async #changeTwin(end: TransactionEnd, change: TwinChange): Promise<void> {
     const statements = await twinStatements(this.#client, change);
     const verifier = await newVerifier(this.#client, this.#login, change);
-    await transact(this.#client, end, [...statements, this.#passwordStatement(change.username, verifier)]);
+    await this.#transact(end, [...statements, this.#passwordStatement(change.username, verifier)]);
   }
 
   async #setVerifier(end: TransactionEnd, username: string, verifier: string): Promise<void> {
     // A user that acts as another role may not change its own password in that role.
     const role = username === this.#login.username ? ["SET LOCAL ROLE NONE"] : [];
-    await transact(this.#client, end, [...role, this.#passwordStatement(username, verifier)]);
+    await this.#transact(end, [...role, this.#passwordStatement(username, verifier)]);
   }
 
   #passwordStatement(username: string, verifier: string): string {
     return `ALTER ROLE ${this.#client.name(username)} PASSWORD ${this.#client.text(verifier)}`;
+  }
+
+  /** Sends the whole transaction in one message, which even a pooler in statement mode accepts. */
+  async #transact(end: TransactionEnd, statements: readonly string[]): Promise<void> {
+    const { run } = this.#client;
+    await run(["BEGIN READ WRITE", transactionSettings, ...statements, end].join("; ")).catch(
+      async (error: unknown) => {
+        await run("ROLLBACK").catch(() => undefined);
+        throw error;
+      },
+    );
   }
 
   /**

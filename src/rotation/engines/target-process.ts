@@ -62,7 +62,7 @@ export function inOwnProcess(engineName: string, engine: DatabaseEngine): Databa
       target.take(signal);
       try {
         const hasLeases = await target.ask<boolean>({ kind: "open", engine: engineName, login });
-return { ...sessionIn(target), ...(hasLeases && { leased: leasedUsersIn(target) }) };
+        return { ...sessionIn(target), ...(hasLeases && { leased: leasedUsersIn(target) }) };
       } catch (error) {
         target.rest();
         throw error;
@@ -102,12 +102,12 @@ function sessionIn(target: TargetProcess): Session {
 
 function leasedUsersIn(target: TargetProcess): LeasedUsers {
   return {
-now: (...args) => target.ask({ kind: "leased", method: "now", args }),
-list: (...args) => target.ask({ kind: "leased", method: "list", args }),
-checkRole: (...args) => target.ask({ kind: "leased", method: "checkRole", args }),
-create: (...args) => target.ask({ kind: "leased", method: "create", args }),
-drop: (...args) => target.ask({ kind: "leased", method: "drop", args }),
-};
+    now: (...args) => target.ask({ kind: "leased", method: "now", args }),
+    list: (...args) => target.ask({ kind: "leased", method: "list", args }),
+    checkRole: (...args) => target.ask({ kind: "leased", method: "checkRole", args }),
+    create: (...args) => target.ask({ kind: "leased", method: "create", args }),
+    drop: (...args) => target.ask({ kind: "leased", method: "drop", args }),
+  };
 }
 
 interface PendingOrder {

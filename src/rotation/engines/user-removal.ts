@@ -24,7 +24,9 @@ export class UserRemoval {
     if (remaining.length === 0) return;
     if ((await problemOf(step(remaining, maxWaitMs / 2))) === undefined) return;
     for (const username of remaining) {
-      const problem = await problemOf(step([username], Math.ceil(maxWaitMs / 2 / remaining.length)));
+      const problem = await problemOf(
+        step([username], Math.ceil(maxWaitMs / 2 / remaining.length)),
+      );
       if (problem !== undefined) this.fail([username], problem);
     }
   }
@@ -55,7 +57,9 @@ export async function problemOf(work: Promise<unknown>): Promise<string | undefi
 }
 
 /** Polls for up to `maxWaitMs`, and returns what `find` found last. */
-export async function untilNone(find: () => Promise<readonly string[]>): Promise<readonly string[]> {
+export async function untilNone(
+  find: () => Promise<readonly string[]>,
+): Promise<readonly string[]> {
   const deadline = sharedMonotonicMs() + maxWaitMs;
   for (;;) {
     const isLast = sharedMonotonicMs() > deadline;
