@@ -29,7 +29,8 @@ export class Revoker {
   /** Whether this leader has seen the database's users. */
   hasSwept = false;
   /** Why the last attempt to create logins failed. */
-  issueProblem: string | undefined;
+  #issueProblem: string | undefined;
+  #issuedAtMs = 0;
   readonly #store: LeaseStore;
   readonly #session: SuperuserSession;
   readonly #passes = new Serial();
@@ -53,7 +54,7 @@ export class Revoker {
     const { group, clock } = store.deps.services;
     const { secret } = store;
     if (secret.deletion !== undefined && !mayHaveUsers(group.view, secret)) return;
-    const role = [secret.deletion?.requestedAt, isReplica(secret)].join();
+    const role = JSON.stringify([secret.deletion, isReplica(secret), group.leadership()]);
     if (role !== this.#role) [this.#role, this.#sweepAtMs, this.hasSwept] = [role, 0, false];
     const state = `${group.view.counters().recordRevision ?? 0} ${role}`;
     const revoked = state === this.#checked ? [] : await this.#revokeLeavers();
@@ -66,8 +67,9 @@ export class Revoker {
 
   /** Makes the next `tend` report it. */
   noteIssue(problem: string | undefined): void {
-    if (problem !== this.issueProblem) this.#retryAtMs = 0;
-    this.issueProblem = problem;
+    if (problem !== this.#issueProblem) this.#retryAtMs = 0;
+    this.#issueProblem = problem;
+    this.#issuedAtMs = this.#store.deps.services.clock.monotonicMs();
   }
 
   /** `eager`: also tries the users that are backing off. Throws only the region's errors. */
@@ -99,7 +101,7 @@ export class Revoker {
     const isOverdue =
       secret.deletion !== undefined || expiryIn(first?.id ?? "") < services.clock.now();
     const isStuck = stuck !== undefined || (isOverdue && this.#sweepProblem !== undefined);
-    const problem = stuck ?? this.#sweepProblem ?? this.issueProblem;
+    const problem = stuck ?? this.#sweepProblem ?? this.#issueProblem;
     await this.#store.report({ problem, isStuck, clearedFor });
   }
 
@@ -141,6 +143,8 @@ export class Revoker {
     await this.#revokeLeavers();
     this.hasSwept = true;
     this.#failures = 0;
+    // Nobody may read again to show that the cause is gone.
+    if (services.clock.monotonicMs() > this.#issuedAtMs + 60_000) this.#issueProblem = undefined;
     try {
       requireSameTime(ours, theirs);
       if (store.secret.deletion === undefined) requireCreator(services, definition);

@@ -6,7 +6,7 @@ import {
   type RefusalCode,
   type ErrorDetailsByCode,
 } from "../../src/contract/errors/errors.ts";
-import { clusterId } from "../../src/base/ids.ts";
+import { clusterId, nodeId } from "../../src/base/ids.ts";
 import { SecretKey } from "../../src/crypto/secret-key.ts";
 import { CaRotation } from "../../src/node/certificates/ca-rotation.ts";
 import { accessOn } from "../../src/services/authorization/authorization.ts";
@@ -30,6 +30,10 @@ import { ConsoleCredentials, consoleHandlers } from "../../src/api/sign-in/conso
 import { rotationHandlers } from "../../src/rotation/operations/handlers.ts";
 import { incidentHandlers } from "../../src/services/incidents/handlers.ts";
 import { callRegion } from "../../src/replication/relayed-calls.ts";
+import { leaseHandlers } from "../../src/leases/handlers.ts";
+import { Leases } from "../../src/leases/leases.ts";
+import { leaseEngine, type LeaseDeps } from "../../src/leases/superuser.ts";
+import { nodeCaller } from "../../src/services/node-caller.ts";
 
 const identity = { region: "us-east-1", account: "000000000000" };
 const consoleSettings = {
@@ -63,6 +67,7 @@ export interface ServiceNode {
   readonly clock: SetClock;
   readonly dispatcher: Dispatcher;
   readonly keys: KeyringService;
+  readonly leases: Leases;
   call<Name extends OperationName>(
     operation: Name,
     draft: DraftOf<Name>,
@@ -79,6 +84,7 @@ export interface NodeChoices {
   /** May read values unless it is as a new region has it. */
   readonly administrator?: "as_made";
   readonly authorize?: ServiceDeps["authorize"];
+  readonly leases?: Partial<LeaseDeps>;
 }
 
 export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNode> {
@@ -98,13 +104,24 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
     ...(choices.administrator && accessOn({ ...asMade, view: () => group.view })),
     ...(choices.authorize !== undefined && { authorize: choices.authorize }),
     limits: { ...usual.limits, ...choices.limits },
+    leases: () => leases,
   };
+  const leases: Leases = new Leases({
+    services: parts,
+    caller: (options) => nodeCaller(parts, nodeId("n1"), options),
+    later: () => () => undefined,
+    onFatal: assert.ifError,
+    engineFor: leaseEngine,
+    send: (caller, request) => dispatcher.call("IssueLease", caller, request),
+    ...choices.leases,
+  });
   const handlers = {
     ...serviceHandlers,
     ...rotationHandlers,
     ...nodeHandlers,
     ...webhookHandlers,
     ...incidentHandlers,
+    ...leaseHandlers(leases),
     CallRegion: callRegion({ ask: () => Promise.reject(new Error("No region is linked.")) }),
     ...new CaRotation({
       services: parts,
@@ -125,6 +142,7 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
     clock,
     dispatcher,
     keys,
+    leases,
     call: (operation, draft, principal = administrator) =>
       dispatcher.call(operation, callerOf(clock, principal), draft),
   };

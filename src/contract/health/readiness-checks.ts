@@ -76,14 +76,14 @@ export const readiness = {
   },
   rotation_superuser_missing: {
     names: secrets,
-    summary: "Rotations whose superuser secret (masterarn) has no replica in TO",
+    summary: "Rotations and leases whose superuser secret (masterarn) has no replica in TO",
     fixes: [["from", "holdfast region protect --to TO --prefix SUPERUSER"]],
   },
   rotation_principal_missing: {
     names: secrets,
     summary:
-      "Rotations that read a superuser secret as the configuration file's administrator, who " +
-      "does not exist in TO (configure them again as a user or role)",
+      "Rotations and leases that read a superuser secret as the configuration file's administrator, who " +
+      "does not exist in TO (configure them again as a user or role; for leases, with lease update)",
     fixes: [["from", "holdfast secret rotate SECRET --function FUNCTION"]],
   },
   stand_in_missing: {

@@ -1,5 +1,6 @@
 // Assesses what would break if this region were lost now and another had to take over. It takes one
 // pass over the secrets, one over the policies, and one call to the other region.
+import { isLeased } from "../../secrets/owning-service.ts";
 import { isCovered, patternOf } from "../../access/policy-pattern.ts";
 import { arnIn } from "../../base/arn.ts";
 import type { RegionPair } from "../../contract/health/readiness-checks.ts";
@@ -15,7 +16,7 @@ import type { RegionSetup } from "../known-regions.ts";
 import { Findings } from "./findings.ts";
 import { addSetupFindings } from "./regional-setup.ts";
 
-import { isLivePrimary, dependenciesOf, superuserOf } from "./rules.ts";
+import { isLivePrimary, dependenciesOf, superuserOf, superuserReader } from "./rules.ts";
 import { fetchTargetStatus, type TargetStatus, isDisabledKey } from "./target-status.ts";
 import { isLinkError, type LinkRequest, type RegionWire } from "../region-wire.ts";
 import {
@@ -229,18 +230,24 @@ class Survey {
 
   #visitRotation(secret: SecretRecord): void {
     const { name, rotation } = secret;
+    if (isLeased(secret)) this.#visitSuperuser(secret);
     if (rotation?.isEnabled !== true) return;
     const functionName = rotation.functionArn.split(":")[6] ?? "";
     const rotated = this.#functions.get(functionName) ?? [];
     rotated.push(name);
     this.#functions.set(functionName, rotated);
+    this.#visitSuperuser(secret);
+  }
+
+  #visitSuperuser(secret: SecretRecord): void {
+    const { name } = secret;
     const superuser = superuserOf(this.#call, secret);
     if (superuser === undefined) return;
     // If the superuser secret is a replica here, its own primary region must replicate it.
     if (!isReplica(superuser) && this.#copyOf(superuser) === undefined) {
       this.#findings.add("rotation_superuser_missing", name);
     }
-    if (!isSharedPrincipal(rotation.principal)) {
+    if (!isSharedPrincipal(superuserReader(this.#call.deps, secret))) {
       this.#findings.add("rotation_principal_missing", name);
     }
   }
@@ -262,8 +269,8 @@ function pendingSince({ createdAt }: SecretRecord, { answered, behindSince }: Re
 }
 
 /** Whether other regions know the principal. The configuration's administrator is local. */
-function isSharedPrincipal(encoded: Uint8Array): boolean {
-  const kind = principalIn(encoded)?.kind;
+function isSharedPrincipal(encoded: Uint8Array | undefined): boolean {
+  const kind = encoded && principalIn(encoded)?.kind;
   return kind === "user" || kind === "session";
 }
 

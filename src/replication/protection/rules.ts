@@ -122,8 +122,13 @@ export function dependenciesOf(call: Call, secret: SecretRecord): readonly strin
 
 const maxChain = 8;
 
+/** The encoded principal that a secret's superuser secret is read as. */
+export function superuserReader(deps: Call["deps"], user: SecretRecord): Uint8Array | undefined {
+  return isLeased(user) ? utf8(definitionOf(deps, user).creator) : user.rotation?.principal;
+}
+
 function mayRead({ deps }: Call, user: SecretRecord, secret: SecretRecord): boolean {
-  const stored = isLeased(user) ? utf8(definitionOf(deps, user).creator) : user.rotation?.principal;
+  const stored = superuserReader(deps, user);
   const principal = stored && principalIn(stored);
   if (stored === undefined || principal === undefined) return false;
   const reader = { deps, caller: { principal, ...decodeOrigin(stored) } };

@@ -1,0 +1,226 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { after, afterEach, before, beforeEach, describe, it } from "mocha";
+import type { Principal } from "../../src/access/principal.ts";
+import { forgetLeases } from "../../src/leases/lease-store.ts";
+import { assertRefused, token, type ServiceNode } from "../services/service-node.ts";
+import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
+import { connect, LeasedRegion, periodMs, query, secretId } from "./leased-region.ts";
+
+describe("a leased secret", function () {
+  this.timeout(60_000);
+  const graceMs = 600_000;
+  let server: PostgresServer;
+  let region: LeasedRegion;
+  let web: Principal, batch: Principal;
+  const call: ServiceNode["call"] = (...args) => region.node.call(...args);
+  const list = () => call("ListLeases", { secretId });
+  const version = () => region.node.group.view.secret(secretId)?.labels.get("AWSCURRENT");
+
+  before(async function () {
+    server = await postgresServer(this);
+    await query(server, "CREATE ROLE app; CREATE USER hf_own");
+  });
+  after(() => (server as PostgresServer | undefined)?.[Symbol.asyncDispose]());
+
+  beforeEach(async () => {
+    region = new LeasedRegion(server);
+    await region.open();
+    [web, batch] = [await region.user("web"), await region.user("batch")];
+  });
+
+  afterEach(async () => {
+    await region.node.leases.close();
+    const left = await query(server, "SELECT usename FROM pg_user WHERE length(usename) = 32");
+    for (const name of left) await query(server, `DROP USER ${name}`);
+  });
+
+  it("creates one user for 200 concurrent first reads, and writes nothing for later ones", async () => {
+    await call("DescribeSecret", { secretId });
+    await region.assertLogins();
+    const all = await Promise.all(Array.from({ length: 200 }, () => region.read(web)));
+    const writes = region.node.group.proposed.length;
+    const login = await region.read(web);
+    for (const each of all) assert.deepEqual(each, login);
+    assert.equal(region.node.group.proposed.length, writes);
+    await region.assertLogins(login);
+  });
+
+  it("serves the previous period until its grace ends, and then drops its users", async () => {
+    const [first, previous] = [await region.read(web), version()];
+    await region.pass(periodMs + graceMs - 1_000);
+    const second = await region.read(web);
+    assert.deepEqual(await region.read(web, previous), first);
+    await region.assertLogins(first, second);
+    await region.pass(1_000);
+    await region.assertLogins(second);
+    await assertRefused(region.read(web, previous), "version_not_found");
+  });
+
+  it("ends the connection of a revoked holder, and of no other", async () => {
+    const [revoked, kept, earlier] = [await region.read(web), await region.read(batch), version()];
+    const [ending, staying] = [await connect(server, revoked), await connect(server, kept)];
+    const ended = once(ending, "error");
+    const result = await call("RevokeLeases", { secretId, who: "user/web" });
+    assert.deepEqual(result, { revoked: 1, pending: 0, problem: undefined });
+    await ended;
+    await staying.query("SELECT 1");
+    await staying.end();
+    assert.notEqual(version(), earlier);
+    assert.deepEqual(await region.read(batch), kept);
+    await region.assertLogins(kept);
+    assert.notEqual((await region.read(web)).password, revoked.password);
+  });
+
+  const departures = {
+    offboarded: () => call("Offboard", { who: "user/web" }),
+    disabled: () => call("UpdatePrincipal", { principal: "user/web", disabled: true }),
+    deleted: () => call("DeletePrincipal", { principal: "user/web" }),
+  };
+  for (const [how, leave] of Object.entries(departures)) {
+    it(`revokes the login of a holder that is ${how}`, async () => {
+      const [, kept] = [await region.read(web), await region.read(batch)];
+      await leave();
+      if (how !== "offboarded") await region.pass(0);
+      await region.assertLogins(kept);
+    });
+  }
+
+  it("limits the holders of one period", async () => {
+    await call("UpdateLeasedSecret", { secretId, maxHolders: 1 });
+    const first = await region.read(web);
+    await assertRefused(region.read(batch), "lease_limit", { limit: 1 });
+    await region.pass(periodMs);
+    await region.assertLogins(first, await region.read(batch));
+  });
+
+  it("gives no login through a filter, and accepts no value", async () => {
+    const filters = [{ key: "name", values: ["app/"] }];
+    const { secretValues, errors } = await call("BatchGetSecretValue", { filters });
+    assert.deepEqual([secretValues?.length, errors?.length], [0, 1]);
+    const value = { secretId, secretString: "{}", clientRequestToken: token(2) };
+    await assertRefused(call("PutSecretValue", value), "secret_leased");
+    await assertRefused(call("UpdateSecret", value), "secret_leased");
+    await region.assertLogins();
+  });
+
+  it("cannot be defined or changed without the right to read the superuser's secret", async () => {
+    const lead = await region.user("lead", ["*"]);
+    const terms = { name: "app/other", superuser: "root", databaseRole: "app" };
+    await assertRefused(call("CreateLeasedSecret", terms, lead), "access_denied");
+    await assertRefused(call("UpdateLeasedSecret", { secretId }, lead), "access_denied");
+    await assertRefused(call("ListLeases", { secretId }, web), "access_denied");
+    await assertRefused(call("RevokeLeases", { secretId }, web), "access_denied");
+  });
+
+  it("stops issuing when its creator leaves, but goes on revoking", async () => {
+    await call("UpdateLeasedSecret", { secretId }, await region.user("dba", ["*"], "*"));
+    await region.read(web);
+    await call("Offboard", { who: "user/dba" });
+    await region.pass(2 * periodMs);
+    await region.assertLogins();
+    await assertRefused(region.read(web), "lease_unavailable");
+    assert.match((await list()).problem ?? "", /user\/dba, may no longer read/);
+    await call("UpdateLeasedSecret", { secretId });
+    await region.assertLogins(await region.read(web));
+  });
+
+  it("is not purged while the database has its users", async () => {
+    await region.read(web);
+    const purge = () => call("DeleteSecret", { secretId, forceDeleteWithoutRecovery: true });
+    region.isDown = true;
+    await assertRefused(purge(), "leases_remain");
+    region.isDown = false;
+    await purge();
+    await region.assertLogins();
+  });
+
+  it("catches up after its database was down for two periods", async () => {
+    const login = await region.read(web);
+    region.isDown = true;
+    assert.deepEqual(await region.read(web), login);
+    await assertRefused(region.read(batch), "lease_unavailable");
+    for (let round = 0; round < 8; round += 1) await region.pass(periodMs / 4);
+    assert.equal((await list()).problem, "The database is down.");
+    region.isDown = false;
+    await region.pass(30_000);
+    assert.equal((await list()).problem, undefined);
+    await region.assertLogins(await region.read(web));
+  });
+
+  for (const days of [30, -30]) {
+    it(`neither drops nor issues while the leader's clock is ${days} days off`, async () => {
+      const login = await region.read(web);
+      region.node.clock.leap((region.skewMs = days * 86_400_000));
+      await region.pass(300_000);
+      await assertRefused(region.read(batch), "lease_unavailable");
+      assert.match((await list()).problem ?? "", /clocks/);
+      await region.assertLogins(login);
+      region.node.clock.leap(-region.skewMs);
+      region.skewMs = 0;
+      await region.pass(300_000);
+      await region.assertLogins(login, await region.read(batch));
+      await region.pass(2 * periodMs);
+      await region.assertLogins();
+    });
+  }
+
+  it("knows the holder and the expiry of a user without a record", async () => {
+    const [, kept] = [await region.read(web), await region.read(batch)];
+    const { deps, tended } = region.node.leases;
+    await forgetLeases(deps, tended[0]?.store.hash ?? "");
+    await region.elect();
+    await call("Offboard", { who: "user/web" });
+    await region.assertLogins(kept);
+    assert.equal((await list()).leases?.[0]?.holder, "user/batch");
+    await region.pass(2 * periodMs);
+    await region.assertLogins();
+  });
+
+  /** Runs `work` once for each step, with a leader that stops there for good. */
+  async function atEveryStep(work: () => Promise<unknown>, check: () => Promise<void>) {
+    for (let step = 0; ; step += 1) {
+      let left = step;
+      const stopped = new Promise((resolve) => {
+        region.atStep = () => {
+          if (left-- > 0) return undefined;
+          resolve("stopped");
+          return new Promise(() => undefined);
+        };
+      });
+      const outcome = await Promise.race([work(), stopped]);
+      region.atStep = undefined;
+      if (outcome !== "stopped") return step;
+      await region.elect();
+      await check();
+    }
+  }
+
+  it("has one user for a holder whose leader stopped at any step of creating it", async () => {
+    const kept = await region.read(batch);
+    const steps = await atEveryStep(
+      () => region.read(web),
+      async () => {
+        await region.pass(0);
+        await region.assertLogins(kept, await region.read(web));
+        await call("RevokeLeases", { secretId, who: "user/web" });
+      },
+    );
+    assert.equal(steps, 6);
+  });
+
+  it("finishes a recorded revocation whose leader stopped at any step", async () => {
+    const kept = await region.read(batch);
+    let [login, earlier, isRecorded] = [await region.read(web), version(), false];
+    const steps = await atEveryStep(
+      () => call("RevokeLeases", { secretId, leaseId: login.username }),
+      async () => {
+        await region.pass(0);
+        await region.assertLogins(kept, ...(isRecorded ? [] : [login]));
+        assert.equal(version() !== earlier, isRecorded);
+        [login, earlier, isRecorded] = [await region.read(web), version(), true];
+      },
+    );
+    assert.equal(steps, 8);
+  });
+});
