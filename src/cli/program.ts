@@ -27,6 +27,7 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     restore: ["return secrets to their values at an earlier time", changes],
     scan: ["find leaked values in files, commits or text", () => import("./commands/scan.ts")],
     rotation: ["monitor and control rotation", () => import("./commands/rotation.ts")],
+    lease: ["give each reader its own database login", () => import("./commands/lease.ts")],
     import: ["import secrets from a file, Vault, OpenBao or AWS", transfer],
     export: ["export secrets to a file, Vault, OpenBao or AWS", transfer],
     console: ["open the web console", login],

@@ -162,7 +162,8 @@ function hintFor({ code, decisionId }: HoldfastError, command: Command): string 
 function outcomeHint(command: Command): string {
   const group = command.parent?.name() ?? "";
   if (group === "cluster") return `${members} the outcome.`;
-  return ["webhook", "key", "access"].includes(group) || command.parent?.parent?.name() === "access"
+  return ["webhook", "key", "access", "lease"].includes(group) ||
+    command.parent?.parent?.name() === "access"
     ? "Check whether it took effect before you repeat it."
     : 'Run "holdfast secret describe ID" to see the outcome.';
 }

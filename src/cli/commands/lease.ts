@@ -1,0 +1,210 @@
+// `holdfast lease`: secrets that give each reader its own database login.
+import { Option, type Command } from "commander";
+import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
+import { leaseService, parseLeaseVersion } from "../../contract/leases.ts";
+import { command, secretArgument, wholeNumber } from "../core/command.ts";
+import { allPages } from "../core/connection.ts";
+import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
+import { printWarning, reply, type Output } from "../core/output.ts";
+import { partialListWarning } from "../core/partial-list.ts";
+import { seconds } from "../core/time.ts";
+
+interface Settings {
+  readonly superuser?: string;
+  readonly period?: number;
+  readonly grace?: number;
+  readonly max?: number;
+}
+
+interface CreateOptions extends Settings {
+  readonly superuser: string;
+  readonly role: string;
+  readonly database?: string;
+}
+
+interface RevokeOptions {
+  readonly secret?: string;
+  readonly principal?: string;
+  readonly forget?: true;
+}
+
+const settingOptions = [
+  new Option("--period <time>", "how often holders get a new login, 60s to 7d").argParser(seconds),
+  new Option("--grace <time>", "how long a login outlives its period, 60s to 7d").argParser(
+    seconds,
+  ),
+  new Option("--max <count>", "the most holders in one period, up to 10000").argParser(wholeNumber),
+];
+/** The calls wait for the database, and only the primary region knows the holders. */
+const oneRegion = { deadlineMs: 30_000, otherRegions: [] };
+const leaseFields = ["LeaseId", "Holder", "ExpiresDate", "State", "Error"];
+
+export const commands = [
+  command(
+    "lease create",
+    "create a leased secret, after a check with a throw-away login",
+    "prod/orders --superuser prod/postgres --role orders",
+  )
+    .argument("<name>", "the new secret's name")
+    .requiredOption("--superuser <id>", "the secret of a user that may create users; read as you")
+    .requiredOption("--role <role>", "the database role that every login is a member of")
+    .option("--database <name>", "the database; that of the superuser's secret by default")
+    .addOptions(settingOptions)
+    .details("The defaults are --period 12h --grace 4h --max 200.")
+    .call(async (client, name: string, options: CreateOptions, self: Command) => {
+      const { superuser, role: databaseRole, database } = options;
+      const request = { ...settingsOf(options), name, superuser, databaseRole, database };
+      const { warnings, ...created } = await client.createLeasedSecret(request);
+      for (const warning of warnings) printWarning(warning, self);
+      return reply("CreateLeasedSecretResponse", created);
+    }, oneRegion),
+
+  command("lease update", "change a leased secret's settings", "prod/orders --max 500")
+    .argument(...secretArgument)
+    .option("--superuser <id>", "the secret of another superuser of the same server")
+    .addOptions(settingOptions)
+    .details("The superuser's secret is read as you from now on. Logins keep their expiry.")
+    .call(async (client, secretId: string, options: Settings, self: Command) => {
+      const request = { ...settingsOf(options), secretId };
+      const { warnings, ...updated } = await client.updateLeasedSecret(request);
+      for (const warning of warnings) printWarning(warning, self);
+      return reply("UpdateLeasedSecretResponse", updated);
+    }, oneRegion),
+
+  command("lease list", "show the holder of each database user", "", "prod/orders")
+    .argument("[id]", "a secret's name or ARN, to show its settings too; all by default")
+    .call(list, oneRegion),
+
+  command(
+    "lease revoke",
+    "end the sessions of logins, and drop their users",
+    "--principal user/alice",
+    "--secret prod/orders",
+  )
+    .argument("[lease]", "a lease ID, which is the name of the database user")
+    .option("--secret <id>", "a secret's name or ARN; alone, it selects all of its logins")
+    .option("--principal <who>", "the logins of user/NAME, role/NAME or PROVIDER:person/NAME")
+    .option("--forget", "for a deleted --secret whose database is gone: drop no users")
+    .details(
+      `A holder that may still read the secret gets a new login with its next read.
+Exits with 1 unless every secret was checked and every user is dropped.`,
+    )
+    .call(revoke, oneRegion),
+];
+
+function settingsOf({ superuser, period, grace, max }: Settings) {
+  return { superuser, periodSeconds: period, graceSeconds: grace, maxHolders: max };
+}
+
+function leasesOf(client: HoldfastClient, secretId: string): Promise<ReplyFrom<"ListLeases">> {
+  return allPages("leases", (nextToken) => client.listLeases({ secretId, nextToken }));
+}
+
+async function list(
+  client: HoldfastClient,
+  secretId: string | undefined,
+  _options: object,
+  self: Command,
+): Promise<Output> {
+  if (secretId !== undefined) {
+    const { json } = reply("ListLeasesResponse", await leasesOf(client, secretId));
+    return { json: { Leases: [], ...json }, columns: ["Leases", ...leaseFields] };
+  }
+  const { results, gaps } = await forEachLeased(client, undefined, async (Secret) => {
+    const { leases, problem } = await leasesOf(client, Secret);
+    if (problem !== undefined) printWarning(`${Secret}: ${problem}`, self);
+    return leases.map((lease) => ({ Secret, ...reply("DatabaseLease", lease).json }));
+  });
+  for (const gap of gaps) printWarning(gap, self);
+  return { json: { Leases: results.flat() }, columns: ["Leases", "Secret", ...leaseFields] };
+}
+
+function checkSelection(
+  id: string | undefined,
+  { secret, principal, forget }: RevokeOptions,
+): void {
+  if ((id ?? secret ?? principal) === undefined) {
+    throw new UsageError("Name the logins to revoke: a lease ID, --secret or --principal");
+  }
+  if (id !== undefined && principal !== undefined) {
+    throw new UsageError("Use either a lease ID or --principal");
+  }
+  if (forget === true && (id ?? principal) !== undefined) {
+    throw new UsageError("--forget applies to a whole secret: use it with --secret alone");
+  }
+}
+
+async function revoke(
+  client: HoldfastClient,
+  leaseId: string | undefined,
+  options: RevokeOptions,
+  self: Command,
+): Promise<Output> {
+  checkSelection(leaseId, options);
+  const { secret, principal: who, forget } = options;
+  const revokeIn = async (secretId: string) => {
+    const request = { secretId, leaseId, who, forget };
+    const { revoked = 0, pending = 0, problem } = await client.revokeLeases(request);
+    return { Secret: secretId, Revoked: revoked, Pending: pending, Problem: problem };
+  };
+  const { results, gaps } =
+    secret === undefined
+      ? await forEachLeased(client, leaseId, revokeIn)
+      : { results: [await revokeIn(secret)], gaps: [] };
+  for (const gap of gaps) printWarning(gap, self);
+  const isPending = results.some(({ Pending, Problem }) => Pending > 0 || Problem !== undefined);
+  const Complete = !isPending && gaps.length === 0;
+  if (isPending) {
+    printWarning('Some logins may still work. Run "holdfast lease list" to follow them.', self);
+  } else if (Complete && results.every(({ Revoked }) => Revoked === 0)) {
+    printWarning('No login matched. Run "holdfast lease list" to see the holders.', self);
+  }
+  return {
+    json: { Secrets: results, Complete },
+    columns: ["Secrets", "Secret", "Revoked", "Pending", "Problem"],
+    isFailure: !Complete,
+  };
+}
+
+/** For every leased secret, or for that of `leaseId`. A failure is a gap, and stops no other. */
+async function forEachLeased<Result>(
+  client: HoldfastClient,
+  leaseId: string | undefined,
+  work: (name: string) => Promise<Result>,
+): Promise<{ results: Result[]; gaps: string[] }> {
+  const secrets = await leasedSecrets(client, leaseId);
+  const { region } = await client.status();
+  const partial = leaseId === undefined ? await partialListWarning(client, "") : undefined;
+  const gaps = partial === undefined ? [] : [partial];
+  const results: Result[] = [];
+  for (const { name = "", primaryRegion = region } of secrets) {
+    try {
+      if (primaryRegion === region) results.push(await work(name));
+      else gaps.push(`${name}: its primary region is ${primaryRegion}. Run this command there.`);
+    } catch (error) {
+      if (!isCallError(error)) throw error;
+      gaps.push(`${name}: ${error.message}`);
+    }
+  }
+  return { results, gaps };
+}
+
+/** A secret that is scheduled for deletion may still have users. */
+async function leasedSecrets(client: HoldfastClient, leaseId: string | undefined) {
+  const filters = [{ key: "owning-service", values: [leaseService] }];
+  const { secretList } = await allPages("secretList", (nextToken) =>
+    client.listSecrets({ filters, includePlannedDeletion: true, sortBy: "name", nextToken }),
+  );
+  if (leaseId === undefined) return secretList;
+  const found = secretList.filter(({ secretVersionsToStages }) =>
+    Object.keys(secretVersionsToStages).some((id) =>
+      leaseId.startsWith(`hf_${parseLeaseVersion(id)?.hash}`),
+    ),
+  );
+  if (found.length > 0) return found;
+  throw new CommandFailure(
+    "secret_not_found",
+    "The lease ID belongs to no secret that you may list in this region",
+    'Check it with "holdfast lease list", or name its secret with --secret.',
+  );
+}
