@@ -71,7 +71,8 @@ export function HistoryTab({ secret }: SecretProps): ReactNode {
             {
               header: "Keys",
               cell: (entry) =>
-                secret.deletedDate === undefined && <ChangedKeys history={history} entry={entry} />,
+                secret.deletedDate === undefined &&
+                !secret.isLeased && <ChangedKeys history={history} entry={entry} />,
             },
             { header: "By", cell: principalOf },
             {

@@ -17,14 +17,15 @@ import { useUnsaved } from "../ui/unsaved.tsx";
 import { Code, TextDiff } from "../values/view.tsx";
 import type { SecretProps } from "./secret.ts";
 
-export function PolicyTab({ secret: { name, isWritable } }: SecretProps): ReactNode {
+export function PolicyTab({ secret: { name, isConfigurable } }: SecretProps): ReactNode {
   const query = useCall("GetResourcePolicy", { secretId: name });
   const stored = query.data?.resourcePolicy ?? "";
   const [isEditing, setEditing] = useState(false);
   const toggle = (): void => {
     setEditing(!isEditing);
   };
-  const mayEdit = useCan("PutResourcePolicy", name) && isWritable && query.isSuccess && !isEditing;
+  const mayEdit =
+    useCan("PutResourcePolicy", name) && isConfigurable && query.isSuccess && !isEditing;
   const edit = mayEdit && <Button onClick={toggle}>Edit policy</Button>;
   const content = (): ReactNode => {
     if (isEditing) return <Editor name={name} stored={stored} onClose={toggle} />;

@@ -21,10 +21,10 @@ export function ReplicasTab({ secret }: SecretProps): ReactNode {
 }
 
 function OfPrimary({ secret }: SecretProps): ReactNode {
-  const { name, replicationStatus = [], isWritable } = secret;
+  const { name, replicationStatus = [], isConfigurable } = secret;
   useCall("DescribeSecret", { secretId: name }, { refetchMs: replicaPollMs });
-  const mayAdd = useCan("ReplicateSecretToRegions", name) && isWritable;
-  const mayRemove = useCan("RemoveRegionsFromReplication", name) && isWritable;
+  const mayAdd = useCan("ReplicateSecretToRegions", name) && isConfigurable;
+  const mayRemove = useCan("RemoveRegionsFromReplication", name) && isConfigurable;
   const [open, setOpen] = useState<"add" | Replica>();
   const opener = (dialog: typeof open) => () => {
     setOpen(dialog);

@@ -23,6 +23,7 @@ import { Loaded, Loading, Permitted, RequestAccessLink } from "../ui/states.tsx"
 import { Time } from "../ui/time.tsx";
 import { markSaved } from "../ui/unsaved.tsx";
 import { HistoryTab, ReadsTab } from "./history.tsx";
+import { LeasesTab } from "./leases.tsx";
 import { ReplicasTab } from "./replicas.tsx";
 import { RotationTab } from "./rotation.tsx";
 import { CodeTab } from "./sample-code.tsx";
@@ -36,6 +37,7 @@ const PolicyTab = lazy(async () => ({ default: (await import("./policy.tsx")).Po
 
 const tabs: readonly (readonly [string, ComponentType<SecretProps>, Operation?])[] = [
   ["Value", ValueTab],
+  ["Leases", LeasesTab, "ListLeases"],
   ["Versions", VersionsTab, "ListSecretVersionIds"],
   ["History", HistoryTab, "ListSecretVersionIds"],
   ["Rotation", RotationTab],
@@ -64,7 +66,7 @@ function SecretPage({ name }: { readonly name: string }): ReactNode {
       actions={query.isSuccess && <SecretActions secret={secret} />}
     >
       {secret.deletedDate !== undefined && <DeletionNotice secret={secret} />}
-      {secret.owningService !== undefined && (
+      {secret.owningService !== undefined && !secret.isLeased && (
         <Alert header={`Managed by ${secret.owningService}`}>
           Only that service can change or delete this secret.
         </Alert>
@@ -87,7 +89,9 @@ function SecretTabs({ secret }: SecretProps): ReactNode {
     tabs.flatMap(([, , needs]) => needs ?? []),
     secret.name,
   );
+  const hidden = secret.isLeased ? ["Versions", "Rotation"] : ["Leases"];
   const offered = tabs
+    .filter(([label]) => !hidden.includes(label))
     .map(([label, Tab, needs]) => ({ id: label.toLowerCase(), label, Tab, needs }))
     .filter(({ id, needs }) => needs === undefined || (can(needs) ?? id === chosen))
     .map(({ id, label, Tab, needs }) => ({
@@ -163,7 +167,7 @@ function SecretActions({ secret }: SecretProps): ReactNode {
     setOpen(dialog);
   };
   const [mayUpdate, mayDelete] = [useCan("UpdateSecret", name), useMayDelete([name])];
-  const isOurs = !secret.isReplica && secret.owningService === undefined;
+  const isOurs = !secret.isReplica && (secret.isLeased || secret.owningService === undefined);
   const onDeleted = (): void => {
     markSaved();
     void navigate(folderPath(folderOf(name)));

@@ -1,5 +1,6 @@
 // A secret's metadata, as the tabs of its page get it.
 import type { UseQueryResult } from "@tanstack/react-query";
+import { leaseService } from "../../contract/leases.ts";
 import type { ResponseOf } from "../api.ts";
 import { useCall, type CallOptions } from "../ui/calls.ts";
 import { currentVersionIn } from "../values/reveal.ts";
@@ -13,7 +14,10 @@ export interface Secret extends Partial<Described> {
   readonly region: string;
   readonly currentVersionId: string | undefined;
   readonly isReplica: boolean;
-  /** It is described, not deleted, not a replica, and not managed by a service. */
+  readonly isLeased: boolean;
+  /** It is described, not deleted, not a replica, and not managed by a registered service. */
+  readonly isConfigurable: boolean;
+  /** It is configurable, and its value can be changed too. */
   readonly isWritable: boolean;
 }
 
@@ -36,8 +40,10 @@ export function useSecret(
   }: Partial<Described> = described ?? {};
   const [, , , region = ""] = arn.split(":");
   const isReplica = (primaryRegion ?? region) !== region;
-  const isWritable =
-    described !== undefined && (deletedDate ?? owningService) === undefined && !isReplica;
+  const isLeased = owningService === leaseService;
+  const isLive = described !== undefined && deletedDate === undefined && !isReplica;
+  const isWritable = isLive && owningService === undefined;
+  const flags = { isReplica, isLeased, isWritable, isConfigurable: isLeased ? isLive : isWritable };
   const currentVersionId = currentVersionIn(versionIdsToStages);
-  return { query, secret: { ...described, name, region, currentVersionId, isReplica, isWritable } };
+  return { query, secret: { ...described, name, region, currentVersionId, ...flags } };
 }

@@ -14,7 +14,7 @@ import { keyProblem, type Row } from "../values/draft.ts";
 import { RowsEditor } from "../values/editor.tsx";
 import type { SecretProps } from "./secret.ts";
 
-export function TagsTab({ secret: { name, tags = [], isWritable } }: SecretProps): ReactNode {
+export function TagsTab({ secret: { name, tags = [], isConfigurable } }: SecretProps): ReactNode {
   const [isEditing, setEditing] = useState(false);
   const toggle = (): void => {
     setEditing(!isEditing);
@@ -22,7 +22,7 @@ export function TagsTab({ secret: { name, tags = [], isWritable } }: SecretProps
   const mayEdit = [useCan("TagResource", name), useCan("UntagResource", name)].some(Boolean);
   const rows = tags.map(({ key = "", value = "" }) => ({ key, value }));
   if (isEditing) return <TagEditor name={name} initial={rows} onClose={toggle} />;
-  const edit = mayEdit && isWritable && <Button onClick={toggle}>Edit tags</Button>;
+  const edit = mayEdit && isConfigurable && <Button onClick={toggle}>Edit tags</Button>;
   return (
     <Table
       wrapLines

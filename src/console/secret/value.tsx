@@ -40,7 +40,13 @@ export function ValueTab({ secret }: SecretProps): ReactNode {
 function obstacleOf(secret: Secret, mayRead: ReturnType<typeof useCan>): string | undefined {
   if (secret.deletedDate !== undefined) return "A deleted secret cannot be read";
   if (secret.arn !== undefined && secret.currentVersionId === undefined) return "No value yet";
+  if (secret.isLeased && secret.isReplica) return `Only ${secret.primaryRegion} creates logins`;
   return mayRead === false ? "You may not read this value" : undefined;
+}
+
+function descriptionOf({ isLeased }: Secret): string {
+  const login = "Reveal and Copy create a database login in your name, once in each period. ";
+  return `${isLeased ? login : ""}Each read is audited. A revealed value is hidden again after ${shownSeconds} seconds.`;
 }
 
 interface TaskButtonProps {
@@ -104,11 +110,10 @@ function Viewer({
       )}
     </Actions>
   );
-  const description = `Each read is audited. A revealed value is hidden again after ${shownSeconds} seconds.`;
   return (
     <Container
       header={
-        <Header actions={actions} description={description}>
+        <Header actions={actions} description={descriptionOf(secret)}>
           Value
         </Header>
       }
