@@ -10,14 +10,16 @@ import {
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment } from "../../client/environment.ts";
 import { secretIdsIn } from "../../client/references.ts";
+import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
 import { clientOptionsOf, connect, settingsOf } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
-import type { Output } from "../core/output.ts";
+import { printWarning, type Output } from "../core/output.ts";
 import { readProfiles } from "../core/profiles.ts";
 import { withChosenKeys, withFields, type Fields } from "./chosen-keys.ts";
 import { applyPlan, type ApplyPlanOptions, type PlanItem } from "./plan.ts";
 import {
   forEachSecret,
+  leasedFailure,
   readProblem,
   readValue,
   secretsUnder,
@@ -141,6 +143,18 @@ function live(secret: ListedSecret | undefined): ListedSecret | undefined {
   return secret?.deletedDate === undefined ? secret : undefined;
 }
 
+/** Without the pairs that have a leased secret on either side. It warns of each. */
+function withoutLeased<Each extends Pair>(pairs: readonly Each[], self: Command): Each[] {
+  return pairs.filter(({ suffix, left, right }) => {
+    const leased = [live(left), live(right)].find(isLeased);
+    if (leased === undefined) return true;
+    // It is all that the command was to do.
+    if (suffix === "" && pairs.length === 1) throw leasedFailure(leased.name);
+    printWarning(`Skipped ${leased.name}: ${leasedReason}.`, self);
+    return false;
+  });
+}
+
 function currentOf(secret: ListedSecret | undefined): string | undefined {
   return labelsOf(secret?.secretVersionsToStages).get("AWSCURRENT");
 }
@@ -186,7 +200,7 @@ export async function diff(
     const values = await Promise.all([valueOf(left, one), valueOf(right, other)]);
     return side === "changed" ? differences(...values) : [wholeValues(side, ...values)];
   };
-  const found = await forEachSecret(pairs, async (pair) => {
+  const found = await forEachSecret(withoutLeased(pairs, self), async (pair) => {
     const rows = await compare(live(pair.left), live(pair.right)).catch(
       (error: unknown): Difference[] => [{ Difference: "unreadable", Error: readProblem(error) }],
     );
@@ -255,10 +269,11 @@ export async function copy(
     left === undefined || left.deletedDate !== undefined ? [] : [{ left, ...rest }],
   );
   if (pairs.length === 0) throw nothingAt(texts[0]);
+  const stored = withoutLeased(pairs, self);
   const chosen: readonly (Pair & { left: ListedSecret; fields?: Fields })[] =
     options.key === undefined
-      ? pairs
-      : await withChosenKeys(pairs, options.key, {
+      ? stored
+      : await withChosenKeys(stored, options.key, {
           name: texts[0],
           read: ({ left }) => valueOf(from, left),
         });

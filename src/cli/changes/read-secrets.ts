@@ -3,10 +3,11 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { isOutage } from "../../client/call-errors.ts";
 import type { SecretListEntry } from "../../generated/public-contract.ts";
 import { allPages } from "../core/connection.ts";
-import { isCallError, UsageError } from "../core/errors.ts";
+import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
 import { showProgress } from "../core/output.ts";
 import { byName } from "../../base/objects.ts";
 import { prefixForm } from "../../contract/scan/load-values.ts";
+import { leasedReason } from "../../contract/skip-leased.ts";
 import type { Value } from "../../contract/undo/values.ts";
 
 export type ListedSecret = SecretListEntry & { readonly name: string };
@@ -45,6 +46,14 @@ export function readProblem(error: unknown): string {
     isCallError(error) && ["credentials_expired", "unrecognized_client"].includes(error.code);
   if (!isCallError(error) || isOutage(error.code) || isOfCaller) throw error;
   return error.message;
+}
+
+export function leasedFailure(name: string): CommandFailure {
+  return new CommandFailure(
+    "secret_leased",
+    `Cannot use ${name}: ${leasedReason}`,
+    'See "holdfast lease --help".',
+  );
 }
 
 const concurrency = 16;

@@ -3,6 +3,7 @@
 import type { Command } from "commander";
 import { byName } from "../../base/objects.ts";
 import type { HoldfastClient } from "../../client/client.ts";
+import { isLeased } from "../../contract/skip-leased.ts";
 import { EarlierValues } from "../../contract/undo/earlier-values.ts";
 import {
   estimateNote,
@@ -22,7 +23,13 @@ import { allPages } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { isoDate, isStructured, printWarning, reply, type Output } from "../core/output.ts";
 import { applyPlan, type ApplyPlanOptions } from "./plan.ts";
-import { forEachSecret, readProblem, readValue, secretsUnder } from "./read-secrets.ts";
+import {
+  forEachSecret,
+  leasedFailure,
+  readProblem,
+  readValue,
+  secretsUnder,
+} from "./read-secrets.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
 
 export interface RollbackOptions extends ApplyPlanOptions {
@@ -91,7 +98,7 @@ export async function rollback(
   options: RollbackOptions,
   self: Command,
 ): Promise<Output> {
-  const secret = await client.describeSecret({ secretId });
+  const secret = await describeStored(client, secretId);
   const { name = "", arn = "" } = secret;
   const labels = labelsOf(secret.versionIdsToStages);
   const past = await client.getSecretHistory({ secretId: arn, at: options.at });
@@ -114,6 +121,12 @@ export async function rollback(
   // A script may roll back and forth on purpose, and cannot respond to a prompt.
   const prompts = (process.stdin.isTTY ? warning : rotated) !== undefined;
   return applyPlan(client, [item], prompts ? options : { ...options, yes: true }, self);
+}
+
+async function describeStored(client: HoldfastClient, secretId: string) {
+  const secret = await client.describeSecret({ secretId });
+  if (isLeased(secret)) throw leasedFailure(secretId);
+  return secret;
 }
 
 async function earlierVersion(past: History, values: EarlierValues): Promise<string> {

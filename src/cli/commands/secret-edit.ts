@@ -14,6 +14,7 @@ import {
 } from "../../base/json-object.ts";
 import { printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
+import { isKnownAsLeased } from "../../contract/skip-leased.ts";
 import { collect, command, secretArgument } from "../core/command.ts";
 import { CommandFailure, isCallError, reportFailure, UsageError } from "../core/errors.ts";
 import { readBytes } from "../core/input.ts";
@@ -78,6 +79,7 @@ async function setKeys(
     const advice = 'Give the key without "=value" to be prompted, or use --from-file.';
     printWarning(`A value on the command line stays in the shell history. ${advice}`, self);
   }
+  await rejectLeased(client, secretId);
   const values = await readValues(assignments, options);
   const base = await readOrAbsent(client, secretId, values.size);
   if (base.versionId === undefined && (await isFolder(client, secretId))) {
@@ -184,6 +186,7 @@ async function editValue(
   self: Command,
 ): Promise<Output> {
   const { editText } = await import("../local/editor.ts");
+  await rejectLeased(client, secretId);
   let base = await readCurrent(client, secretId);
   let draft = displayText(base.text);
   for (;;) {
@@ -344,6 +347,13 @@ function resultOf(
   };
   const json = { ARN: arn, Name: name, VersionId: versionId, Result: result };
   return { json, text: messages[result] };
+}
+
+async function rejectLeased(client: HoldfastClient, secretId: string): Promise<void> {
+  const { leasedFailure, readProblem } = await import("../changes/read-secrets.ts");
+  // The read that follows reports an error that concerns this secret.
+  const leased = await isKnownAsLeased(client, secretId).catch(readProblem);
+  if (leased === true) throw leasedFailure(secretId);
 }
 
 async function readCurrent(client: HoldfastClient, secretId: string): Promise<Current> {

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { limitProblem, type Entry } from "../../base/import-plan.ts";
 import { showProgress } from "../../base/progress.ts";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
-import { secretsUnder, userTags } from "../changes/read-secrets.ts";
+import { leasedFailure, secretsUnder, userTags } from "../changes/read-secrets.ts";
 import { applyChanges, splitIntoBatches, type Change, creationsIn } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";
 import { forEach } from "./pacer.ts";
@@ -26,9 +26,14 @@ import {
 } from "./secrets.ts";
 import { judgePolicy, type Verdict } from "./policies.ts";
 import { byName } from "../../base/objects.ts";
+import { parseLeaseVersion } from "../../contract/leases.ts";
+import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
 
 type Stored = ReplyFrom<"GetSecretValue">;
-type Metadata = Pick<ReplyFrom<"DescribeSecret">, "name" | "description" | "tags">;
+type Metadata = Pick<
+  ReplyFrom<"DescribeSecret">,
+  "name" | "description" | "tags" | "owningService"
+>;
 
 const suffixLength = 6;
 /** The default of the quota `tagsPerSecret`. */
@@ -264,11 +269,15 @@ export async function readRegion(
     from === undefined
       ? (await secretsUnder(client, prefix)).filter((each) => each.deletedDate === undefined)
       : [await metadataOf(client, from, contents)];
+  if (from !== undefined && isLeased(listed[0])) throw leasedFailure(from);
   using progress = showProgress("Reading", listed.length);
   await forEach(listed, async (metadata) => {
     const { name = "", description } = metadata;
-    const stored = await storedVersion(client, name, undefined).catch(rejectionOf);
-    if (stored === undefined) contents.report("skip", name, "it has no value");
+    const stored = isLeased(metadata)
+      ? undefined
+      : await storedVersion(client, name, undefined).catch(rejectionOf);
+    if (stored === undefined)
+      contents.report("skip", name, isLeased(metadata) ? leasedReason : "it has no value");
     else if (typeof stored === "string") contents.report("invalid", name, stored);
     else {
       const value = valueFrom(stored.secretString, stored.secretBinary);
@@ -292,7 +301,8 @@ async function metadataOf(
     return await client.describeSecret({ secretId });
   } catch (error) {
     if (!isCallError(error) || error.code !== "access_denied") throw error;
-    const { name = "" } = await client.getSecretValue({ secretId });
+    const { name = "", versionId } = await client.getSecretValue({ secretId });
+    if (parseLeaseVersion(versionId) !== undefined) throw leasedFailure(name);
     contents.report(
       "note",
       name,

@@ -1,5 +1,6 @@
 // A folder's recent changes. They come from its secrets' histories, which need no audit permission.
 import { useQueries, type UseQueryResult } from "@tanstack/react-query";
+import { isLeased } from "../../contract/skip-leased.ts";
 import type { History } from "../../contract/undo/values.ts";
 import type { HistoryEntry } from "../../generated/public-contract.ts";
 import type { RequestOf } from "../api.ts";
@@ -60,7 +61,7 @@ export function useActivity(folder: string): Activity {
     ({ secretList }) => secretList.filter(({ name = "" }) => name.startsWith(folder)),
   );
   const allowed = useChecks(listed.items.map(({ name }) => ["GetSecretHistory", name]));
-  const secrets = listed.items.filter((_, at) => allowed[at]);
+  const secrets = listed.items.filter((secret, at) => allowed[at] && !isLeased(secret));
   const histories = useQueries({
     queries: secrets.map(({ arn: secretId = "", lastChangedDate, deletedDate }) => ({
       // Watch refreshes the listing, and with it only the histories of the secrets that changed.
@@ -77,6 +78,7 @@ export function useActivity(folder: string): Activity {
     [`Only the ${maxSecrets} secrets that changed last are shown.`]: listed.hasNext,
     [`Only the last ${maxBatches} changes are shown.`]: batches.length > maxBatches,
     [`You may not see the history of ${plural(denied, "secret")}.`]: denied > 0,
+    "Leased secrets are not shown.": listed.items.some(isLeased),
     "Some histories are incomplete.": histories.some(
       ({ data: history }) => (history?.completeSince ?? 0) > since,
     ),

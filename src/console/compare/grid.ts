@@ -7,7 +7,10 @@ import { fieldsOf, fingerprint, jsonOf, rebased } from "../values/draft.ts";
 import type { Value } from "../values/reveal.ts";
 import { textOf } from "../values/view.tsx";
 
-export type Listed = Pick<ResponseOf<"DescribeSecret">, "name" | "kmsKeyId" | "rotationEnabled">;
+export type Listed = Pick<
+  ResponseOf<"DescribeSecret">,
+  "name" | "kmsKeyId" | "rotationEnabled" | "owningService"
+>;
 
 export interface Column {
   /** Without a final slash. It stands for the secret of this name and for those below it. */

@@ -1,5 +1,6 @@
 // Loads what a comparison shows: the names immediately, and the values on request.
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
+import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
 import { codeOf, read } from "../ui/calls.ts";
 import { allowedAmong, can } from "../ui/can.ts";
 import { describeIfFound, readValue, type Value } from "../values/reveal.ts";
@@ -43,10 +44,17 @@ export function namesIn(columns: readonly Column[]): string[] {
   return [...new Set(columns.flatMap(({ secrets }) => [...secrets.keys()]))];
 }
 
+export function leasedIn(columns: readonly Column[]): string[] {
+  return namesIn(columns).filter((name) =>
+    columns.some(({ secrets }) => isLeased(secrets.get(name))),
+  );
+}
+
 export async function readValues(columns: readonly Column[]): Promise<Values> {
-  const names = namesIn(columns);
+  const skipped = new Error(`Skipped: ${leasedReason}.`);
+  const values = new Map<string, Value | Error>(leasedIn(columns).map((name) => [name, skipped]));
+  const names = namesIn(columns).filter((name) => !values.has(name));
   const readable = await allowedAmong("GetSecretValue", names);
-  const values = new Map<string, Value | Error>();
   const work = async (): Promise<void> => {
     for (let name = names.pop(); name !== undefined; name = names.pop()) {
       values.set(

@@ -11,7 +11,7 @@ import { nameProblem } from "../../base/import-plan.ts";
 import { folderOf } from "../secrets/folders.ts";
 import { useCall } from "../ui/calls.ts";
 import { Empty, Loaded } from "../ui/states.tsx";
-import { maxPrefixes, useColumns } from "./load.ts";
+import { leasedIn, maxPrefixes, useColumns } from "./load.ts";
 import { Comparison } from "./table.tsx";
 
 function withoutSlash(prefix: string): string {
@@ -61,6 +61,12 @@ export function Prefixes(): ReactNode {
                     exist.
                   </Alert>
                 ))}
+              {leasedIn(columns).length > 0 && (
+                <Alert>
+                  Leased secrets have no stored value, and are not read:{" "}
+                  {leasedIn(columns).join(", ")}
+                </Alert>
+              )}
               <Comparison key={prefixes.join()} columns={columns} />
             </SpaceBetween>
           )}

@@ -25,6 +25,7 @@ export async function scanText(
       listSecrets: (request = {}) => call("ListSecrets", request, { signal }),
       listFolder: (request = {}) => call("ListFolder", request, { signal }),
       checkPermissions: (request = {}) => call("CheckPermissions", request, { signal }),
+      describeSecret: (request) => call("DescribeSecret", request, { signal }),
       getSecretValue: (request) => call("GetSecretValue", request, { signal }),
     },
     // A browser has six connections to a host, and Watch takes one.

@@ -1,5 +1,6 @@
 // Reads the values for a scan with the caller's permissions, and records what it could not read.
 import type { OperationMethods } from "../../generated/public-contract.ts";
+import { isKnownAsLeased, isLeased, leasedReason } from "../skip-leased.ts";
 import {
   isSearchable,
   maxValueMiB,
@@ -12,7 +13,7 @@ import {
 export interface LoadDeps {
   readonly client: Pick<
     OperationMethods,
-    "listSecrets" | "listFolder" | "checkPermissions" | "getSecretValue"
+    "listSecrets" | "listFolder" | "checkPermissions" | "describeSecret" | "getSecretValue"
   >;
   readonly concurrency: number;
   /** The code of an error that concerns one request. Rethrows any other, such as an outage. */
@@ -51,7 +52,7 @@ export class ValueLoader {
   }
 
   async load(prefixes: readonly string[], names: readonly string[] = []): Promise<Coverage> {
-    await this.#readAll(names.flatMap((secret) => labels.map((label) => ({ secret, label }))));
+    for (const secret of names) await this.#readNamed(secret);
     for (const prefix of prefixes) {
       await this.#readPrefix(prefix).catch((error: unknown) => {
         if (this.#deps.codeOf(error) !== "access_denied") throw error;
@@ -71,6 +72,13 @@ export class ValueLoader {
     return { secrets: this.#read.size, gaps: this.#gaps };
   }
 
+  async #readNamed(secret: string): Promise<void> {
+    // The read reports an error that concerns this secret.
+    const leased = await isKnownAsLeased(this.#deps.client, secret).catch(this.#deps.codeOf);
+    if (leased === true) this.#gap("skipped", secret, leasedReason);
+    else await this.#readAll(labels.map((label) => ({ secret, label })));
+  }
+
   async #readPrefix(prefix: string): Promise<void> {
     const { client } = this.#deps;
     const filters = prefix === "" ? undefined : [{ key: "name", values: [prefix] }];
@@ -81,9 +89,13 @@ export class ValueLoader {
       const page = await client.listSecrets({ ...request, nextToken });
       const listed = page.secretList.filter(({ name = "" }) => name.startsWith(prefix));
       const origins = listed.flatMap(
-        ({ name: secret = "", deletedDate, secretVersionsToStages }) => {
+        ({ name: secret = "", deletedDate, owningService, secretVersionsToStages }) => {
           if (deletedDate !== undefined) {
             this.#gap("skipped", secret, "scheduled for deletion");
+            return [];
+          }
+          if (isLeased({ owningService })) {
+            this.#gap("skipped", secret, leasedReason);
             return [];
           }
           const present = Object.values(secretVersionsToStages).flat();

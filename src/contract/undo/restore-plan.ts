@@ -5,6 +5,7 @@ import type {
   PurgedSecret,
   SecretListEntry,
 } from "../../generated/public-contract.ts";
+import { isLeased, leasedReason } from "../skip-leased.ts";
 import { EarlierValues } from "./earlier-values.ts";
 import { isSameValue, labelsOf, type History, type UndoSource } from "./values.ts";
 
@@ -39,6 +40,7 @@ export async function planRestore(
   target: RestoreTarget,
 ): Promise<readonly RestoreItem[]> {
   const { name, primaryRegion = target.region, owningService } = secret;
+  if (isLeased(secret)) return [{ name, action: "keep", detail: leasedReason }];
   if (owningService !== undefined) {
     return [{ name, action: "keep", detail: `managed by ${owningService}` }];
   }

@@ -7,10 +7,12 @@ import type {
   ExtractSecretOrder,
   ListBackupOrder,
 } from "../../contract/local/offline-order.ts";
+import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
+import { owningServiceOf } from "../../secrets/owning-service.ts";
 import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
 import { currentLabel, type SealedValue, type SecretRecord } from "../../secrets/secret.ts";
 import { materialWithRef } from "../../services/keys/key-material-of.ts";
@@ -74,6 +76,11 @@ export async function extractSecret(order: ExtractSecretOrder): Promise<BackedUp
   if (secret === undefined || ![secret.name, secret.arn].includes(order.secretId)) {
     throw new OfflineRefusal(
       `The backup ${backup.location} has no such secret; "holdfast backup list" shows its secrets`,
+    );
+  }
+  if (isLeased({ owningService: owningServiceOf(secret) })) {
+    throw new OfflineRefusal(
+      `Cannot use ${secret.name}: ${leasedReason}. Create it again with "holdfast lease create"`,
     );
   }
   const versionIds = chosenVersions(secret, order);

@@ -1,0 +1,41 @@
+// A PostgreSQL server with the role `orders`, and a secret with its superuser.
+import type { Context } from "mocha";
+import { Client } from "pg";
+import type { HoldfastClient } from "../../src/client/client.ts";
+import { postgresServer } from "./postgres-server.ts";
+
+export interface LeasingPostgres extends AsyncDisposable {
+  /** The names of the leased users. */
+  users(): Promise<string[]>;
+}
+
+export async function leasingPostgres(
+  test: Context,
+  client: HoldfastClient,
+  name: string,
+): Promise<LeasingPostgres> {
+  const server = await postgresServer(test);
+  const { host, port, sslrootcert: ca } = server.place;
+  const [user, password] = ["postgres", "root"];
+  const query = async (statement: string): Promise<string[]> => {
+    const session = new Client({ user, password, host, port, database: "postgres", ssl: { ca } });
+    await session.connect();
+    const { rows } = await session
+      .query<{ rolname: string }>(statement)
+      .finally(() => session.end());
+    return rows.map(({ rolname }) => rolname);
+  };
+  await query("CREATE ROLE orders");
+  const secretString = JSON.stringify({ ...server.place, username: user, password });
+  await client.createSecret({ name, secretString });
+  return {
+    users: () => query("SELECT rolname FROM pg_roles WHERE rolname ~ '^hf_'"),
+    [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
+  };
+}
+
+/** Reads a leased secret, and returns the name of the database user. */
+export async function leaseOf(client: HoldfastClient, secretId: string): Promise<string> {
+  const { secretString = "" } = await client.getSecretValue({ secretId });
+  return (JSON.parse(secretString) as { leaseId: string }).leaseId;
+}
