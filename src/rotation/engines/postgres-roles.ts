@@ -190,16 +190,29 @@ export function untimed({ run }: PostgresClient, query: string): Promise<readonl
  */
 export async function newVerifier(
   client: PostgresClient,
-  { tls }: Login,
-  { username, password }: Credential,
+  login: Login,
+  credential: Credential,
 ): Promise<string> {
+  return (await verifierMaker(client, login))(credential);
+}
+
+/** Reads the server's settings once, for any number of verifiers. */
+export async function verifierMaker(
+  client: PostgresClient,
+  { tls }: Login,
+): Promise<(credential: Credential) => string> {
   const [kind, rounds] = await untimed(
     client,
     "SHOW password_encryption; SELECT current_setting('scram_iterations', true)",
   );
-  if (tls === "verified" && kind !== "scram-sha-256") return md5Verifier(username, password);
-  // The setting exists since release 16.
-  return scramVerifier(password, { salt: systemEntropy.bytes(16), rounds: Number(rounds ?? 4096) });
+  return ({ username, password }) => {
+    if (tls === "verified" && kind !== "scram-sha-256") return md5Verifier(username, password);
+    // The setting exists since release 16.
+    return scramVerifier(password, {
+      salt: systemEntropy.bytes(16),
+      rounds: Number(rounds ?? 4096),
+    });
+  };
 }
 
 /** Undefined if the role has no password, or the session may not read it. */

@@ -12,6 +12,7 @@ import { isLoginRejection, misconfigured, RotationError } from "../functions/rot
 import { scramParametersOf, scramVerifier } from "./scram-verifier.ts";
 import { tryTwinOnThrowAway, type ThrowAwayMeans } from "../strategies/throw-away-login.ts";
 import { openPostgres, type PostgresClient } from "./postgres-client.ts";
+import { PostgresLeasedUsers } from "./postgres-leased-users.ts";
 import {
   isVerifierOf,
   expiryOf,
@@ -31,18 +32,20 @@ export const postgres: DatabaseEngine = {
   cloneSuffix: "_clone",
   async open(login, signal) {
     const { dbname = "postgres" } = login;
-    const connect = (other?: Credential) => openPostgres({ ...login, ...other, dbname }, signal);
+    const connect = (other?: Override) => openPostgres({ ...login, dbname, ...other }, signal);
     return new PostgresSession(await connect(), login, connect);
   },
 };
 
 type TransactionEnd = "COMMIT" | "ROLLBACK";
-type Connect = (credential: Credential) => Promise<PostgresClient>;
+type Override = Credential | { readonly dbname: string };
+type Connect = (other: Override) => Promise<PostgresClient>;
 
 /** How long a pooler may take to notice a new password. */
 const poolerWait = { attempts: 4, pauseMs: 500 };
 
 class PostgresSession implements Session {
+  readonly leased: PostgresLeasedUsers;
   readonly #client: PostgresClient;
   readonly #login: Login;
   readonly #connect: Connect;
@@ -51,6 +54,7 @@ class PostgresSession implements Session {
     this.#client = client;
     this.#login = login;
     this.#connect = connect;
+    this.leased = new PostgresLeasedUsers(client, login, (dbname) => connect({ dbname }));
   }
 
   async prove(): Promise<void> {
