@@ -1,5 +1,5 @@
 // Reading a leased secret creates a database login, so tools that work on stored values skip it.
-import type { OperationMethods } from "../generated/public-contract.ts";
+import type { DescribeSecretResponse, OperationMethods } from "../generated/public-contract.ts";
 import { leaseService } from "./leases.ts";
 
 export const leasedReason = "a leased secret has no stored value";
@@ -8,12 +8,12 @@ export function isLeased(secret?: { readonly owningService?: string | undefined 
   return secret?.owningService === leaseService;
 }
 
-/** False if the caller may not describe it. Checks that first, because a denial is audited. */
-export async function isKnownAsLeased(
+/** Undefined if the caller may not describe it. Checks that first, because a denial is audited. */
+export async function describeIfAllowed(
   client: Pick<OperationMethods, "checkPermissions" | "describeSecret">,
   secretId: string,
-): Promise<boolean> {
+): Promise<DescribeSecretResponse | undefined> {
   const checks = [{ action: "holdfast:DescribeSecret", resource: secretId }];
   const { allowed } = await client.checkPermissions({ checks });
-  return allowed[0] === true && isLeased(await client.describeSecret({ secretId }));
+  return allowed[0] === true ? client.describeSecret({ secretId }) : undefined;
 }

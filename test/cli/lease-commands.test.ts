@@ -12,7 +12,7 @@ describe("the command line and leased secrets", function () {
   let postgres: LeasingPostgres;
   let alice: HoldfastClient;
   const asAlice = { HOLDFAST_TOKEN: "" };
-  const opened: AsyncDisposable[] = [];
+  const opened = new Set<AsyncDisposable>();
 
   async function holdfast(exitCode: number, line: string, variables = {}): Promise<string> {
     const environment = { ...node.environment, EDITOR: "true", ...variables };
@@ -22,9 +22,9 @@ describe("the command line and leased secrets", function () {
   }
 
   before(async function () {
-    opened.push((node = await startDevNode()));
+    opened.add((node = await startDevNode()));
     const { client } = node;
-    opened.push((postgres = await leasingPostgres(this, client, "root")));
+    opened.add((postgres = await leasingPostgres(this, client, "root")));
     for (const name of ["app/key", "dev/a"])
       await client.createSecret({ name, secretString: `the value of ${name}` });
     const principal = "user/alice";
@@ -45,7 +45,7 @@ describe("the command line and leased secrets", function () {
     await client.attachPolicy({ holder: principal, policyName: "alice" });
     asAlice.HOLDFAST_TOKEN = (await client.createToken({ principal })).token ?? "";
     alice = new HoldfastClient(optionsFromEnvironment({ ...node.environment, ...asAlice }));
-    opened.push({
+    opened.add({
       [Symbol.asyncDispose]: async () => {
         alice.close();
       },
@@ -111,13 +111,10 @@ describe("the command line and leased secrets", function () {
     assert.deepEqual(await postgres.users(), []);
   });
 
-  it("fails while the database keeps a user, until its deleted secret forgets it", async () => {
+  it("fails while the database is down, until the deleted secret forgets its users", async () => {
     const id = await leaseOf(alice, "app/a");
-    const { secretString = "" } = await node.client.getSecretValue({ secretId: "root" });
-    await node.client.putSecretValue({
-      secretId: "root",
-      secretString: secretString.replace('"root"', '"wrong"'),
-    });
+    opened.delete(postgres);
+    await postgres[Symbol.asyncDispose]();
     assert.match(await holdfast(1, "lease revoke --secret app/a"), /may still work/);
     await node.client.deleteSecret({ secretId: "app/a" });
     assert.ok((await holdfast(0, "lease list")).includes(id));

@@ -2,6 +2,7 @@
 import { Option, type Command } from "commander";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
 import { leaseService, parseLeaseVersion } from "../../contract/leases.ts";
+import { describeIfAllowed } from "../../contract/skip-leased.ts";
 import { command, secretArgument, wholeNumber } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
@@ -96,6 +97,10 @@ function settingsOf({ superuser, period, grace, max }: Settings) {
   return { superuser, periodSeconds: period, graceSeconds: grace, maxHolders: max };
 }
 
+function replicaWarning(name: string, primaryRegion = ""): string {
+  return `${name}: its primary region is ${primaryRegion}. Run this command there.`;
+}
+
 function leasesOf(client: HoldfastClient, secretId: string): Promise<ReplyFrom<"ListLeases">> {
   return allPages("leases", (nextToken) => client.listLeases({ secretId, nextToken }));
 }
@@ -108,6 +113,10 @@ async function list(
 ): Promise<Output> {
   if (secretId !== undefined) {
     const { json } = reply("ListLeasesResponse", await leasesOf(client, secretId));
+    const { primaryRegion } = (await describeIfAllowed(client, secretId)) ?? {};
+    if (primaryRegion !== undefined && primaryRegion !== (await client.status()).region) {
+      printWarning(replicaWarning(secretId, primaryRegion), self);
+    }
     return { json: { Leases: [], ...json }, columns: ["Leases", ...leaseFields] };
   }
   const { results, gaps } = await forEachLeased(client, undefined, async (Secret) => {
@@ -180,7 +189,7 @@ async function forEachLeased<Result>(
   for (const { name = "", primaryRegion = region } of secrets) {
     try {
       if (primaryRegion === region) results.push(await work(name));
-      else gaps.push(`${name}: its primary region is ${primaryRegion}. Run this command there.`);
+      else gaps.push(replicaWarning(name, primaryRegion));
     } catch (error) {
       if (!isCallError(error)) throw error;
       gaps.push(`${name}: ${error.message}`);

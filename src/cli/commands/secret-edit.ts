@@ -14,7 +14,7 @@ import {
 } from "../../base/json-object.ts";
 import { printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { isKnownAsLeased } from "../../contract/skip-leased.ts";
+import { describeIfAllowed, isLeased } from "../../contract/skip-leased.ts";
 import { collect, command, secretArgument } from "../core/command.ts";
 import { CommandFailure, isCallError, reportFailure, UsageError } from "../core/errors.ts";
 import { readBytes } from "../core/input.ts";
@@ -352,7 +352,7 @@ function resultOf(
 async function rejectLeased(client: HoldfastClient, secretId: string): Promise<void> {
   const { leasedFailure, readProblem } = await import("../changes/read-secrets.ts");
   // The read that follows reports an error that concerns this secret.
-  const leased = await isKnownAsLeased(client, secretId).catch(readProblem);
+  const leased = await describeIfAllowed(client, secretId).then(isLeased, readProblem);
   if (leased === true) throw leasedFailure(secretId);
 }
 

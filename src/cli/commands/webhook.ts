@@ -28,7 +28,7 @@ export const commands = [
       `Event types: secret.created, secret.changed, secret.metadata_changed, secret.deleted,
 secret.restored, secret.purged, secret.expiring, rotation.succeeded, rotation.failed,
 rotation.overdue, certificate.expiring, region.lagging, backup.failed,
-access.requested, access.decided, access.break_glass.
+lease.stuck, lease.failing, access.requested, access.decided, access.break_glass.
 The webhook receives only what you are allowed to see.`,
     )
     .argument("<name>", "1 to 64 letters, digits, hyphens and underscores")

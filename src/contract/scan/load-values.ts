@@ -1,6 +1,6 @@
 // Reads the values for a scan with the caller's permissions, and records what it could not read.
 import type { OperationMethods } from "../../generated/public-contract.ts";
-import { isKnownAsLeased, isLeased, leasedReason } from "../skip-leased.ts";
+import { describeIfAllowed, isLeased, leasedReason } from "../skip-leased.ts";
 import {
   isSearchable,
   maxValueMiB,
@@ -74,7 +74,10 @@ export class ValueLoader {
 
   async #readNamed(secret: string): Promise<void> {
     // The read reports an error that concerns this secret.
-    const leased = await isKnownAsLeased(this.#deps.client, secret).catch(this.#deps.codeOf);
+    const leased = await describeIfAllowed(this.#deps.client, secret).then(
+      isLeased,
+      this.#deps.codeOf,
+    );
     if (leased === true) this.#gap("skipped", secret, leasedReason);
     else await this.#readAll(labels.map((label) => ({ secret, label })));
   }
