@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "pino";
 import { systemEntropy } from "../base/entropy.ts";
 import { HoldfastError, isOutage } from "../client/call-errors.ts";
+import { leaseService } from "../contract/leases.ts";
 import type { ServiceConfig } from "./config.ts";
 import { TooManyRoles, type Identities, type Identity } from "./identities.ts";
 
@@ -77,7 +78,10 @@ async function addTagged(
   let nextToken: string | undefined;
   do {
     const page = await client.listSecrets({ filters, nextToken, maxResults: 100 });
-    for (const { name = "" } of page.secretList) ids.add(name);
+    for (const { name = "", owningService } of page.secretList) {
+      // Reading a leased secret creates a database user, so it has to be named.
+      if (owningService !== leaseService) ids.add(name);
+    }
     nextToken = page.nextToken;
   } while (nextToken !== undefined && ids.size <= limit);
 }

@@ -64,7 +64,7 @@ export class Templates {
     await refreshOnChange(
       {
         source,
-        intervalMs,
+        intervalMs: () => this.#versions.pauseMs(intervalMs),
         refresh,
         isRelevant: (change) => this.#resolvers.some((resolver) => dependsOn(resolver, change)),
       },

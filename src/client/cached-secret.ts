@@ -3,6 +3,7 @@
 import { inspect } from "node:util";
 import { textOf, utf8 } from "../base/bytes.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
+import { loginExpiry } from "./leased-login.ts";
 
 /** The metadata of a version. */
 export interface VersionAttributes {
@@ -17,8 +18,10 @@ export interface VersionAttributes {
 /** A value in the cache. Its owner must dispose of it, which wipes it. */
 export class KeptValue implements Disposable {
   readonly facts: VersionAttributes;
-  /** When the read began, in milliseconds on the monotonic clock. */
-  readonly readAt: number;
+  /** When the last read that confirmed it began, in milliseconds on the monotonic clock. */
+  readAt: number;
+  /** When a leased login expires, in epoch milliseconds. Infinity for any other value. */
+  readonly validUntil: number;
   readonly #kind: "text" | "binary";
   readonly #bytes: Uint8Array;
 
@@ -27,6 +30,7 @@ export class KeptValue implements Disposable {
     const { arn = "", name = "", versionId = "", versionStages, createdDate } = response;
     this.facts = { arn, name, versionId, versionStages: [...versionStages], createdDate };
     this.readAt = readAt;
+    this.validUntil = loginExpiry(response);
     this.#kind = response.secretBinary === undefined ? "text" : "binary";
     this.#bytes = response.secretBinary?.slice() ?? utf8(response.secretString ?? "");
     response.secretBinary?.fill(0);

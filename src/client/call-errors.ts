@@ -98,7 +98,8 @@ export function failureOf(error: ServiceError, repeatability: Repeatability): Fa
     const throttle = { leastMs: retryWishMs(error) ?? 0 };
     return { error: refused, again: "retry", node: "fine", throttle };
   }
-  const isDefinite = error.code === status.UNAVAILABLE;
+  // No other node of the region could create the login either, but another region may.
+  const isDefinite = error.code === status.UNAVAILABLE && refusal !== "lease_unavailable";
   const mayRepeat = refusal === "outcome_unknown" && repeatability !== "once";
   return {
     error: new HoldfastError(error.details, detailsOf(error, refusal), { cause: error }),

@@ -14,7 +14,7 @@ export interface RefreshLoop {
    * The longest time between refreshes. The watch reports nothing to a caller without ListSecrets
    * and DescribeSecret, nothing about permissions, and nothing while its region is down.
    */
-  readonly intervalMs: number;
+  readonly intervalMs: () => number;
 }
 
 /** Changes that arrive together, as those of a rotation do, cause one refresh. */
@@ -39,7 +39,7 @@ export async function refreshOnChange(loop: RefreshLoop, signal: AbortSignal): P
   const watching = { watch, namePrefixes: undefined, entropy: systemEntropy, wait };
   void followChanges({ ...watching, onChange, onGap: wake, onState: () => undefined }, signal);
   for (;;) {
-    await wait(intervalMs, signal.aborted ? signal : due.signal);
+    await wait(intervalMs(), signal.aborted ? signal : due.signal);
     await wait(settleMs, signal);
     if (signal.aborted) return;
     due = new AbortController();

@@ -5,6 +5,7 @@ import { wellFormed } from "../base/bytes.ts";
 import { jsonFields, plainValue, withField } from "../base/json-object.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 import { HoldfastError } from "./call-errors.ts";
+import { loginExpiry } from "./leased-login.ts";
 import {
   nameOf,
   parseTemplate,
@@ -30,6 +31,8 @@ export class Resolver {
   readonly revealed = new Set<string>();
   /** The IDs that were requested and the names that they belong to. */
   readonly secretIds = new Set<string>();
+  /** For each leased login that was read, a sentence that says when it expires. */
+  readonly expiryNotices = new Set<string>();
   readonly #source: SecretSource;
   readonly #reads = new Map<string, Promise<GetSecretValueResponse>>();
   readonly #fields = new Map<GetSecretValueResponse, ReadonlyMap<string, string> | undefined>();
@@ -143,6 +146,11 @@ export class Resolver {
     try {
       const stored = await this.read(reference);
       this.secretIds.add(stored.name ?? "");
+      const expiry = loginExpiry(stored);
+      if (expiry !== Infinity) {
+        const time = new Date(expiry).toJSON();
+        this.expiryNotices.add(`The login from ${stored.name ?? ""} expires at ${time}.`);
+      }
       return stored;
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;

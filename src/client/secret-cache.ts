@@ -26,6 +26,7 @@ import {
   isUnauthenticated,
   type CallErrorCode,
 } from "./call-errors.ts";
+import { isLoginUnavailable, moveDelayMs, recheckMs } from "./leased-login.ts";
 import type { WatchOptions } from "./watch.ts";
 
 /** The methods of a client that the cache uses. */
@@ -37,7 +38,7 @@ export interface SecretSource {
 
 /** The clock, randomness and timer of a cache. Tests supply their own. */
 export interface CacheWorld {
-  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly clock: Clock;
   readonly entropy: Pick<Entropy, "below">;
   /** Ends early when `signal` aborts. */
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
@@ -77,6 +78,7 @@ export class SecretCache implements Disposable {
   readonly #readings: Readings;
   readonly #authRefreshes: AuthRefreshes;
   readonly #closing = new AbortController();
+  readonly #turn: number;
   #isFollowing = false;
 
   /** Sends no request yet. Throws a `RangeError` for an invalid option. `world` is for tests. */
@@ -84,6 +86,7 @@ export class SecretCache implements Disposable {
     this.#source = source;
     this.#settings = settingsOf(options);
     this.#world = world;
+    this.#turn = this.#random();
     this.#store = new CacheStore({
       ...this.#settings,
       onEvicted: ({ asked: { secretId } }, why) => {
@@ -132,7 +135,7 @@ export class SecretCache implements Disposable {
     const entry = this.#store.touch(key, now);
     if (entry?.refusal !== undefined) this.#refuseAgain(secretId, entry.refusal, now);
     if (entry?.value === undefined) return await this.#readings.join(key, request, "missing");
-    if (now < entry.expiresAt) {
+    if (now < entry.expiresAt && this.#isValid(entry.value)) {
       this.#emit({ kind: "hit", secretId });
       return entry.value.handOut({ ageMs: now - entry.value.readAt, isStale: false });
     }
@@ -222,7 +225,9 @@ export class SecretCache implements Disposable {
     throw error;
   }
 
-  #settle({ key, asked, cause, waiters }: Reading, { value, isOutdated }: FoundValue): void {
+  #settle(reading: Reading, { value: current, isOutdated }: FoundValue): void {
+    const { key, asked, cause, waiters } = reading;
+    const { value, forMs } = this.#choose(reading, current);
     this.#emit({ kind: "read", secretId: asked.secretId, cause });
     const now = this.#now();
     // Copy the value for the waiters first: storing it may evict and wipe it immediately.
@@ -230,7 +235,7 @@ export class SecretCache implements Disposable {
       resolve(value.handOut({ ageMs: now - value.readAt, isStale: false }));
     }
     const requestedAt = this.#store.find(key)?.askedAt ?? now;
-    const expiresAt = isOutdated ? -Infinity : now + this.#lifeMs();
+    const expiresAt = isOutdated ? -Infinity : now + Math.min(this.#lifeMs(), forMs);
     this.#store.keep(key, {
       asked,
       value,
@@ -241,11 +246,23 @@ export class SecretCache implements Disposable {
     });
   }
 
+  /** The value to serve: `current`, or the previous period's login until this cache's turn. */
+  #choose({ key, waiters }: Reading, current: KeptValue): { value: KeptValue; forMs: number } {
+    const now = this.#world.clock.now();
+    const held = this.#store.find(key)?.value ?? current;
+    const forMs = moveDelayMs(held.facts, current.facts, now, this.#turn);
+    const isUrgent = waiters.some(({ cause }) => cause === "requested" || cause === "auth_failure");
+    if (forMs === 0 || isUrgent) return { value: current, forMs: recheckMs(current.facts, now) };
+    held.readAt = current.readAt;
+    current[Symbol.dispose]();
+    return { value: held, forMs };
+  }
+
   #fail({ key, asked, waiters }: Reading, error: unknown): void {
     const code = codeOf(error);
     this.#emit({ kind: "failed", secretId: asked.secretId, code });
     const before = this.#store.find(key);
-    if (error instanceof HoldfastError && !isOutage(code)) {
+    if (error instanceof HoldfastError && !isOutage(code) && !isLoginUnavailable(code)) {
       this.#dropAffected(error, before);
       this.#keepRefusal(key, asked, error);
     } else if (before?.value !== undefined && this.#isUsable(before.value)) {
@@ -378,7 +395,12 @@ export class SecretCache implements Disposable {
   }
 
   #isUsable(value: KeptValue): boolean {
-    return this.#now() - value.readAt <= this.#settings.maxStaleMs;
+    return this.#now() - value.readAt <= this.#settings.maxStaleMs && this.#isValid(value);
+  }
+
+  /** By the wall clock, because the monotonic one stops while the machine is suspended. */
+  #isValid({ validUntil }: KeptValue): boolean {
+    return this.#world.clock.now() < validUntil;
   }
 
   #lifeMs(): number {

@@ -136,7 +136,11 @@ async function inject(
   const bytes = await readBytes(source, { what: "the template", limitBytes: maxTemplateBytes });
   const template = templateIn(bytes, source);
   warnOfMistakes(template, self);
-  const content = await new Resolver(client).render(template);
+  const resolver = new Resolver(client);
+  const content = await resolver.render(template);
+  for (const notice of resolver.expiryNotices) {
+    printWarning(`${notice} A template of holdfast agent stays current.`, self);
+  }
   if (destination === undefined) return { raw: content };
   using file = stageRendered(content, { source, destination, settings });
   file.commit();

@@ -13,6 +13,7 @@ import {
   type Template,
 } from "../../client/references.ts";
 import type { Resolver } from "../../client/resolver.ts";
+import { leaseService } from "../../contract/leases.ts";
 import type { KeyValue } from "../core/command.ts";
 import { partialListWarning } from "../core/partial-list.ts";
 
@@ -272,7 +273,7 @@ async function namesWithPrefix(
 ): Promise<string[]> {
   const isFirst = ![...listed].some((name) => name.startsWith(prefix));
 
-  const found = new Set(await listedNames(client, prefix));
+  const found = new Set(await listedNames(client, prefix, warn));
   for (const secretId of [...listed].filter(
     (name) => name.startsWith(prefix) && !found.has(name),
   )) {
@@ -294,15 +295,19 @@ async function namesWithPrefix(
   return names.sort();
 }
 
-async function listedNames(client: HoldfastClient, prefix: string): Promise<string[]> {
+async function listedNames(client: HoldfastClient, prefix: string, warn: Sources["warn"]): Promise<string[]> {
   const names: string[] = [];
   const filters = [{ key: "name", values: [prefix] }];
   let nextToken: string | undefined;
   do {
     const page = await client.listSecrets({ filters, nextToken, maxResults: 100 });
-    for (const { name = "", secretVersionsToStages } of page.secretList) {
+    for (const { name = "", secretVersionsToStages, owningService } of page.secretList) {
       const hasValue = Object.values(secretVersionsToStages).flat().includes("AWSCURRENT");
-      if (hasValue && name.startsWith(prefix)) names.push(name);
+      if (!hasValue || !name.startsWith(prefix)) continue;
+      // Reading a leased secret creates a database user, and limits how long the program can run.
+      if (owningService === leaseService) {
+        warn(`A prefix does not include the leased secret ${name}. Only --from or --env reads it.`);
+      } else names.push(name);
     }
     if (names.length > maxListed) {
       throw new ResolveError(`More than ${maxListed} secrets have the prefix "${prefix}"`);

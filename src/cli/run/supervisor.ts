@@ -19,7 +19,6 @@ import { buildEnvironment, type Sources } from "./environment.ts";
 import { patternsFor } from "./masking.ts";
 import { dieOf } from "./processes.ts";
 import { SeenVersions } from "../../client/steady-source.ts";
-import type { SecretSource } from "../../client/secret-cache.ts";
 
 export interface RunPlan {
   readonly argv: readonly string[];
@@ -44,7 +43,7 @@ class Supervisor {
   readonly #watching = new AbortController();
   /** The latest attempt's resolver, which knows the secrets that the environment depends on. */
   #resolver: Resolver;
-  readonly #source: SecretSource;
+  readonly #versions: SeenVersions;
   /** What the prefixes have matched so far. */
   readonly #listed = new Set<string>();
   #child: Child | undefined;
@@ -56,7 +55,7 @@ class Supervisor {
   constructor(client: HoldfastClient, plan: RunPlan) {
     this.#client = client;
     this.#plan = plan;
-    this.#source = new SeenVersions(plan.sources.warn).steady(client);
+    this.#versions = new SeenVersions(plan.sources.warn);
     this.#resolver = new Resolver(client);
   }
 
@@ -105,12 +104,15 @@ class Supervisor {
 
   async #prepare(): Promise<Launch> {
     const { argv, sources, mask, descriptors, watch } = this.#plan;
-    const resolver = (this.#resolver = new Resolver(this.#source));
+    const resolver = (this.#resolver = new Resolver(this.#versions.steady(this.#client)));
     const environment = await buildEnvironment(
       sources,
       { client: this.#client, listed: this.#listed },
       resolver,
     );
+    for (const notice of watch === undefined ? resolver.expiryNotices : []) {
+      sources.warn(`${notice} With --watch, the program is restarted with a new one in time.`);
+    }
     const patterns = mask ? patternsFor(resolver.revealed) : [];
     // The kernel does not let a signal without a handler end PID 1, so the program must not be it.
     const isSupervised = watch !== undefined || process.pid === 1;
@@ -130,7 +132,7 @@ class Supervisor {
     const refreshing = refreshOnChange(
       {
         source: this.#client,
-        intervalMs,
+        intervalMs: () => this.#versions.pauseMs(intervalMs),
         isRelevant: (change) =>
           dependsOn(this.#resolver, change) ||
           prefixes.some((prefix) => change.name?.startsWith(prefix) === true),
