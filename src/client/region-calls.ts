@@ -31,7 +31,11 @@ const down: ReadonlySet<CallErrorCode> = new Set([
   "node_locked",
 ]);
 /** The request had no effect, and another region may be able to serve it. */
-const elsewhere: ReadonlySet<CallErrorCode> = new Set(["replica_read_only", "lease_unavailable", ...down]);
+const elsewhere: ReadonlySet<CallErrorCode> = new Set([
+  "replica_read_only",
+  "lease_unavailable",
+  ...down,
+]);
 /** A fallback region has no replica, or does not know the caller. */
 const notThere: ReadonlySet<CallErrorCode> = new Set([
   ...elsewhere,

@@ -26,8 +26,8 @@ export class SeenVersions {
   readonly #onKept: (message: string) => void;
   readonly #clock: CacheWorld["clock"];
   readonly #turn: number;
-  /** When a leased login needs another read, in epoch milliseconds. */
-  #dueAt = Infinity;
+  /** When each leased login needs another read, in epoch milliseconds. */
+  readonly #dueAt = new Map<string, number>();
 
   /** `onKept` is called once for a version in use that the region lacks, or that has expired. */
   constructor(
@@ -41,8 +41,9 @@ export class SeenVersions {
 
   /** How long the next pass may wait: `intervalMs`, or less for the sake of a leased login. */
   pauseMs(intervalMs: number): number {
-    const leftMs = this.#dueAt - this.#clock.now();
-    return Math.min(intervalMs, leftMs > 0 ? leftMs : minRecheckMs);
+    const now = this.#clock.now();
+    const pauses = Array.from(this.#dueAt.values(), (at) => (at > now ? at - now : minRecheckMs));
+    return Math.min(intervalMs, ...pauses);
   }
 
   /** `source`, except that it returns the version seen before in place of an outdated one. */
@@ -56,18 +57,15 @@ export class SeenVersions {
   ): Promise<GetSecretValueResponse> {
     const key = JSON.stringify([request.secretId, request.versionStage, request.versionId]);
     const response = await source.getSecretValue(request).catch((error: unknown) => {
-      this.#noteFailure(this.#seen.get(key));
+      this.#reportExpiry(this.#seen.get(key));
       throw error;
     });
     const seen = this.#seen.get(key);
-    const now = this.#clock.now();
     const held = seen?.response ?? response;
-    const delayMs = moveDelayMs(held, response, now, this.#turn);
-    this.#readAgainIn(delayMs > 0 ? delayMs : Math.max(recheckMs(response, now), minRecheckMs));
-    if (delayMs > 0) return held;
+    if (this.#keepsLogin(key, held, response)) return held;
     if (
       seen === undefined ||
-      loginExpiry(held) <= now ||
+      loginExpiry(held) <= this.#clock.now() ||
       !isOlder(response, seen.response) ||
       (await knows(source, request, seen))
     ) {
@@ -83,22 +81,23 @@ export class SeenVersions {
     return seen.response;
   }
 
-  #noteFailure(seen: Seen | undefined): void {
-    if (seen === undefined) return;
-    const { response, isExpiryReported } = seen;
-    const leftMs = recheckMs(response, this.#clock.now());
-    this.#readAgainIn(Math.max(leftMs, minRecheckMs));
-    if (leftMs > 0 || isExpiryReported === true) return;
-    seen.isExpiryReported = true;
-    const time = new Date(loginExpiry(response)).toJSON();
-    this.#onKept(`The login from ${response.name ?? ""} expired at ${time}, and no new one can be read.`);
+  /** Whether it is too early to move to `current`. Schedules the next read of a leased login. */
+  #keepsLogin(key: string, held: GetSecretValueResponse, current: GetSecretValueResponse): boolean {
+    const now = this.#clock.now();
+    const delayMs = moveDelayMs(held, current, now, this.#turn);
+    const pauseMs = delayMs > 0 ? delayMs : Math.max(recheckMs(current, now), minRecheckMs);
+    if (pauseMs !== Infinity) this.#dueAt.set(key, now + pauseMs);
+    return delayMs > 0;
   }
 
-  /** The earliest time that has not passed counts. */
-  #readAgainIn(ms: number): void {
-    if (ms === Infinity) return;
-    const now = this.#clock.now();
-    this.#dueAt = Math.min(this.#dueAt > now ? this.#dueAt : Infinity, now + ms);
+  #reportExpiry(seen: Seen | undefined): void {
+    if (seen === undefined || seen.isExpiryReported === true) return;
+    const expiry = loginExpiry(seen.response);
+    if (this.#clock.now() < expiry) return;
+    seen.isExpiryReported = true;
+    this.#onKept(
+      `The login from ${seen.response.name ?? ""} expired at ${new Date(expiry).toJSON()}, and no new one can be read.`,
+    );
   }
 }
 

@@ -19,7 +19,8 @@ export function leaseVersionId({ hash, counter, expiresAt }: LeaseVersion): stri
 
 /** Undefined for the version of an ordinary secret. */
 export function parseLeaseVersion(versionId = ""): LeaseVersion | undefined {
-  const [, hash, seconds, counter] = /^lease-([a-z\d]{7})-(\d{10,})-(\d{10})$/.exec(versionId) ?? [];
+  const [, hash, seconds, counter] =
+    /^lease-([a-z\d]{7})-(\d{10,})-(\d{10})$/.exec(versionId) ?? [];
   if (hash === undefined) return undefined;
   return { hash, counter: Number(counter), expiresAt: Number(seconds) * 1_000 };
 }

@@ -418,7 +418,15 @@ export const publicRows: {
   CreateLeasedSecret: {
     kind: "write",
     on: "arn",
-    audit: ["name", "superuser", "databaseRole", "database", "periodSeconds", "graceSeconds", "maxHolders"],
+    audit: [
+      "name",
+      "superuser",
+      "databaseRole",
+      "database",
+      "periodSeconds",
+      "graceSeconds",
+      "maxHolders",
+    ],
     since: 14,
   },
   UpdateLeasedSecret: {
@@ -428,7 +436,12 @@ export const publicRows: {
     since: 14,
   },
   ListLeases: { kind: "read", on: "secret", audit: ["secretId"] },
-  RevokeLeases: { kind: "write", on: "secret", audit: ["secretId", "leaseId", "who", "forget"], since: 14 },
+  RevokeLeases: {
+    kind: "write",
+    on: "secret",
+    audit: ["secretId", "leaseId", "who", "forget"],
+    since: 14,
+  },
 
   // Webhooks
   CreateWebhook: {

@@ -66,7 +66,13 @@ describe("readers of a leased secret", () => {
     using bench = await openReaders(0.75);
     bench.clock.advance(minuteMs);
     await bench.publish(1, 0, "new");
-    await bench.cache.withFreshOnAuthFailure("db", ({ secretString }) => { assert.equal(secretString, "new"); }, () => true);
+    await bench.cache.withFreshOnAuthFailure(
+      "db",
+      ({ secretString }) => {
+        assert.equal(secretString, "new");
+      },
+      () => true,
+    );
   });
 
   it("move in time without a watch, whatever the TTL or the interval", async () => {

@@ -295,7 +295,11 @@ async function namesWithPrefix(
   return names.sort();
 }
 
-async function listedNames(client: HoldfastClient, prefix: string, warn: Sources["warn"]): Promise<string[]> {
+async function listedNames(
+  client: HoldfastClient,
+  prefix: string,
+  warn: Sources["warn"],
+): Promise<string[]> {
   const names: string[] = [];
   const filters = [{ key: "name", values: [prefix] }];
   let nextToken: string | undefined;
