@@ -135,7 +135,7 @@ export class SecretCache implements Disposable {
     const entry = this.#store.touch(key, now);
     if (entry?.refusal !== undefined) this.#refuseAgain(secretId, entry.refusal, now);
     if (entry?.value === undefined) return await this.#readings.join(key, request, "missing");
-    if (now < entry.expiresAt && this.#isValid(entry.value)) {
+    if (this.#isFresh(entry, now)) {
       this.#emit({ kind: "hit", secretId });
       return entry.value.handOut({ ageMs: now - entry.value.readAt, isStale: false });
     }
@@ -392,6 +392,10 @@ export class SecretCache implements Disposable {
     const ageMs = this.#now() - value.readAt;
     this.#emit({ kind: "stale", secretId, ageMs });
     return value.handOut({ ageMs, isStale: true });
+  }
+
+  #isFresh({ value, expiresAt }: Entry, now: number): boolean {
+    return value !== undefined && now < expiresAt && this.#isValid(value);
   }
 
   #isUsable(value: KeptValue): boolean {
