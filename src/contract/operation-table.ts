@@ -762,6 +762,15 @@ export const nodeRows = {
       byTag: usageCounts,
     },
   },
+  IssueLease: {
+    kind: "write",
+    input: {
+      name: required(text({ min: 1, max: 512 })),
+      versionId: required(text({ min: 32, max: 64 })),
+      /** JSON. The node that sends it has authorized the read. */
+      holder: required(text({ min: 1, max: 16_384 })),
+    },
+  },
   AnnounceListener: {
     kind: "write",
     input: {
