@@ -98,8 +98,7 @@ export function failureOf(error: ServiceError, repeatability: Repeatability): Fa
     const throttle = { leastMs: retryWishMs(error) ?? 0 };
     return { error: refused, again: "retry", node: "fine", throttle };
   }
-  // No other node of the region could create the login either, but another region may.
-  const isDefinite = error.code === status.UNAVAILABLE && refusal !== "lease_unavailable";
+  const isDefinite = error.code === status.UNAVAILABLE;
   const mayRepeat = refusal === "outcome_unknown" && repeatability !== "once";
   return {
     error: new HoldfastError(error.details, detailsOf(error, refusal), { cause: error }),

@@ -105,6 +105,8 @@ interface FailureCounts {
 
 const backoff = { firstMs: 50, mostMs: 1_000 };
 const maxAttempts = 12;
+/** Enough for a change of leader. A replica region never creates a login, so the call must move on. */
+const maxLeaseAttempts = 3;
 /** A throttled caller waits longer, and retries less often. */
 const throttleBackoff = { firstMs: 200, mostMs: 5_000 };
 const maxThrottled = 5;
@@ -165,7 +167,8 @@ export class ClientCalls {
       else if (result.throttle !== undefined) failures.throttled += 1;
 
       const pauseMs = this.#pauseMs(result, failures);
-      const isOver = isFinal(result) || this.#isEnough(failures) || pauseMs >= this.#leftMs(end);
+      const isOver =
+        isFinal(result, failures) || this.#isEnough(failures) || pauseMs >= this.#leftMs(end);
       if (isOver) throw finalError(error, await errorOf(result));
       if (result.kind === "failure") error = finalError(error, result.error);
       await this.#world.wait(pauseMs);
@@ -188,7 +191,7 @@ export class ClientCalls {
       }
       failures.all += 1;
       const isLast = failures.all >= maxRounds * this.#routes.size;
-      if (isLast || isFinal(begun)) {
+      if (isLast || isFinal(begun, failures)) {
         throw await errorOf(begun);
       }
       await this.#world.wait(this.#pauseMs(begun, failures));
@@ -324,8 +327,10 @@ async function* decodedMessages(
   }
 }
 
-function isFinal(result: Failed): boolean {
-  return result.kind === "failure" && result.again === "give_up";
+function isFinal(result: Failed, { all }: FailureCounts): boolean {
+  if (result.kind !== "failure") return false;
+  if (result.error.code === "lease_unavailable") return all >= maxLeaseAttempts;
+  return result.again === "give_up";
 }
 
 async function errorOf(result: Failed): Promise<HoldfastError> {

@@ -48,6 +48,18 @@ describe("HoldfastClient", () => {
     }
   });
 
+  it("tries three times to get a leased login", async () => {
+    let attempts = 0;
+    await using region = await serveRegion(() => {
+      attempts += 1;
+      return Promise.reject(refuseCall("lease_unavailable", { reason: "the leader has changed" }));
+    });
+    using client = clientOf([region]);
+
+    await assert.rejects(client.getSecretValue({ secretId: "db" }), { code: "lease_unavailable" });
+    assert.equal(attempts, 3);
+  });
+
   it("has a method for every operation", async () => {
     const seen: string[] = [];
     await using region = await serveRegion((operation) => {
@@ -74,7 +86,7 @@ describe("HoldfastClient", () => {
     // prettier-ignore
     const services = [
       "SecretsManager", "Changes", "Cluster", "Rotation", "Webhooks", "Keys", "Access", "Regions",
-      "Reports", "Grants", "Incidents",
+      "Reports", "Grants", "Incidents", "Leases",
     ] as const;
     const operations = services.flatMap((name) => Object.keys(publicService(name)));
     assert.deepEqual([...seen, "Status"].sort(), [...operations, "RecreateSecret"].sort());
