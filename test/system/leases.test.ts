@@ -209,7 +209,7 @@ describe("holders of leased logins", function () {
           assert.equal(process.exitCode, null, stderr);
           assert.doesNotMatch(stderr, /psql:|ERROR|FATAL/);
         }
-        return holders.every((holder) => linesOf(holder).some(isNew));
+        return holders.every((holder) => linesOf(holder).slice(-1).some(isNew));
       };
       await until("every holder has a new login", haveMoved, 2 * periodMs);
     }
@@ -294,6 +294,7 @@ describe("holders of leased logins", function () {
       assert.ok(tableCreator !== undefined && !(await databaseUsers()).includes(tableCreator));
       const users = holders.map((holder) => [...new Set(linesOf(holder))]);
       assert.equal(new Set(users.flat()).size, users.flat().length);
+      for (const each of users) assert.ok(each.length > 5, each.join());
       const rendered = readFileSync(join(agent.folder, "user"), "utf8");
       assert.ok(users[1]?.slice(-2).includes(rendered), "the template has a live login");
       console.log(
