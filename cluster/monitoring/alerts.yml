@@ -227,6 +227,13 @@ groups:
         annotations:
           summary: "A rotation is overdue."
           runbook: "Run `holdfast rotation list`, then `holdfast rotation check` on the overdue secrets."
+      - alert: HoldfastLeasesFailing
+        expr: holdfast_health_findings{check="leases"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A leased secret cannot create or revoke its logins."
+          runbook: "`holdfast lease list` has the database's message. Revocation resumes once its cause is fixed."
       - alert: HoldfastWebhookFailing
         expr: holdfast_health_findings{check="webhooks"} > 0
         for: 30m

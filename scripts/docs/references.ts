@@ -18,6 +18,8 @@ import { backupMetrics, type BackupStatusDeps } from "../../src/node/backups/sch
 import { limitsSection } from "../../src/node/config/sections.ts";
 import { addNodeMetrics, type MeasuredNode } from "../../src/node/metrics.ts";
 import { webhookMetrics, type WebhookDelivery } from "../../src/webhooks/delivery.ts";
+import { leaseMetrics } from "../../src/leases/handlers.ts";
+import type { Leases } from "../../src/leases/leases.ts";
 import { wireStatus } from "../../src/api/wire-status.ts";
 import { callNames, operations, policyActions } from "../../src/contract/operations.ts";
 import { defaultRequestRates } from "../../src/services/rate-limits.ts";
@@ -73,6 +75,7 @@ export function metricReference(): string {
   // The node is only consulted when the metrics are scraped.
   addNodeMetrics(metrics, {} as MeasuredNode);
   for (const figure of webhookMetrics({} as WebhookDelivery)) metrics.add(figure);
+  for (const figure of leaseMetrics({} as Leases)) metrics.add(figure);
   for (const figure of jobMetrics([])) metrics.add(figure);
   for (const figure of backupMetrics({} as BackupStatusDeps)) metrics.add(figure);
   const rows = metrics
