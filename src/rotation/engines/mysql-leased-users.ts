@@ -109,8 +109,10 @@ export class MysqlLeasedUsers implements LeasedUsers {
   async #prepare(): Promise<void> {
     await this.#requireWritable();
     const seconds = maxWaitMs / 1000;
+    // MariaDB ignores lock_wait_timeout for the grant tables.
     await this.#client.run(
-      `SET lock_wait_timeout = ${seconds}, innodb_lock_wait_timeout = ${seconds}`,
+      `SET lock_wait_timeout = ${seconds}, innodb_lock_wait_timeout = ${seconds} ` +
+        `/*M! , max_statement_time = ${seconds} */`,
     );
   }
 
@@ -155,9 +157,10 @@ export class MysqlLeasedUsers implements LeasedUsers {
   /** These objects cannot be reassigned. They work while their definer is locked, but not without it. */
   async #keepDefiners(removal: UserRemoval, users: readonly string[]): Promise<void> {
     const definers = await this.#select(
-      ["VIEWS", "ROUTINES", "TRIGGERS", "EVENTS"]
-        .map((table) => `SELECT CAST(DEFINER AS BINARY) FROM information_schema.${table}`)
-        .join(" UNION "),
+      "/*M! SET STATEMENT max_statement_time = 0 FOR */ " +
+        ["VIEWS", "ROUTINES", "TRIGGERS", "EVENTS"]
+          .map((table) => `SELECT CAST(DEFINER AS BINARY) FROM information_schema.${table}`)
+          .join(" UNION "),
     );
     removal.fail(
       users.filter((username) => definers.includes(`${username}@%`)),
