@@ -19,6 +19,7 @@
 //   --first-reads N N secrets instead, each read once on nodes that have just started
 //   --rush N        N clients instead, which connect concurrently to nodes that have just started
 //   --listing N     one node with N secrets instead: its pages of ListSecrets
+//   --leases N      N database logins instead: issued and revoked beside Vault, reads, a backlog
 //   --questions N   one node with N audit records instead: secret readers, and access offboard
 //   --scan N        one node with N secrets instead: holdfast scan of 1 GB, beside grep
 //   --console N     one node with N secrets instead: the console's first list, and its search
@@ -64,6 +65,7 @@ const withGoals = {
 
 const withExitCode = {
   console: async (count: number) => (await import("./benchmark/console.ts")).measureConsole(count),
+  leases: async (count: number) => (await import("./benchmark/leases.ts")).measureLeases(count),
   questions: measureQuestions,
   scan: measureScan,
   "new-keys": measureNewKeys,

@@ -33,7 +33,7 @@ async function fill(region: BenchRegion, count: number): Promise<void> {
   await region.resumeFleet(600_000);
 }
 
-async function addPerson(client: HoldfastClient, number: number): Promise<string> {
+export async function addPerson(client: HoldfastClient, number: number): Promise<string> {
   const principal = `user/person-${number}`;
   await client.createPrincipal({ principal });
   return (await client.createToken({ principal })).token ?? "";
@@ -81,7 +81,10 @@ async function addTeam(client: HoldfastClient): Promise<string[]> {
   return tokens;
 }
 
-async function inParallel(count: number, work: (at: number) => Promise<unknown>): Promise<void> {
+export async function inParallel(
+  count: number,
+  work: (at: number) => Promise<unknown>,
+): Promise<void> {
   let next = 0;
   const workers = Array.from({ length: 64 }, async () => {
     for (let at = next++; at < count; at = next++) await work(at);

@@ -75,6 +75,11 @@ export class VaultRegion implements Subject, AsyncDisposable {
     await until("Vault has an active node", () => this.leader().then(Boolean, () => false));
   }
 
+  /** Posts to the active node with the root token. */
+  async write(path: string, body: object): Promise<void> {
+    await this.#call(await this.leader(), path, body);
+  }
+
   async restart(): Promise<void> {
     await this[Symbol.asyncDispose]();
     await this.recover();
@@ -134,7 +139,7 @@ export class VaultRegion implements Subject, AsyncDisposable {
       const sent = request(`${endpoint}/v1/${path}`, options, (response) => {
         const status = response.statusCode ?? 0;
         if (status === 200) resolve(json(response) as Promise<Reply>);
-        else if (response.resume().statusCode === 204) resolve({});
+        else if ([202, 204].includes(response.resume().statusCode ?? 0)) resolve({});
         else reject(new Error(`Vault answered ${status} to ${path}.`));
       });
       sent.on("error", reject).end(body && JSON.stringify(body));

@@ -39,7 +39,7 @@ const debianFolder = "/usr/lib/postgresql";
 /** Debian's is release 15. `.ci/run` installs the newest from conda-forge. */
 export type PostgresRelease = "Debian's" | "the newest";
 
-function programOf(test: Context, release: PostgresRelease): string {
+function programOf(test: Pick<Context, "skip">, release: PostgresRelease): string {
   if (release === "the newest") return requireCondaProgram(test, "postgresql", "postgres");
   const versions = existsSync(debianFolder) ? readdirSync(debianFolder) : ["15"];
   return requireProgram(test, {
@@ -49,7 +49,7 @@ function programOf(test: Context, release: PostgresRelease): string {
 }
 
 export async function postgresServer(
-  test: Context,
+  test: Pick<Context, "skip">,
   release: PostgresRelease = "Debian's",
 ): Promise<PostgresServer> {
   const program = programOf(test, release);

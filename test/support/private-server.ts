@@ -15,7 +15,7 @@ interface Program {
 }
 
 /** Skips the tests aloud on a machine without the program. In CI it is there, or the run fails. */
-export function requireProgram(test: Context, { places, install }: Program): string {
+export function requireProgram(test: Pick<Context, "skip">, { places, install }: Program): string {
   const found = places.find((place) => existsSync(place));
   if (found !== undefined) return found;
   const advice = `${basename(places[0] ?? "")} is missing: ${install}`;
@@ -25,7 +25,11 @@ export function requireProgram(test: Context, { places, install }: Program): str
 }
 
 /** A program from conda-forge, where `.ci/run` puts it. */
-export function requireCondaProgram(test: Context, packageName: string, program: string): string {
+export function requireCondaProgram(
+  test: Pick<Context, "skip">,
+  packageName: string,
+  program: string,
+): string {
   return requireProgram(test, {
     places: [`/opt/${packageName}/bin/${program}`],
     install: `micromamba create -y -p /opt/${packageName} -c conda-forge ${packageName}`,

@@ -154,7 +154,7 @@ export class MysqlLeasedUsers implements LeasedUsers {
     );
   }
 
-  /** These objects cannot be reassigned. They work while their definer is locked, but not without it. */
+  /** These objects cannot be reassigned. They need their definer, even if it is locked. */
   async #keepDefiners(removal: UserRemoval, users: readonly string[]): Promise<void> {
     const definers = await this.#select(
       "/*M! SET STATEMENT max_statement_time = 0 FOR */ " +

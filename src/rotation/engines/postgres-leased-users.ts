@@ -8,7 +8,7 @@ import { maxWaitMs, problemOf, untilNone, UserRemoval } from "./user-removal.ts"
 
 type ConnectTo = (dbname: string) => Promise<PostgresClient>;
 
-/** Logins that have passed the LOGIN check, and hold their database's lock, but are not listed yet. */
+/** Logins past the LOGIN check: they hold their database's lock, but are not listed yet. */
 const startingSessions = `SELECT virtualtransaction FROM pg_locks
   WHERE classid = 'pg_database'::regclass AND locktype = 'object' AND mode = 'RowExclusiveLock'
     AND pid NOT IN (SELECT pid FROM pg_stat_activity WHERE usesysid IS NOT NULL)`;

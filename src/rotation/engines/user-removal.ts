@@ -31,7 +31,7 @@ export class UserRemoval {
     }
   }
 
-  /** `connected` lists the users that have a session. `end` only signals, so the result is checked. */
+  /** `connected` lists the users with a session. `end` only signals, so the result is checked. */
   async endSessions(connected: () => Promise<readonly string[]>, end: Step): Promise<void> {
     const left = await untilNone(async () => {
       const usernames = this.#remaining(await connected());

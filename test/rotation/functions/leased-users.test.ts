@@ -88,7 +88,7 @@ function onEveryServer(administrator: Partial<Login>, setup: readonly string[]):
     await leased.create(role, [one, two]);
   });
   afterEach(async () => {
-    await Promise.allSettled(opened.map(async (each) => await each[Symbol.asyncDispose]()));
+    await Promise.allSettled(opened.map((each) => each[Symbol.asyncDispose]()));
     opened = [];
   });
 
@@ -106,7 +106,10 @@ function onEveryServer(administrator: Partial<Login>, setup: readonly string[]):
   });
 
   it("completes existing users in a batch of 50, and logs no password", async () => {
-    const more = Array.from({ length: 49 }, (_, index) => ({ ...two, username: prefix + index }));
+    const more = Array.from({ length: 49 }, (_, index) => ({
+      ...two,
+      username: `${prefix}${index}`,
+    }));
     const changed = { ...one, password: "unlogged3" };
     await leased.create(role, [changed, ...more]);
     await connect(changed);
