@@ -157,8 +157,10 @@ async function compareReads({ region, holders }: Bench): Promise<boolean> {
 async function measureBacklog({ region, client, database, holders }: Bench): Promise<boolean> {
   const { pid } = await region.leader();
   const unissued = ownMemory(pid);
-  for (const name of backlogSecrets) {
-    await inParallel(holders.length, (at) => read(holders[at], name));
+  for (const names of [backlogSecrets.slice(0, 5), backlogSecrets.slice(5)]) {
+    await Promise.all(
+      names.map((name) => inParallel(holders.length, (at) => read(holders[at], name))),
+    );
   }
   await database.demote();
   const before = ownMemory(pid);
