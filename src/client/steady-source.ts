@@ -1,28 +1,49 @@
 // Keeps a running application from reverting to an old value. A lagging replica and a restored
 // region serve an earlier version, as a deliberate rollback does. The difference is that after a
-// rollback the region still has the later version.
+// rollback the region still has the later version. Also paces the move to a new leased login.
 import type {
   GetSecretValueRequest,
   GetSecretValueResponse,
 } from "../generated/public-contract.ts";
+import { systemClock } from "../base/clock.ts";
+import { systemEntropy } from "../base/entropy.ts";
 import { LruCache } from "../base/lru-cache.ts";
 import { codeOf, isOutage } from "./call-errors.ts";
-import type { SecretSource } from "./secret-cache.ts";
+import { loginExpiry, moveDelayMs, recheckMs } from "./leased-login.ts";
+import type { CacheWorld, SecretSource } from "./secret-cache.ts";
 
 interface Seen {
   readonly response: GetSecretValueResponse;
   isReported?: true;
+  isExpiryReported?: true;
 }
 
 const maxCached = 2_000;
+const minRecheckMs = 5_000;
 
 export class SeenVersions {
   readonly #seen = new LruCache<string, Seen>(maxCached);
   readonly #onKept: (message: string) => void;
+  readonly #clock: CacheWorld["clock"];
+  readonly #turn: number;
+  /** When each leased login needs another read, in epoch milliseconds. */
+  readonly #dueAt = new Map<string, number>();
 
-  /** `onKept` is called once for each version that stays in use although the region lacks it. */
-  constructor(onKept: (message: string) => void) {
+  /** `onKept` is called once for a version in use that the region lacks, or that has expired. */
+  constructor(
+    onKept: (message: string) => void,
+    { clock, entropy }: Omit<CacheWorld, "wait"> = { clock: systemClock, entropy: systemEntropy },
+  ) {
     this.#onKept = onKept;
+    this.#clock = clock;
+    this.#turn = entropy.below(1_000) / 1_000;
+  }
+
+  /** How long the next pass may wait: `intervalMs`, or less for the sake of a leased login. */
+  pauseMs(intervalMs: number): number {
+    const now = this.#clock.now();
+    const pauses = Array.from(this.#dueAt.values(), (at) => (at > now ? at - now : minRecheckMs));
+    return Math.min(intervalMs, ...pauses);
   }
 
   /** `source`, except that it returns the version seen before in place of an outdated one. */
@@ -35,10 +56,16 @@ export class SeenVersions {
     request: GetSecretValueRequest,
   ): Promise<GetSecretValueResponse> {
     const key = JSON.stringify([request.secretId, request.versionStage, request.versionId]);
-    const response = await source.getSecretValue(request);
+    const response = await source.getSecretValue(request).catch((error: unknown) => {
+      this.#reportExpiry(this.#seen.get(key));
+      throw error;
+    });
     const seen = this.#seen.get(key);
+    const held = seen?.response ?? response;
+    if (this.#keepsLogin(key, held, response)) return held;
     if (
       seen === undefined ||
+      loginExpiry(held) <= this.#clock.now() ||
       !isOlder(response, seen.response) ||
       (await knows(source, request, seen))
     ) {
@@ -52,6 +79,25 @@ export class SeenVersions {
     }
     seen.isReported = true;
     return seen.response;
+  }
+
+  /** Whether it is too early to move to `current`. Schedules the next read of a leased login. */
+  #keepsLogin(key: string, held: GetSecretValueResponse, current: GetSecretValueResponse): boolean {
+    const now = this.#clock.now();
+    const delayMs = moveDelayMs(held, current, now, this.#turn);
+    const pauseMs = delayMs > 0 ? delayMs : Math.max(recheckMs(current, now), minRecheckMs);
+    if (pauseMs !== Infinity) this.#dueAt.set(key, now + pauseMs);
+    return delayMs > 0;
+  }
+
+  #reportExpiry(seen: Seen | undefined): void {
+    if (seen === undefined || seen.isExpiryReported === true) return;
+    const expiry = loginExpiry(seen.response);
+    if (this.#clock.now() < expiry) return;
+    seen.isExpiryReported = true;
+    this.#onKept(
+      `The login from ${seen.response.name ?? ""} expired at ${new Date(expiry).toJSON()}, and no new one can be read.`,
+    );
   }
 }
 
