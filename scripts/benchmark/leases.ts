@@ -157,7 +157,8 @@ async function compareReads({ region, holders }: Bench): Promise<boolean> {
 async function measureBacklog({ region, client, database, holders }: Bench): Promise<boolean> {
   const { pid } = await region.leader();
   const unissued = ownMemory(pid);
-  for (const names of [backlogSecrets.slice(0, 5), backlogSecrets.slice(5)]) {
+  // The leader issues logins for four secrets at a time.
+  for (const names of [0, 4, 8].map((from) => backlogSecrets.slice(from, from + 4))) {
     await Promise.all(
       names.map((name) => inParallel(holders.length, (at) => read(holders[at], name))),
     );
