@@ -225,6 +225,8 @@ describe("holders of leased logins", function () {
       await once(balancer.server.listen(0, "127.0.0.1"), "listening");
       cleanups.push(() => balancer.server.close());
       pointTo(primary);
+      // boto3 goes on signing for the primary region.
+      await finished(region.fleet.environment(standby), `region stand-in enable ${primary}`);
       const aws = {
         ...awsKey,
         AWS_DEFAULT_REGION: primary,
