@@ -105,7 +105,7 @@ interface FailureCounts {
 
 const backoff = { firstMs: 50, mostMs: 1_000 };
 const maxAttempts = 12;
-/** Enough for a change of leader. A replica region never creates a login, so the call must move on. */
+/** Enough for a change of leader. A replica region never creates a login, so move on. */
 const maxLeaseAttempts = 3;
 /** A throttled caller waits longer, and retries less often. */
 const throttleBackoff = { firstMs: 200, mostMs: 5_000 };

@@ -48,18 +48,6 @@ describe("HoldfastClient", () => {
     }
   });
 
-  it("tries three times to get a leased login", async () => {
-    let attempts = 0;
-    await using region = await serveRegion(() => {
-      attempts += 1;
-      return Promise.reject(refuseCall("lease_unavailable", { reason: "the leader has changed" }));
-    });
-    using client = clientOf([region]);
-
-    await assert.rejects(client.getSecretValue({ secretId: "db" }), { code: "lease_unavailable" });
-    assert.equal(attempts, 3);
-  });
-
   it("has a method for every operation", async () => {
     const seen: string[] = [];
     await using region = await serveRegion((operation) => {

@@ -2,8 +2,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import type { CacheOptions } from "../../src/client/cache-settings.ts";
+import { HoldfastClient } from "../../src/client/client.ts";
 import { SeenVersions } from "../../src/client/steady-source.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { leaseVersionId } from "../../src/contract/leases.ts";
+import { serveRegion, token } from "../support/grpc-region.ts";
 import { arnOf, openCache, refused, settled } from "./scripted-region.ts";
 
 const minuteMs = 60_000;
@@ -102,6 +105,18 @@ describe("readers of a leased secret", () => {
       assert.deepEqual(await bench.read(), ["new", "new"]);
     });
   }
+
+  it("try three times to get a leased login", async () => {
+    let attempts = 0;
+    await using region = await serveRegion(() => {
+      attempts += 1;
+      return Promise.reject(refuseCall("lease_unavailable", { reason: "the leader has changed" }));
+    });
+    using client = new HoldfastClient({ endpoints: [region.endpoint], ca: region.ca, token });
+
+    await assert.rejects(client.getSecretValue({ secretId: "db" }), { code: "lease_unavailable" });
+    assert.equal(attempts, 3);
+  });
 
   it("drop a login that expired while the machine was suspended", async () => {
     using bench = await openReaders(0.75);
