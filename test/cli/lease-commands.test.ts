@@ -25,8 +25,9 @@ describe("the command line and leased secrets", function () {
     opened.add((node = await startDevNode()));
     const { client } = node;
     opened.add((postgres = await leasingPostgres(this, client, "root")));
-    for (const name of ["app/key", "dev/a"])
+    for (const name of ["app/key", "dev/a"]) {
       await client.createSecret({ name, secretString: `the value of ${name}` });
+    }
     const principal = "user/alice";
     await client.createPrincipal({ principal });
     const policyDocument = policyText(

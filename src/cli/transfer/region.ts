@@ -276,9 +276,9 @@ export async function readRegion(
     const stored = isLeased(metadata)
       ? undefined
       : await storedVersion(client, name, undefined).catch(rejectionOf);
-    if (stored === undefined)
+    if (stored === undefined) {
       contents.report("skip", name, isLeased(metadata) ? leasedReason : "it has no value");
-    else if (typeof stored === "string") contents.report("invalid", name, stored);
+    } else if (typeof stored === "string") contents.report("invalid", name, stored);
     else {
       const value = valueFrom(stored.secretString, stored.secretBinary);
       const { versionId: id, createdDate: createdAt } = stored;

@@ -50,7 +50,7 @@ function Settings(settings: LeaseSettings): ReactNode {
         of={{
           "Database role": settings.databaseRole,
           Database: settings.database ?? "That of the superuser",
-          Superuser: settings.superuser,
+          Superuser: settings.superuser?.replace(/^.*:|-\w{6}$/g, ""),
           "Superuser read as": principalOf({ principal: settings.createdBy ?? "" }),
           Period: exactDuration(settings.periodSeconds),
           Grace: exactDuration(settings.graceSeconds),
@@ -75,8 +75,9 @@ function stateOf({ state = "", error }: DatabaseLease): ReactNode {
 
 function report({ revoked = 0, pending = 0, problem }: ResponseOf<"RevokeLeases">): void {
   if (pending === 0 && problem === undefined) notify(`Revoked ${plural(revoked, "login")}.`);
-  else
+  else {
     notifyError(new Error(`Some logins may still work. Holdfast keeps trying. ${problem ?? ""}`));
+  }
 }
 
 function Logins({ name }: { readonly name: string }): ReactNode {

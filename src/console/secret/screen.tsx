@@ -160,7 +160,7 @@ function DeletionNotice({ secret: { name } }: SecretProps): ReactNode {
 }
 
 function SecretActions({ secret }: SecretProps): ReactNode {
-  const { name, isWritable } = secret;
+  const { name, isConfigurable } = secret;
   const navigate = useNavigate();
   const [open, setOpen] = useState<"details" | "delete">();
   const opener = (dialog: typeof open) => () => {
@@ -174,7 +174,7 @@ function SecretActions({ secret }: SecretProps): ReactNode {
   };
   return (
     <>
-      {mayUpdate && isWritable && <Button onClick={opener("details")}>Edit details</Button>}
+      {mayUpdate && isConfigurable && <Button onClick={opener("details")}>Edit details</Button>}
       {mayDelete && isOurs && <Button onClick={opener("delete")}>Delete</Button>}
       {open === "details" && <DetailsDialog secret={secret} onClose={opener(undefined)} />}
       {open === "delete" && (
