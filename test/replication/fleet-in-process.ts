@@ -58,6 +58,9 @@ import { SoloRaftGroup } from "../support/solo-raft-group.ts";
 import { servicePartsOf, type ServedParts } from "../support/service-parts.ts";
 import { RegionHealth } from "../../src/health/region-health.ts";
 import { webhookHandlers } from "../../src/webhooks/handlers.ts";
+import { leaseHandlers } from "../../src/leases/handlers.ts";
+import { Leases } from "../../src/leases/leases.ts";
+import { memoryEngine } from "./memory-database.ts";
 import { RegionMachine } from "./region-machine.ts";
 import { requireNotOnHold } from "../../src/storage/recovery-hold.ts";
 import { rotationHandlers } from "../../src/rotation/operations/handlers.ts";
@@ -127,6 +130,7 @@ export class RegionInProcess {
   readonly protection: RegionProtection;
   readonly machine: RegionMachine;
   readonly health: RegionHealth;
+  readonly leases: Leases;
   readonly #keys: KeyringService;
   readonly #dispatcher: Dispatcher;
   readonly #wire: RegionWire;
@@ -144,7 +148,7 @@ export class RegionInProcess {
     const inHand = keyInHand(unsealKeyOf(name.length));
     const keys = new KeyringService({ ...inHand, group: this.group, home, clock, entropy });
     this.#keys = keys;
-    this.parts = servicePartsOf({
+    const parts = servicePartsOf({
       group: this.group,
       keys,
       clock,
@@ -153,6 +157,7 @@ export class RegionInProcess {
       membership: new ListedMembership(this.group, clock),
       identity: { region: name, account },
     });
+    this.parts = Object.assign(parts, { leases: () => this.leases });
     this.machine = new RegionMachine(this.parts);
     const regions = () => ({ list: listRegions(this), protection: this.protection });
     this.health = new RegionHealth({ ...this.machine.healthDeps, regions });
@@ -169,24 +174,26 @@ export class RegionInProcess {
     const onFatal = (error: unknown): void => {
       throw error;
     };
-    this.links = new QuietLinks({ service, wire: this.#wire, later, onFatal });
+    const job = { later, onFatal };
+    this.links = new QuietLinks({ service, wire: this.#wire, ...job });
     const troubleWith = () => undefined;
-    this.protection = new RegionProtection({
-      service,
-      wire: this.#wire,
-      later,
-      onFatal,
-      troubleWith,
-    });
+    this.protection = new RegionProtection({ service, wire: this.#wire, ...job, troubleWith });
     this.service = { ...service, onContact: this.links.onContact.bind(this.links) };
     const join = (ticket: { readonly region: string }, request: LinkRequest<"join">) =>
       fleet.ask(name, ticket.region, { call: "join", request });
+    this.leases = new Leases({
+      ...service,
+      ...job,
+      engineFor: () => memoryEngine(fleet.clock, fleet.databaseUsers),
+      send: (caller, request) => this.#dispatcher.call("IssueLease", caller, request),
+    });
     this.#dispatcher = new Dispatcher(this.parts, {
       ...serviceHandlers,
       ...rotationHandlers,
       ...regionHandlers({ service, links: this.links, wire: this.#wire, join }),
       ...protectionHandlers(this.protection),
       ...this.health.handlers,
+      ...leaseHandlers(this.leases),
       ...webhookHandlers,
       ...incidentHandlers,
       ...identityHandlers,
@@ -290,6 +297,8 @@ function foundedState(region: string): MemoryState {
 
 export class FleetInProcess {
   readonly clock = new SetClock();
+  /** The passwords of the leased users in the one database of all regions. */
+  readonly databaseUsers = new Map<string, string>();
   readonly #times = new Map<string, RegionTime>();
   readonly #entropies = new Map<string, Entropy>();
   #regions: readonly RegionInProcess[];

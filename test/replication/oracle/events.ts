@@ -11,6 +11,7 @@ import type { RegionInProcess } from "../fleet-in-process.ts";
 import { clientOf } from "./clients.ts";
 import type { Facts } from "./observe.ts";
 import { labelsOf } from "../../../src/contract/undo/values.ts";
+import { leasedName } from "./lease-steps.ts";
 
 export const webhookName = "hook";
 
@@ -78,7 +79,8 @@ export async function observeEvents(
     const { name, type, labelUpdated = "AWSCURRENT", restated } = detail;
     if (name === undefined) continue;
     if (labelUpdated === "AWSCURRENT") latest.set(name, detail);
-    if (restated !== undefined) continue;
+    // Each region begins the periods of a leased secret on its own.
+    if (restated !== undefined || name === leasedName) continue;
     const key = `events of ${name} at ${time.slice(11, 16)}`;
     const value = [facts.get(key)?.value, type, detail["labelUpdated"]].join(" ").trim();
     facts.set(key, { value, about: [`events ${Date.parse(time.replace(/\d\dZ$/, "00Z"))}`] });

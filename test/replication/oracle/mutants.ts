@@ -38,6 +38,14 @@ export const mutants: readonly Mutant[] = [
     seed: 1,
     finding: /session \d+ is accepted: \(no\) with disasters/,
   },
+  {
+    name: "a sweep ignores the users of another region",
+    file: "src/leases/revoker.ts",
+    find: "const unknown = new Set(names);",
+    replace: "const unknown = new Set();",
+    seed: 1,
+    finding: /databaseUsers/,
+  },
 ];
 
 /** The differences that a seed shows in a copy of the build with the mutant. */

@@ -9,6 +9,7 @@ import { authenticate, clientOf, orCode, type Credential } from "./clients.ts";
 import { planUndo } from "./undo-plans.ts";
 import { secretNames } from "./workload.ts";
 import { labelsOf } from "../../../src/contract/undo/values.ts";
+import { leasedName } from "./lease-steps.ts";
 
 export interface Fact {
   readonly value: string;
@@ -34,7 +35,9 @@ export async function observe(region: RegionInProcess, questions: Questions): Pr
   const { role } = questions;
   // Only the primary region has the secrets that no rule covers.
   const listed = await secretsUnder(client, role === "primary" ? "" : "app/");
-  for (const { name } of listed) await observeSecret(client, name, questions, facts);
+  for (const { name } of listed) {
+    if (name !== leasedName) await observeSecret(client, name, questions, facts);
+  }
   await observeAccess(region, questions, facts);
   const lists = {
     ...(await identityLists(client)),

@@ -6,12 +6,13 @@ import { FleetInProcess } from "../fleet-in-process.ts";
 import { from, to } from "../protected-fleet.ts";
 import { clientOf, orCode, type Credential } from "./clients.ts";
 import { isGapAnnounced, observeEvents } from "./events.ts";
+import { checkLogins } from "./lease-steps.ts";
 import { isLeftBehind, listedAsLost } from "./losses.ts";
 import { observe, type Facts } from "./observe.ts";
 import { Operator, type Listing } from "./operator.ts";
 import type { Entry } from "./script.ts";
 import { declined } from "./undo-plans.ts";
-import type { Step } from "./workload.ts";
+import type { Step, StepContext } from "./workload.ts";
 
 type EntryOf<Kind> = Extract<Entry, { kind: Kind }>;
 
@@ -45,6 +46,7 @@ export class Run implements AsyncDisposable {
   readonly #fleet: FleetInProcess;
   readonly #operator: Operator;
   readonly #wallet = new Map<string, Credential>();
+  readonly #leased: Pick<StepContext, "logins" | "databaseUsers">;
   /** The steps that were acknowledged after the link was cut, until the failback. */
   #atRisk: EntryOf<"step">[] = [];
   /** Those that were acknowledged since the failover. */
@@ -57,6 +59,7 @@ export class Run implements AsyncDisposable {
   private constructor(fleet: FleetInProcess, receiver: WebhookReceiver) {
     this.#receiver = receiver;
     this.#fleet = fleet;
+    this.#leased = { logins: new Map(), databaseUsers: fleet.databaseUsers };
     this.#operator = new Operator(fleet, receiver.url, (line) =>
       this.trace.push(`        ${line}`),
     );
@@ -114,7 +117,9 @@ export class Run implements AsyncDisposable {
     const region = this.#fleet.region(operator.serving);
     const isSigned = await this.#isSigned(step, via);
     const client = clientOf(region, isSigned ? signedAdministrator : undefined);
-    const result = await orCode(step.run({ region, client, operator, wallet: this.#wallet }));
+    const result = await orCode(
+      step.run({ region, client, operator, wallet: this.#wallet, ...this.#leased }),
+    );
     const outcome = typeof result === "string" ? result : "ok";
     const notes = `${isSigned ? ", signed" : ""}${lags ? ", replication lags" : ""}`;
     this.#log(entry, `${region.name}: ${step.text} -> ${outcome}${notes}`);
@@ -194,6 +199,7 @@ export class Run implements AsyncDisposable {
     this.#log(entry, `-- clients observe ${serving}`);
     const questions = { wallet: this.#wallet, times: entry.times };
     const region = this.#fleet.region(serving);
+    await checkLogins({ region, ...this.#leased });
     if (entry.role === "primary") await this.#operator.replicate();
     const facts = await observe(region, { ...questions, role: entry.role });
     if (entry.role === "primary") {

@@ -1,6 +1,7 @@
 // The script of a seed: the clients' steps, a minute apart, with disasters between them.
 import type { StateKind } from "../../../src/storage/stored-state.ts";
 import { Chance } from "../../simulation/chance.ts";
+import { createLeased } from "./lease-steps.ts";
 import { firstSteps, stepMakers, type Step, type StepMaker } from "./workload.ts";
 
 const minuteMs = 60_000;
@@ -49,7 +50,18 @@ export type Entry = { readonly at: number } & (
 const secretKinds: readonly StateKind[] = ["secrets", "batches", "deletions", "history"];
 
 export function scriptOf(seed: number): readonly Entry[] {
-  return new ScriptWriter(seed).entries;
+  return withLeases(new ScriptWriter(seed).entries, new Chance(seed));
+}
+
+/** Every seed has them, in every phase. They are drawn separately, and move no other entry. */
+function withLeases(entries: readonly Entry[], chance: Chance): readonly Entry[] {
+  return entries.flatMap((entry, number): Entry[] => {
+    const after = { at: entry.at + minuteMs / 4, kind: "step", via: "cli", lags: true } as const;
+    if (number === 0) return [entry, { ...after, step: createLeased(), state: undefined }];
+    if (!chance.happens(0.25)) return [entry];
+    const step = chance.pick(stepMakers.leases)({ chance, number, earlier: entry.at });
+    return [entry, { ...after, step, state: "leases" }];
+  });
 }
 
 class ScriptWriter {
@@ -64,7 +76,7 @@ class ScriptWriter {
   constructor(seed: number) {
     const chance = (this.#chance = new Chance(seed));
     this.#kinds = (Object.keys(stepMakers) as StateKind[]).filter(
-      (kind) => kind === "secrets" || chance.happens(0.67),
+      (kind) => kind === "secrets" || (kind !== "leases" && chance.happens(0.67)),
     );
     this.#lag = chance.strength(0.8);
     for (const make of firstSteps) this.#step(make);

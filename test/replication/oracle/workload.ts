@@ -11,6 +11,7 @@ import type { Chance } from "../../simulation/chance.ts";
 import { versionToken, type RegionInProcess } from "../fleet-in-process.ts";
 import { allow, deny, from, to } from "../protected-fleet.ts";
 import { authenticate, clientOf, type Credential } from "./clients.ts";
+import { leaseSteps, type Login } from "./lease-steps.ts";
 import type { Operator } from "./operator.ts";
 import { regionalSteps } from "./regional-steps.ts";
 import { carryOutUndo } from "./undo-plans.ts";
@@ -22,6 +23,9 @@ export interface StepContext {
   readonly operator: Operator;
   /** The credentials that were issued in this run, by a name that both runs share. */
   readonly wallet: Map<string, Credential>;
+  /** The leased logins that must work, by user name. */
+  readonly logins: Map<string, Login>;
+  readonly databaseUsers: ReadonlyMap<string, string>;
 }
 
 export interface Step {
@@ -408,6 +412,7 @@ export const stepMakers: Readonly<Record<StateKind, StepMakers>> = {
   keyMaterial: [rotateKey],
   services: [registerFunction, ...services],
   rules: [changeRule("ProtectRegion"), changeRule("UnprotectRegion")],
+  leases: leaseSteps,
   ...regionalSteps,
 };
 
