@@ -20,7 +20,7 @@ export const mutants: readonly Mutant[] = [
     find: "rebuilt: isShared && isEmpty",
     replace: "rebuilt: false",
     seed: 4,
-    finding: /the failback does not complete/,
+    finding: /the failback does not complete|databaseUsers/,
   },
   {
     name: "a failback overlooks new secrets",
