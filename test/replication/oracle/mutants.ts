@@ -20,7 +20,7 @@ export const mutants: readonly Mutant[] = [
     find: "rebuilt: isShared && isEmpty",
     replace: "rebuilt: false",
     seed: 4,
-    finding: /the failback does not complete/,
+    finding: /the failback does not complete|databaseUsers/,
   },
   {
     name: "a failback overlooks new secrets",
@@ -37,6 +37,14 @@ export const mutants: readonly Mutant[] = [
     replace: "const key = undefined;",
     seed: 1,
     finding: /session \d+ is accepted: \(no\) with disasters/,
+  },
+  {
+    name: "a sweep ignores the users of another region",
+    file: "src/leases/revoker.ts",
+    find: "const unknown = new Set(names);",
+    replace: "const unknown = new Set();",
+    seed: 1,
+    finding: /databaseUsers/,
   },
 ];
 
