@@ -36,6 +36,7 @@ export const limitOf: LimitOf = {
   access_limit: ({ what }) => what,
   too_many_join_tokens: "join_tokens",
   too_many_webhooks: "webhooks",
+  lease_limit: "lease_holders",
 };
 
 export const limitOfRate: Readonly<Record<RateGroup, LimitName>> = {

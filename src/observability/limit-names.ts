@@ -106,6 +106,7 @@ export const limitNames = [
   "policy_versions",
   "join_tokens",
   "webhooks",
+  "lease_holders",
 ] as const;
 
 export type LimitName = (typeof limitNames)[number];

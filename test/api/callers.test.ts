@@ -75,6 +75,7 @@ let callers: CallerMaker;
 const alsoNeeded: Partial<Record<AskedName, readonly string[]>> = {
   ProtectRegion: ["holdfast:ShareIdentities"],
   RecreateSecret: ["secretsmanager:CreateSecret"],
+  CreateLeasedSecret: ["secretsmanager:CreateSecret", "secretsmanager:GetSecretValue"],
   CheckReadiness: ["secretsmanager:ListSecrets"],
 };
 

@@ -1,7 +1,7 @@
 // A drill causes the problem that one health check looks for, reads the finding, does what the
 // finding says, and sees it go.
 import assert from "node:assert/strict";
-import { it } from "mocha";
+import { it, type Context } from "mocha";
 import { findingsText } from "../../src/cli/commands/region-protection.ts";
 import type { CheckGroup, CheckOf } from "../../src/contract/health/checks.ts";
 import type { ResponseOf } from "../../src/contract/operations.ts";
@@ -32,7 +32,7 @@ export type Follow = (
 export interface Drill<Where extends Site> {
   readonly check: CheckId;
   readonly when: string;
-  readonly cause: (site: Where) => unknown;
+  readonly cause: (site: Where, test: Context) => unknown;
   /** Includes the steps that `remedy` takes without `follow`. */
   readonly prints: RegExp;
   readonly remedy: (site: Where, follow: Follow) => unknown;
@@ -43,7 +43,7 @@ export function itRuns<Where extends Site>(
   siteOf: () => Where,
 ): void {
   for (const { check, when, cause, prints, remedy } of drills) {
-    it(`${check} reports ${when}, and its remedy works`, async () => {
+    it(`${check} reports ${when}, and its remedy works`, async function () {
       const site = siteOf();
       let printed = "";
       const until = (expected: RegExp): Promise<void> =>
@@ -54,7 +54,7 @@ export function itRuns<Where extends Site>(
         );
 
       await until(/^$/);
-      await cause(site);
+      await cause(site, this);
       await until(prints);
       await remedy(site, follower(site, printed));
       await until(/^$/);

@@ -6,6 +6,7 @@ import { from } from "../replication/protected-fleet.ts";
 import { createUnsealKeyFile } from "../support/key-file.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
 import type { Drill } from "./drill.ts";
+import { leaseDrill } from "./lease-drill.ts";
 import type { RunningNode, RunningSite } from "./running-site.ts";
 
 type Side = "america" | "europe";
@@ -137,6 +138,7 @@ export const runningDrills: readonly Drill<RunningSite>[] = [
       await follow("rotation");
     },
   },
+  leaseDrill,
   {
     check: "leader/webhooks",
     when: "a receiver that fails",

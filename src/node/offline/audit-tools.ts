@@ -25,7 +25,7 @@ import {
 } from "../../audit/verify-trail.ts";
 import { isSignedBy } from "../../crypto/curve-keys.ts";
 import { yamlText } from "../../base/yaml-text.ts";
-import { findChains, type ArchivedChain } from "../audit-shipping/read-archive.ts";
+import { findChains, type ArchivedChain } from "./read-archive.ts";
 
 type FoundEvent = Readonly<Record<string, unknown>> & AuditEvent;
 

@@ -11,7 +11,7 @@ import {
   type Scope,
 } from "../requirements.ts";
 import { definitionOf } from "./lease-definition.ts";
-import { onSecret, secretRequirements, secretResource } from "./requirements.ts";
+import { onSecret, secretRequirements, toChange } from "./requirements.ts";
 
 /** Its reader could create the same users, so leases give their creator nothing new. */
 function toReadSuperuser(scope: Scope, secretId: string | undefined): Iterable<Requirement> {
@@ -28,14 +28,13 @@ export const leaseRequirements: RequirementTable<OperationOf<"Leases"> | "IssueL
     yield* toReadSuperuser(scope, superuser);
   },
   *UpdateLeasedSecret(scope, request) {
-    yield* onSecret(scope, request);
-    const { secret } = secretResource(scope, request) ?? {};
+    const { secret } = (yield* toChange(scope, request)) ?? {};
     if (secret === undefined || !isLeased(secret)) return;
     yield* toReadSuperuser(scope, request.superuser ?? definitionOf(scope.deps, secret).masterarn);
   },
   ListLeases: onSecret,
   *RevokeLeases(scope, request) {
-    yield* onSecret(scope, request);
+    yield* toChange(scope, request);
     if (request.forget === true) yield* onSecret({ ...scope, operation: "DeleteSecret" }, request);
   },
   IssueLease: onRegion,

@@ -379,6 +379,7 @@ const causes: Readonly<Record<Exclude<LimitName, OfPeers>, Cause>> = {
   daily_requests: refused("access_limit", { what: "daily_requests", limit: 2 }),
   policy_versions: refused("access_limit", { what: "policy_versions", limit: 2 }),
   join_tokens: refused("too_many_join_tokens", { limit: 1 }),
+  lease_holders: refused("lease_limit", { limit: 1 }),
   webhooks: refused("too_many_webhooks", { limit: 20 }),
 };
 

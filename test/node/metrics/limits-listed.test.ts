@@ -108,6 +108,7 @@ const single: readonly LimitName[] = [
   "key_aliases",
   "key_versions",
   "join_tokens",
+  "lease_holders",
   "webhooks",
 ];
 

@@ -35,7 +35,7 @@ type Expected = "allowed" | (typeof refusals)[number];
 
 /** What needs a policy that says so, whoever asks. */
 const neverImplied: ReadonlySet<PublicOperationName> = new Set<PublicOperationName>([
-  ...(["GetSecretValue", "BatchGetSecretValue"] as const),
+  ...(["GetSecretValue", "BatchGetSecretValue", "CreateLeasedSecret"] as const),
   "AssumeRole",
 ]);
 
@@ -50,9 +50,12 @@ interface Kind {
 const always = (expected: Expected) => () => expected;
 
 function statementOn(action: string, more: object = {}): object {
+  const toLease = ["secretsmanager:CreateSecret", "secretsmanager:GetSecretValue"];
   return {
     Effect: "Allow",
-    Action: [action, ...Object.values(furtherActions), givingRights],
+    Action: [action, ...Object.values(furtherActions), givingRights].concat(
+      action === "holdfast:CreateLeasedSecret" ? toLease : [],
+    ),
     Resource: "*",
     ...more,
   };

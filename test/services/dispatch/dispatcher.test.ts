@@ -53,6 +53,7 @@ describe("Dispatcher.call", () => {
       ...operationsOf("Regions"),
       ...operationsOf("Webhooks"),
       ...operationsOf("Incidents"),
+      ...operationsOf("Leases"),
       ...["CreateConsoleLink", "RedeemConsoleLink", "EndConsoleSession"],
       ...["RotateCa", "DescribeCa"],
       "CheckHealth",

@@ -19,8 +19,11 @@ const functionArn = regional("lambda", "function:fn");
 
 /** By `Operation.field` or by field. The first value of each is the most ordinary one. */
 const vocabulary: Readonly<Record<string, readonly unknown[]>> = {
-  ...sameFor(["secretId", "ChangeSecrets.name"], secrets),
-  ...sameFor(["CreateSecret.name", "RecreateSecret.name"], ["new", "new", "db", "svc!new"]),
+  ...sameFor(["secretId", "superuser", "ChangeSecrets.name"], secrets),
+  ...sameFor(
+    ["CreateSecret.name", "RecreateSecret.name", "CreateLeasedSecret.name"],
+    ["new", "new", "db", "svc!new"],
+  ),
   ...sameFor(["keyId", "kmsKeyId", "targetKeyId", "aliasName"], aliases),
   ...sameFor(["principal", "member"], principals),
   ...sameFor(["tagKeys", "removeTags", "removeTagKeys", "transitiveTagKeys"], [["team"]]),

@@ -103,6 +103,13 @@ function rowsFor(one: string, two: string): Partial<Record<PublicOperationName, 
       { with: replicas, also: [...kms(one, "Decrypt"), ...kms(two, "GenerateDataKey", "Encrypt")] },
     ],
     ListSecretAccess: [{ also: [sm("GetResourcePolicy")] }],
+    CreateLeasedSecret: [
+      {
+        on: [fresh],
+        also: [sm("CreateSecret", fresh), sm("GetSecretValue"), ...kms(one, "Decrypt")],
+      },
+    ],
+    RevokeLeases: [{}, { with: { forget: true }, also: [sm("DeleteSecret")] }],
     TracePermissions: [{ on: [other] }],
     Offboard: [
       {

@@ -6,9 +6,15 @@ import type { TrailText } from "../../audit/verify-trail.ts";
 import { messageOf } from "../../base/errors.ts";
 import type { BackupStore } from "../backups/backup-store.ts";
 import { openStore } from "../backups/open-store.ts";
-import { OfflineRefusal } from "../offline/report.ts";
-import { archiveFolder, parseSegmentName, segmentName, segmentTime, subfolder } from "./archive.ts";
-import type { Segment } from "./archive.ts";
+import { OfflineRefusal } from "./report.ts";
+import {
+  archiveFolder,
+  parseSegmentName,
+  segmentName,
+  segmentTime,
+  subfolder,
+} from "../audit-shipping/archive.ts";
+import type { Segment } from "../audit-shipping/archive.ts";
 
 export interface ArchivedChain {
   readonly folder: string;
