@@ -182,10 +182,11 @@ async function failingLeases({ group }: ServiceDeps): Promise<Problem[]> {
   const all = await allOf(group.view, recordTables.leaseStatus);
   return all.flatMap(([{ name, problem, isStuck }]) => {
     if (problem === undefined) return [];
+    const retry = group.view.secret(name)?.deletion ? "revoke --secret" : "update";
     const subject = isStuck ? `A revocation for ${name} is stuck` : `${name} cannot create logins`;
     return errorOf(
       `${subject}. ${withoutPeriod(problem)}.`,
-      `Fix the cause, or drop the user manually. "holdfast lease update ${name}" then checks and retries; otherwise the leader does within an hour.`,
+      `Fix the cause. "holdfast lease ${retry} ${name}" then retries; otherwise the leader does within an hour.`,
     );
   });
 }

@@ -3,6 +3,7 @@ import { mintSecretArn } from "../base/arn.ts";
 import { textOf } from "../base/bytes.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
 import { leaseService } from "../contract/leases.ts";
+import type { SecretMembers } from "../rotation/functions/login.ts";
 import { misconfigured } from "../rotation/functions/rotation-function.ts";
 import { isHiddenTombstone } from "../secrets/placement.ts";
 import { currentLabel } from "../secrets/secret.ts";
@@ -20,7 +21,13 @@ import { requireNotOnHold } from "../storage/recovery-hold.ts";
 import { newPassword, requireSameTime } from "./issuer.ts";
 import { expiryAt, sealDefinition } from "./lease-store.ts";
 import type { Leases } from "./leases.ts";
-import { problemOf, superuserFields, SuperuserSession, type Database } from "./superuser.ts";
+import {
+  isSameServer,
+  problemOf,
+  superuserFields,
+  SuperuserSession,
+  type Database,
+} from "./superuser.ts";
 import { inTime } from "./waiting.ts";
 
 const hour = 3_600;
@@ -40,7 +47,7 @@ export function createLeasedSecret(leases: Leases): Handler<"CreateLeasedSecret"
     const definition = { format: 1, ...terms, ...originOf(call, request.superuser) } as const;
     const arn = mintSecretArn(identity, name, (limit) => entropy.below(limit));
     const hash = hashOfSecret(arn);
-    await check(leases, call, hash, definition);
+    await check(leases, call, { hash }, definition);
     const period = { hash, counter: 0, expiresAt: expiryAt(clock.now(), definition) };
     const home = { name, arn, kmsKeyId: undefined };
     const version = sealDefinition(call, home, period, definition);
@@ -72,14 +79,12 @@ export function updateLeasedSecret(leases: Leases): Handler<"UpdateLeasedSecret"
       maxHolders: request.maxHolders ?? before.maxHolders,
       ...originOf(call, request.superuser ?? before.masterarn),
     };
-    if (settings.masterarn !== before.masterarn) {
-      await requireSameServer(leases, [before, settings]);
-    }
+    const present = await superuserFields(leases.deps, before, currentLabel).catch(() => undefined);
     const { store, revoker } = leases.of(secret);
-    await check(leases, call, store.hash, settings);
+    await check(leases, call, { hash: store.hash, present }, settings);
     await store.advance({ settings });
     revoker.noteIssue(undefined);
-    await inTime(call, revoker.pass({ sweep: true, eager: true }));
+    await inTime(call, revoker.pass({ sweep: true, awaited: () => true }));
     return { ...store.target, warnings: warningsFor(settings) };
   };
 }
@@ -99,32 +104,22 @@ function warningsFor({ graceSeconds }: LeaseDefinition): readonly string[] {
   ];
 }
 
-/** On another server, the existing users would never be dropped. */
-async function requireSameServer(
-  { deps }: Leases,
-  definitions: readonly LeaseDefinition[],
-): Promise<void> {
-  const all = definitions.map((each) =>
-    superuserFields(deps, each, currentLabel).catch(() => undefined),
-  );
-  const servers = (await Promise.all(all)).flatMap((each) =>
-    each ? [String([each["host"], each["port"]])] : [],
-  );
-  if (new Set(servers).size > 1) {
-    throw invalid("superuser", "have the host and port of the present one");
-  }
-}
-
 /** Throws `lease_check_failed`. */
 async function check(
   leases: Leases,
   call: AuthorizedCall,
-  hash: string,
+  { hash, present }: { readonly hash: string; readonly present?: SecretMembers | undefined },
   definition: LeaseDefinition,
 ): Promise<void> {
   requireNotOnHold(call.deps.group.view);
   const session = new SuperuserSession(leases.deps, leases.issuing);
-  const trying = session.use(definition, (database) => tryLogin(call, database, hash, definition));
+  const trying = session.use(definition, async (database) => {
+    // On another server, the existing users would never be dropped.
+    if (isSameServer(present ?? database.members, database.members)) {
+      return tryLogin(call, database, hash, definition);
+    }
+    throw misconfigured("The superuser's secret must have the host and port of the present one.");
+  });
   const problem = await inTime(call, trying.catch(problemOf));
   if (problem !== undefined) {
     const reason = problem === "late" ? "The database did not respond in time." : problem;

@@ -1,11 +1,10 @@
 // The operations on leases, and their metrics.
-import { personOf } from "../access/principal.ts";
 import { utf8 } from "../base/bytes.ts";
 import { epochMs } from "../base/ids.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { RequestOf } from "../contract/operations.ts";
 import type { Metric } from "../observability/node-metrics.ts";
-import { isReplica } from "../secrets/placement.ts";
+import { homeRegionOf, isReplica } from "../secrets/placement.ts";
 import { invalid } from "../services/access/provider-check.ts";
 import { parseWho } from "../services/incidents/who.ts";
 import { expiryIn, holderText, stemOf } from "../services/leases/lease-names.ts";
@@ -54,17 +53,24 @@ const listLeases: Handler<"ListLeases"> = async (call, { secretId, nextToken }) 
       return { leaseId: lease.username, holder: holderText(lease), state };
     }),
     ...revoked.map(({ id: leaseId, content }) => {
-      const { holder, error = isStuck ? problem : undefined } = revocations.decode(content);
-      return { leaseId, holder, error, state: error === undefined ? "revoking" : "stuck" };
+      const { error = isStuck ? problem : undefined, ...holder } = revocations.decode(content);
+      return {
+        leaseId,
+        holder: holderText(holder),
+        error,
+        state: error === undefined ? "revoking" : "stuck",
+      };
     }),
   ];
   // No ID sorts after a tilde.
   const next = pages.map((page) => page[limit - 1]?.id ?? "~");
   return {
-    settings: { ...terms, superuser, createdBy: personOf(decodePrincipal(utf8(creator))) },
+    settings: { ...terms, superuser, createdBy: decodePrincipal(utf8(creator)).arn },
     leases: leases.map((each) => ({ ...each, expiresDate: epochMs(expiryIn(each.leaseId)) })),
     nextToken: next.every((id) => id === "~") ? undefined : sealPosition(call, listing, next),
-    problem,
+    problem: isReplica(secret)
+      ? `Only the primary region, ${homeRegionOf(secret)}, has the logins.`
+      : problem,
   };
 };
 

@@ -23,7 +23,7 @@ import { leaseUnavailable } from "../services/leases/read-lease.ts";
 import type { LeaseDefinition } from "../services/secrets/lease-definition.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { hasLeft } from "./holders.ts";
-import { batchSize, type LeaseStore } from "./lease-store.ts";
+import { batchSize, revocationOf, type LeaseStore } from "./lease-store.ts";
 import { requireCreator, type Database, type SuperuserSession } from "./superuser.ts";
 
 const { lease: leases, leaseRevocation: revocations } = recordTables;
@@ -129,7 +129,7 @@ export class Issuer {
           records.put(leases, id, { ...lease, state: "active" });
         } else if (records.get(revocations, lease.username) === undefined) {
           // It was revoked, and dropped before it existed.
-          records.put(revocations, lease.username, { holder: "", attempts: 0, nextAttemptAt: 0 });
+          records.put(revocations, lease.username, revocationOf(lease));
         }
       }
     });

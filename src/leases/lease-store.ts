@@ -11,7 +11,7 @@ import type { NewVersion, SecretRecord, SecretTarget } from "../secrets/secret.t
 import { contentsOf } from "../services/all-records.ts";
 import { jobCall, type ServiceJobDeps } from "../services/background-job.ts";
 import { changeRecords, type PlannedRecords } from "../services/change-records.ts";
-import { expiryIn, hashOfSecret, holderText } from "../services/leases/lease-names.ts";
+import { expiryIn, hashOfSecret } from "../services/leases/lease-names.ts";
 import { propose, type OperationCall } from "../services/operation-call.ts";
 import {
   currentPeriod,
@@ -52,6 +52,10 @@ export function sealDefinition(
   using plaintext = Plaintext.take(utf8(JSON.stringify(definition)));
   const home = { name, arn, kmsKeyId, versionId: leaseVersionId(period) };
   return sealFor(call, home, { kind: "string", plaintext });
+}
+
+export function revocationOf({ principals, person }: Lease): LeaseRevocation {
+  return { principals, person, attempts: 0, nextAttemptAt: 0 };
 }
 
 export class LeaseStore {
@@ -106,9 +110,8 @@ export class LeaseStore {
           if (records.get(leases, id)?.username !== lease.username) continue;
           const isLive = expiryIn(lease.username) > this.deps.services.clock.now();
           const counter = isLive ? currentPeriod(this.secret).counter : undefined;
-          const revocation = { holder: holderText(lease), counter, attempts: 0, nextAttemptAt: 0 };
           records.remove(leases, id);
-          records.put(revocations, lease.username, revocation);
+          records.put(revocations, lease.username, { ...revocationOf(lease), counter });
         }
       });
       revoked.push(...batch.map(([{ username }]) => username));

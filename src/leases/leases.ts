@@ -128,7 +128,9 @@ export class Leases implements LeasePort {
     const problem = await inTime(call, issuing);
     if (problem === "late") throw leaseUnavailable("the database has not responded yet");
     revoker.noteIssue(problem);
-    if (problem !== undefined) throw leaseUnavailable('"holdfast lease list" has the cause');
+    if (problem !== undefined) {
+      throw leaseUnavailable('the secret\'s managers find the cause with "holdfast lease list"');
+    }
     return {};
   }
 
@@ -146,11 +148,18 @@ export class Leases implements LeasePort {
       return unfinished('They are dropped after "holdfast cluster resume".');
     }
     const finish = async (): Promise<Progress> => {
-      const first = await revoker.pass({ sweep: sweep || !revoker.hasSwept, eager: true });
+      const isUnknown = !revoker.hasSwept || (prefix !== undefined && revoked.length === 0);
+      const first = await revoker.pass({ sweep: sweep || isUnknown, awaited: matches });
+      if (!revoker.hasSwept) {
+        return {
+          ...first,
+          problem: `${first.problem ?? ""} Repeat this once that is fixed: the database may have users that this region does not know.`,
+        };
+      }
       // A holder may have a new login by now. Only the users that the sweep found are meant.
       const found = await store.revoke((each) => !each.sealedLogin && matches(each), prefix);
       revoked.push(...found);
-      return found.length === 0 ? first : revoker.pass({});
+      return found.length === 0 ? first : revoker.pass({ awaited: matches });
     };
     const progress = await inTime({ deps, caller }, finish());
     return progress === "late"
@@ -172,7 +181,10 @@ export class Leases implements LeasePort {
       if (dryRun || (secret.deletion && held.length === 0)) {
         return { revoked: held, problem: undefined };
       }
-      return this.revoke(caller, secret, { matches, sweep: false });
+      return this.revoke(caller, secret, { matches, sweep: false }).catch((error: unknown) => ({
+        revoked: held,
+        problem: problemOf(error),
+      }));
     });
     const all = await Promise.all(results);
     return {

@@ -1,8 +1,9 @@
 // Drops the revoked and expired users of one secret. The backlog stays on disk and is read a batch
 // at a time, so its length costs no memory.
-import type { LeaseRevocation } from "../generated/record-types.ts";
+import type { Lease, LeaseRevocation } from "../generated/record-types.ts";
+import type { SecretRecord } from "../secrets/secret.ts";
 import { isReplica } from "../secrets/placement.ts";
-import { expiryIn, isLeasedName } from "../services/leases/lease-names.ts";
+import { expiryIn, holderText, isLeasedName } from "../services/leases/lease-names.ts";
 import { mayHaveUsers } from "../services/leases/read-lease.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { holderLookup, leaverTest } from "./holders.ts";
@@ -21,6 +22,12 @@ export interface Progress {
   readonly pending: number;
   /** Why a user may be left that should be gone. */
   readonly problem: string | undefined;
+}
+
+interface Pass {
+  readonly sweep?: boolean;
+  /** The users that a caller waits for. They are tried even while they are backing off. */
+  readonly awaited?: ((lease: Lease) => boolean) | undefined;
 }
 
 export class Revoker {
@@ -57,10 +64,11 @@ export class Revoker {
     const role = JSON.stringify([secret.deletion, isReplica(secret), group.leadership()]);
     if (role !== this.#role) [this.#role, this.#sweepAtMs, this.hasSwept] = [role, 0, false];
     const state = `${group.view.counters().recordRevision ?? 0} ${role}`;
-    const revoked = state === this.#checked ? [] : await this.#revokeLeavers();
+    const hasChanged = state !== this.#checked;
+    if (hasChanged) await this.#revokeLeavers();
     this.#checked = state;
     const sweep = clock.monotonicMs() >= this.#sweepAtMs;
-    if (sweep || revoked.length > 0 || clock.monotonicMs() >= this.#retryAtMs) {
+    if (sweep || hasChanged || clock.monotonicMs() >= this.#retryAtMs) {
       await this.pass({ sweep });
     }
   }
@@ -72,25 +80,34 @@ export class Revoker {
     this.#issuedAtMs = this.#store.deps.services.clock.monotonicMs();
   }
 
-  /** `eager`: also tries the users that are backing off. Throws only the region's errors. */
-  pass({ sweep, eager }: { readonly sweep?: boolean; readonly eager?: true }): Promise<Progress> {
+  /** Reports on the awaited users. Throws only the region's errors. */
+  pass({ sweep, awaited }: Pass): Promise<Progress> {
     return this.#passes.run(async () => {
       const store = this.#store;
       const { deletion } = store.secret;
-      const unswept = sweep ? await this.#sweep().catch(problemOf) : undefined;
-      const { pending, problem: stuck } = await this.#drain(unswept, { eager });
-      if (unswept !== undefined) {
-        this.#sweepProblem = unswept;
-        this.#sweepAtMs = this.#backOff();
-      }
-      const problem = stuck ?? unswept;
-      const isClear = sweep === true && problem === undefined && pending === 0;
-      await this.#report(stuck, isClear ? deletion?.requestedAt : store.status?.clearedFor);
-      return { pending, problem };
+      const unswept = sweep ? await this.#sweep().catch(this.#failSweep.bind(this)) : undefined;
+      const failure = await this.#drain(unswept, awaited);
+      const { pending, problem: stuck, next } = await this.#backlog(failure);
+      const { clock } = store.deps.services;
+      this.counts.pending = pending;
+      this.#retryAtMs =
+        failure === undefined ? clock.monotonicMs() + next - clock.now() : this.#backOff();
+      await this.#report(
+        stuck,
+        sweep && unswept === undefined && pending === 0 ? deletion : undefined,
+      );
+      const own = awaited ? await this.#backlog(failure, awaited) : { pending, problem: stuck };
+      return { pending: own.pending, problem: own.problem ?? unswept };
     });
   }
 
-  async #report(stuck: string | undefined, clearedFor: number | undefined): Promise<void> {
+  #failSweep(error: unknown): string {
+    this.#sweepAtMs = this.#backOff();
+    return (this.#sweepProblem = problemOf(error));
+  }
+
+  /** `cleared`: the deletion after which no user is left. */
+  async #report(stuck: string | undefined, cleared: SecretRecord["deletion"]): Promise<void> {
     const {
       prefix,
       secret,
@@ -101,8 +118,25 @@ export class Revoker {
     const isOverdue =
       secret.deletion !== undefined || expiryIn(first?.id ?? "") < services.clock.now();
     const isStuck = stuck !== undefined || (isOverdue && this.#sweepProblem !== undefined);
-    const problem = stuck ?? this.#sweepProblem ?? this.#issueProblem;
-    await this.#store.report({ problem, isStuck, clearedFor });
+    const problem = [stuck, this.#sweepProblem, this.#creatorProblem(), this.#issueProblem].find(
+      Boolean,
+    );
+    await this.#store.report({
+      problem,
+      isStuck,
+      clearedFor: cleared?.requestedAt ?? this.#store.status?.clearedFor,
+    });
+  }
+
+  #creatorProblem(): string | undefined {
+    const store = this.#store;
+    if (store.secret.deletion !== undefined || isReplica(store.secret)) return undefined;
+    try {
+      requireCreator(store.deps.services, store.definition);
+      return undefined;
+    } catch (error) {
+      return problemOf(error);
+    }
   }
 
   async #revokeLeavers(): Promise<readonly string[]> {
@@ -147,7 +181,6 @@ export class Revoker {
     if (services.clock.monotonicMs() > this.#issuedAtMs + 60_000) this.#issueProblem = undefined;
     try {
       requireSameTime(ours, theirs);
-      if (store.secret.deletion === undefined) requireCreator(services, definition);
     } catch (error) {
       this.#sweepProblem = problemOf(error);
     }
@@ -188,30 +221,36 @@ export class Revoker {
     }
   }
 
-  /** `outage`: why the database is known to be unreachable. */
-  async #drain(
-    outage: string | undefined,
-    { eager }: { readonly eager: true | undefined },
-  ): Promise<Progress> {
+  /** `outage`: why the database is known to be unreachable. Returns why it could not go on. */
+  async #drain(outage: string | undefined, awaited: Pass["awaited"]): Promise<string | undefined> {
     const store = this.#store;
-    const { clock } = store.deps.services;
-    const now = clock.now();
-    const isDue = ([{ nextAttemptAt: at }]: Pending): boolean =>
-      eager ?? (at <= now || at > now + maxBackoffMs);
+    const now = store.deps.services.clock.now();
+    const isDue = (each: Pending): boolean => {
+      const at = each[0].nextAttemptAt;
+      return at <= now || at > now + maxBackoffMs || awaited?.(leaseOf(each)) === true;
+    };
     let failure = outage;
     for await (const batch of inBatches(store.revocations(), isDue)) {
-      await store.advance({ above: Math.max(...batch.map(([{ counter = -1 }]) => counter)) });
+      const above = Math.max(...batch.map(([{ counter = -1 }]) => counter));
+      await store.advance({ above }).catch((error: unknown) => (failure = problemOf(error)));
       failure ??= await this.#drop(batch).catch(problemOf);
     }
+    return failure;
+  }
+
+  async #backlog(
+    failure: string | undefined,
+    matches?: Pass["awaited"],
+  ): Promise<Progress & { readonly next: number }> {
     let [pending, next] = [0, Infinity];
     let problem: string | undefined;
-    for await (const [{ error, nextAttemptAt }, username] of store.revocations()) {
+    for await (const each of this.#store.revocations()) {
+      if (matches?.(leaseOf(each)) === false) continue;
+      const [{ error, nextAttemptAt }, username] = each;
       [pending, next] = [pending + 1, Math.min(next, nextAttemptAt)];
       problem ??= failure ?? (error && `The user ${username} cannot be dropped: ${error}`);
     }
-    this.counts.pending = pending;
-    this.#retryAtMs = failure === undefined ? clock.monotonicMs() + next - now : this.#backOff();
-    return { pending, problem };
+    return { pending, problem, next };
   }
 
   async #drop(batch: readonly Pending[]): Promise<undefined> {
@@ -233,9 +272,13 @@ export class Revoker {
         else records.put(revocations, username, { ...before, attempts, nextAttemptAt, error });
       }
     });
-    for (const [{ holder }, leaseId] of batch.filter(([, name]) => errors[name] === undefined)) {
+    for (const [holder, leaseId] of batch.filter(([, name]) => errors[name] === undefined)) {
       this.counts.dropped += 1;
-      services.trail.record("DropLease", { SecretId: target.arn, leaseId, holder });
+      services.trail.record("DropLease", {
+        SecretId: target.arn,
+        leaseId,
+        holder: holderText(holder),
+      });
     }
   }
 
@@ -246,4 +289,8 @@ export class Revoker {
       this.#store.deps.services.clock.monotonicMs() + Math.min(30_000, 500 * 2 ** this.#failures)
     );
   }
+}
+
+function leaseOf([{ principals, person }, username]: Pending): Lease {
+  return { username, principals, person, state: "revoking" };
 }

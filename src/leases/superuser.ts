@@ -148,12 +148,17 @@ export class SuperuserSession {
   }
 }
 
+export function isSameServer(one: SecretMembers, other: SecretMembers): boolean {
+  return ["host", "port"].every((field) => String(one[field]) === String(other[field]));
+}
+
 /** During its rotation, or after a failover, the valid password may have another label. */
 async function connect(deps: LeaseDeps, definition: LeaseDefinition, signal: AbortSignal) {
   let rejection: RotationError | undefined;
+  let first: SecretMembers | undefined;
   for (const label of [currentLabel, pendingLabel, previousLabel]) {
     const members = await superuserFields(deps, definition, label);
-    if (members === undefined) continue;
+    if (members === undefined || !isSameServer((first ??= members), members)) continue;
     const engine = deps.engineFor(requireText(members, "engine"));
     const login = loginFrom(members, engine);
     const session = await logIn(engine, login, signal);

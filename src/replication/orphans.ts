@@ -53,10 +53,7 @@ export function orphansOf(
   { successor, now }: { readonly successor: Successor; readonly now: EpochMs },
 ): readonly RecordWrite[] {
   const { arn, name, placement = firstPlacement(arn) } = secret;
-  // A former primary goes on writing periods until it learns of the failover. No one wrote those.
-  if (isLeased(secret) && secret.changedAt === [...secret.versions.values()].at(-1)?.createdAt) {
-    return [];
-  }
+  if (isLeased(secret) && lostOnlyPeriods(secret, placement, successor)) return [];
   const versions = (isLeased(secret) ? [] : [...secret.versions]).flatMap(
     ([versionId, version]): RecordWrite[] => {
       const { written = placement, createdAt } = version;
@@ -88,6 +85,21 @@ export function orphansOf(
     policy: view.resourcePolicy(name),
   });
   return [...versions, settings];
+}
+
+/** A former primary goes on writing periods until it learns of the failover. No one wrote those. */
+function lostOnlyPeriods(
+  secret: SecretRecord,
+  placement: Placement,
+  successor: Successor,
+): boolean {
+  const periods = new Set([...secret.versions.values()].map(({ written }) => written?.generation));
+  let { generation } = placement;
+  while (periods.has(generation)) generation -= 1;
+  return (
+    generation < placement.generation &&
+    isKnownTo(successor.placement, { ...placement, generation })
+  );
 }
 
 /** Whether the primary once had the version and lost it in a restore, rather than by pruning. */

@@ -101,6 +101,8 @@ describe("a leased secret", function () {
     const value = { secretId, secretString: "{}", clientRequestToken: token(2) };
     await assertRefused(call("PutSecretValue", value), "secret_leased");
     await assertRefused(call("UpdateSecret", value), "secret_leased");
+    const key = { secretId, kmsKeyId: "alias/aws/secretsmanager", clientRequestToken: token(2) };
+    await assertRefused(call("UpdateSecret", key), "secret_leased");
     await region.assertLogins();
   });
 
@@ -117,12 +119,52 @@ describe("a leased secret", function () {
     await call("UpdateLeasedSecret", { secretId }, await region.user("dba", ["*"], "*"));
     await region.read(web);
     await call("Offboard", { who: "user/dba" });
+    await region.pass(0);
+    assert.match((await list()).problem ?? "", /user\/dba, may no longer read/);
     await region.pass(2 * periodMs);
     await region.assertLogins();
     await assertRefused(region.read(web), "lease_unavailable");
-    assert.match((await list()).problem ?? "", /user\/dba, may no longer read/);
     await call("UpdateLeasedSecret", { secretId });
     await region.assertLogins(await region.read(web));
+  });
+
+  it("cannot be moved to another server through an earlier version of a superuser", async function () {
+    await using other = await postgresServer(this);
+    await query(other, "CREATE ROLE app");
+    const [own, wrong] = [
+      { ...other.place, ...other.superuser },
+      { ...server.place, ...server.superuser, password: "wrong" },
+    ];
+    const move = () => call("UpdateLeasedSecret", { secretId, superuser: "own" });
+    await call("CreateSecret", {
+      name: "own",
+      secretString: JSON.stringify(own),
+      clientRequestToken: token(1),
+    });
+    await assert.rejects(move(), /host and port/);
+    await call("PutSecretValue", {
+      secretId: "own",
+      secretString: JSON.stringify(wrong),
+      clientRequestToken: token(2),
+    });
+    await assertRefused(move(), "lease_check_failed");
+  });
+
+  it("reports a stuck revocation only to those who revoke that holder", async () => {
+    const [{ username }] = [await region.read(web), await region.read(batch)];
+    await query(server, `CREATE TABLE busy (); ALTER TABLE busy OWNER TO ${username}`);
+    const locker = await connect(server, server.superuser);
+    await locker.query("BEGIN; LOCK busy");
+    const isStuck = async (who: string) => (await call("Offboard", { who })).hasStuckLeases;
+    const results = [
+      await isStuck("user/web"),
+      await isStuck("user/batch"),
+      await isStuck("user/web"),
+    ];
+    await locker.end();
+    await region.pass(60_000);
+    assert.deepEqual(results, [true, false, true]);
+    await region.assertLogins();
   });
 
   it("is not purged while the database has its users", async () => {

@@ -65,6 +65,8 @@ describe("leased logins on a bad day", function () {
   before(async function () {
     server = await postgresServer(this);
     cleanups.push(() => server[Symbol.asyncDispose](), proxy.close.bind(proxy));
+    // Without TLS, which would hide the statements from the proxy, the server must use SCRAM.
+    await query(server, "ALTER USER postgres PASSWORD 'root'");
     await query(server, "CREATE ROLE app; GRANT ALL ON SCHEMA public TO app; CREATE USER hf_own");
     await once(proxy.listen(0, "127.0.0.1"), "listening");
     await launch(new TestRegion());

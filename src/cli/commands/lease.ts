@@ -2,7 +2,6 @@
 import { Option, type Command } from "commander";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
 import { leaseService, parseLeaseVersion } from "../../contract/leases.ts";
-import { describeIfAllowed } from "../../contract/skip-leased.ts";
 import { command, secretArgument, wholeNumber } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
@@ -113,10 +112,6 @@ async function list(
 ): Promise<Output> {
   if (secretId !== undefined) {
     const { json } = reply("ListLeasesResponse", await leasesOf(client, secretId));
-    const { primaryRegion } = (await describeIfAllowed(client, secretId)) ?? {};
-    if (primaryRegion !== undefined && primaryRegion !== (await client.status()).region) {
-      printWarning(replicaWarning(secretId, primaryRegion), self);
-    }
     return { json: { Leases: [], ...json }, columns: ["Leases", ...leaseFields] };
   }
   const { results, gaps } = await forEachLeased(client, undefined, async (Secret) => {
@@ -125,7 +120,11 @@ async function list(
     return leases.map((lease) => ({ Secret, ...reply("DatabaseLease", lease).json }));
   });
   for (const gap of gaps) printWarning(gap, self);
-  return { json: { Leases: results.flat() }, columns: ["Leases", "Secret", ...leaseFields] };
+  return {
+    json: { Leases: results.flat() },
+    columns: ["Leases", "Secret", ...leaseFields],
+    isFailure: results.length === 0 && gaps.length > 0,
+  };
 }
 
 function checkSelection(

@@ -19,7 +19,7 @@ export const leaseErrors = {
   lease_limit: error<{ limit: number }>(
     limitExceeded,
     ({ limit }) =>
-      `This secret has ${limit} holders in this period. Raise the limit with "holdfast lease update --max".`,
+      `This secret has reached its limit of holders in this period (${limit}). Raise the limit with "holdfast lease update --max".`,
   ),
   leases_remain: error(
     invalidState,

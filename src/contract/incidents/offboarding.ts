@@ -191,8 +191,8 @@ const createdKinds: Readonly<Record<string, string>> = {
   BindIdentity: "binding",
   CreateBackup: "backup",
   RotateSecret: "rotation",
-  CreateLeasedSecret: "leased secret",
-  UpdateLeasedSecret: "leased secret",
+  CreateLeasedSecret: "leased secret (take it over with lease update)",
+  UpdateLeasedSecret: "leased secret (take it over with lease update)",
 };
 
 async function creations(

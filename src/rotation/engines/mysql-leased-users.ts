@@ -91,7 +91,11 @@ export class MysqlLeasedUsers implements LeasedUsers {
 
   async drop(_role: string, usernames: readonly string[]): Promise<Record<string, string>> {
     if (usernames.length === 0) return {};
-    await this.#prepare();
+    await this.#prepare().catch(async (error: unknown) => {
+      // A read-only server can still end sessions.
+      await this.#endSessions(new UserRemoval(), usernames);
+      throw error;
+    });
     const removal = new UserRemoval();
     const users = await this.#users(`User ${this.#among(usernames)}`);
     const lock = (accounts: string): string => `ALTER USER IF EXISTS ${accounts} ACCOUNT LOCK`;
@@ -156,6 +160,19 @@ export class MysqlLeasedUsers implements LeasedUsers {
 
   /** These objects cannot be reassigned. They need their definer, even if it is locked. */
   async #keepDefiners(removal: UserRemoval, users: readonly string[]): Promise<void> {
+    // information_schema silently omits the objects on which the session has no privilege.
+    const global = (await this.#select("SHOW GRANTS"))
+      .filter((line) => line.includes(" ON *.* "))
+      .join();
+    if (
+      !global.includes("ALL PRIVILEGES") &&
+      !["SELECT", "TRIGGER", "EVENT"].every((each) => global.includes(each))
+    ) {
+      removal.fail(
+        users,
+        "Cannot see the objects that it defines without SELECT, TRIGGER and EVENT on *.*.",
+      );
+    }
     const definers = await this.#select(
       "/*M! SET STATEMENT max_statement_time = 0 FOR */ " +
         ["VIEWS", "ROUTINES", "TRIGGERS", "EVENTS"]
@@ -165,7 +182,7 @@ export class MysqlLeasedUsers implements LeasedUsers {
     removal.fail(
       users.filter((username) => definers.includes(`${username}@%`)),
       "The user is locked, but is the DEFINER of a view, routine, trigger or event, which would " +
-        "stop working without it. Recreate that object with another DEFINER.",
+        "stop working without it. Find it in information_schema, and recreate it with another DEFINER.",
     );
   }
 

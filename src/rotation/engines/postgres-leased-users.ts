@@ -6,6 +6,7 @@ import type { PostgresClient } from "./postgres-client.ts";
 import { roleOf, transactionSettings, untimed, verifierMaker } from "./postgres-roles.ts";
 import { maxWaitMs, problemOf, untilNone, UserRemoval } from "./user-removal.ts";
 
+type Owners = readonly [dbname: string | null, owners: string[]][];
 type ConnectTo = (dbname: string) => Promise<PostgresClient>;
 
 /** Logins past the LOGIN check: they hold their database's lock, but are not listed yet. */
@@ -96,11 +97,18 @@ export class PostgresLeasedUsers implements LeasedUsers {
     if (starting.length > 0) {
       removal.fail(users, "A session that may be the user's is still starting.");
     }
-    await this.#reassign(removal, role, users);
+    const owners = await this.#reassign(removal, role, users);
     await removal.run(users, (batch, waitMs) =>
       commit(client, waitMs, [`DROP ROLE IF EXISTS ${batch.map(client.name).join(", ")}`]),
     );
-    return Object.fromEntries(removal.problems);
+    const problems = [...removal.problems].map(([user, problem]) => {
+      const where = owners
+        .filter(([, names]) => names.includes(user))
+        .map(([dbname]) => quoted(dbname ?? this.#login.dbname ?? "postgres"));
+      const advice = ` If this lasts, run as a superuser in ${where.join(" and ")}: REASSIGN OWNED BY ${user} TO ${client.name(role)}; DROP OWNED BY ${user}.`;
+      return [user, where.length === 0 ? problem : problem + advice] as const;
+    });
+    return Object.fromEntries(problems);
   }
 
   /** Waits only for those that are starting now, and returns those that did not finish. */
@@ -124,7 +132,7 @@ export class PostgresLeasedUsers implements LeasedUsers {
   }
 
   /** REASSIGN OWNED covers only the current database and shared objects. */
-  async #reassign(removal: UserRemoval, role: string, users: readonly string[]): Promise<void> {
+  async #reassign(removal: UserRemoval, role: string, users: readonly string[]): Promise<Owners> {
     const { name } = this.#client;
     const databases = (await untimed(
       this.#client,
@@ -133,7 +141,7 @@ export class PostgresLeasedUsers implements LeasedUsers {
         LEFT JOIN pg_database ON pg_database.oid = dbid
         WHERE refclassid = 'pg_authid'::regclass AND rolname = ${this.#anyOf(users)}
         GROUP BY datname`,
-    )) as readonly [dbname: string | null, owners: string[]][];
+    )) as Owners;
     for (const [dbname, owners] of databases) {
       await removal.run(owners, async (batch, waitMs) => {
         const names = batch.map(name).join(", ");
@@ -146,6 +154,7 @@ export class PostgresLeasedUsers implements LeasedUsers {
         await commit(other ?? this.#client, waitMs, await this.#asMemberOf(batch, statements));
       });
     }
+    return databases;
   }
 
   /** Lends the privileges of `roles` to an administrator with only CREATEROLE, for `statements`. */

@@ -132,7 +132,8 @@ export const updateSecret: Handler<"UpdateSecret"> = async (call, request) => {
   const found = findOwnSecret(call, request.secretId);
   const { name, arn } = found;
   using value = takeValue(request);
-  if (value !== undefined) requireNotLeased(found);
+  // Disabling a key must not stop revocation, which needs the stored settings.
+  if ((value ?? request.kmsKeyId) !== undefined) requireNotLeased(found);
   const reply = await planUntilApplied(call, () => {
     const secret = asItIs(call, found);
     const chosen =

@@ -187,7 +187,7 @@ for (const [release, attribute] of [
       const owner = await connect(one);
       await owner("SET ROLE NONE", "CREATE TABLE shop.busy ()");
       await admin("BEGIN", "LOCK shop.busy");
-      assert.match((await dropBoth())[one.username] ?? "", /lock timeout/);
+      assert.match((await dropBoth())[one.username] ?? "", /lock timeout.*REASSIGN OWNED/);
       assert.deepEqual(await leased.list(prefix), [one.username]);
       await assert.rejects(owner("SELECT 1"));
       await leased.create(role, [one]);
@@ -277,6 +277,23 @@ for (const [title, start] of [
       await admin("GRANT PROCESS ON *.* TO manager");
       assert.match((await dropBoth(await leasedAs(manager)))[one.username] ?? "", /not owner/);
       assert.deepEqual(await leased.list(prefix), [one.username]);
+    });
+
+    it("keeps a user whose objects it cannot see", async () => {
+      await admin(
+        "CREATE USER blind IDENTIFIED BY 'managing'",
+        "GRANT CREATE USER, PROCESS ON *.* TO blind",
+        "GRANT SELECT ON mysql.* TO blind",
+      );
+      const blind = await leasedAs({ ...manager, username: "blind" });
+      assert.match((await dropBoth(blind))[one.username] ?? "", /Cannot see the objects/);
+    });
+
+    it("ends sessions on a read-only server", async () => {
+      const session = await connect(one);
+      await admin("SET GLOBAL read_only = 1");
+      await assert.rejects(dropBoth().finally(() => admin("SET GLOBAL read_only = 0")));
+      await assert.rejects(session("SELECT 1"));
     });
 
     it("ends the session of a user that is already dropped", async () => {
