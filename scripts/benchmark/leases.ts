@@ -184,7 +184,12 @@ async function measureBacklog({ region, client, database, holders }: Bench): Pro
 
 async function read(holder: LeanGrpc | undefined, name: string): Promise<void> {
   const path = "/holdfast.v1.SecretsManager/GetSecretValue";
-  assert.equal((await holder?.call(path, textField(1, name)))?.status, 0);
+  // Like any client, it retries UNAVAILABLE (14).
+  await until(`${name} is read`, async () => {
+    const status = (await holder?.call(path, textField(1, name)))?.status;
+    if (status !== 14) assert.equal(status, 0);
+    return status === 0;
+  });
 }
 
 async function rowsOf({ place, superuser }: PostgresServer, statement: string): Promise<number> {
