@@ -145,15 +145,17 @@ export class Leases implements LeasePort {
     const revoked = [...(await store.revoke(matches, prefix))];
     const unfinished = (problem: string) => ({ revoked, problem, pending: revoked.length });
     if (isOnHold(deps.group.view)) {
-      return unfinished('They are dropped after "holdfast cluster resume".');
+      return unfinished(
+        'Repeat this after "holdfast cluster resume", which finds the logins that are newer than the backup.',
+      );
     }
     const finish = async (): Promise<Progress> => {
       const isUnknown = !revoker.hasSwept || (prefix !== undefined && revoked.length === 0);
       const first = await revoker.pass({ sweep: sweep || isUnknown, awaited: matches });
-      if (!revoker.hasSwept) {
+      if (first.problem !== undefined && !revoker.hasSwept) {
         return {
           ...first,
-          problem: `${first.problem ?? ""} Repeat this once that is fixed: the database may have users that this region does not know.`,
+          problem: `${first.problem} Repeat this once that is fixed: the database may have users that this region does not know.`,
         };
       }
       // A holder may have a new login by now. Only the users that the sweep found are meant.

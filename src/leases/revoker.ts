@@ -4,7 +4,6 @@ import type { Lease, LeaseRevocation } from "../generated/record-types.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { isReplica } from "../secrets/placement.ts";
 import { expiryIn, holderText, isLeasedName } from "../services/leases/lease-names.ts";
-import { mayHaveUsers } from "../services/leases/read-lease.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { holderLookup, leaverTest } from "./holders.ts";
 import { requireSameTime } from "./issuer.ts";
@@ -60,8 +59,9 @@ export class Revoker {
     const store = this.#store;
     const { group, clock } = store.deps.services;
     const { secret } = store;
-    if (secret.deletion !== undefined && !mayHaveUsers(group.view, secret)) return;
     const role = JSON.stringify([secret.deletion, isReplica(secret), group.leadership()]);
+    // Each leader looks once more: after a restore, the database may have newer users.
+    if (role === this.#role && this.#isCleared()) return;
     if (role !== this.#role) [this.#role, this.#sweepAtMs, this.hasSwept] = [role, 0, false];
     const state = `${group.view.counters().recordRevision ?? 0} ${role}`;
     const hasChanged = state !== this.#checked;
@@ -108,24 +108,33 @@ export class Revoker {
 
   /** `cleared`: the deletion after which no user is left. */
   async #report(stuck: string | undefined, cleared: SecretRecord["deletion"]): Promise<void> {
-    const {
-      prefix,
-      secret,
-      deps: { services },
-    } = this.#store;
-    const range = { table: leases.name, prefix, after: undefined, limit: 1 };
-    const [first] = await services.group.view.records(range);
-    const isOverdue =
-      secret.deletion !== undefined || expiryIn(first?.id ?? "") < services.clock.now();
-    const isStuck = stuck !== undefined || (isOverdue && this.#sweepProblem !== undefined);
+    const { secret } = this.#store;
+    if (stuck === undefined && this.#isCleared()) return;
+    const isStuck =
+      stuck !== undefined || (this.#sweepProblem !== undefined && (await this.#isOverdue()));
     const problem = [stuck, this.#sweepProblem, this.#creatorProblem(), this.#issueProblem].find(
       Boolean,
     );
     await this.#store.report({
       problem,
       isStuck,
-      clearedFor: cleared?.requestedAt ?? this.#store.status?.clearedFor,
+      clearedFor: isReplica(secret) ? undefined : cleared?.requestedAt,
     });
+  }
+
+  async #isOverdue(): Promise<boolean> {
+    const { prefix, secret, deps } = this.#store;
+    const range = { table: leases.name, prefix, after: undefined, limit: 1 };
+    const [first] = await deps.services.group.view.records(range);
+    return secret.deletion !== undefined || expiryIn(first?.id ?? "") < deps.services.clock.now();
+  }
+
+  #isCleared(): boolean {
+    const {
+      secret: { deletion },
+      status,
+    } = this.#store;
+    return deletion !== undefined && status?.clearedFor === deletion.requestedAt;
   }
 
   #creatorProblem(): string | undefined {
@@ -153,7 +162,7 @@ export class Revoker {
     const intervalMs = Math.min(maxSweepMs, definition.periodSeconds * 250);
     this.#sweepAtMs = services.clock.monotonicMs() + intervalMs;
     this.#sweepProblem = undefined;
-    if (isReplica(store.secret)) return this.#forgetExpired();
+    if (isReplica(store.secret)) return this.#forgetLogins();
     // Read before the listing, so that each of these users must be in it.
     const missing = new Set<string>();
     for await (const [lease] of store.leases()) {
@@ -186,12 +195,12 @@ export class Revoker {
     }
   }
 
-  /** The primary region sweeps the database. */
-  async #forgetExpired(): Promise<undefined> {
+  /** A replica does not learn of revocations, so its logins may be dead after a failback. */
+  async #forgetLogins(): Promise<undefined> {
     const store = this.#store;
-    const now = store.deps.services.clock.now();
     this.counts.active = 0;
-    for await (const batch of inBatches(store.leases(), ([, id]) => expiryIn(id) <= now)) {
+    this.#issueProblem = undefined;
+    for await (const batch of inBatches(store.leases())) {
       await store.change((records) => {
         for (const [, id] of batch) records.remove(leases, id);
       });

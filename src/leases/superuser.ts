@@ -66,14 +66,14 @@ export interface Database {
   readonly signal: AbortSignal;
 }
 
-const times = { idleMs: 2_000, lifeMs: 30_000, workMs: 30_000, closeMs: 2_000 };
+const times = { idleMs: 2_000, turnMs: 1_000, lifeMs: 30_000, workMs: 30_000, closeMs: 2_000 };
 
 export class SuperuserSession {
   readonly #deps: LeaseDeps;
   readonly #slots: Slots;
   readonly #turns = new Serial();
   #stop = new AbortController();
-  #open: { database: Database; session: Session; untilMs: number; arn: string } | undefined;
+  #open: { database: Database; session: Session; sinceMs: number; arn: string } | undefined;
   #idle: NodeJS.Timeout | undefined;
   #isClosed = false;
 
@@ -90,7 +90,8 @@ export class SuperuserSession {
   ): Promise<Result> {
     return this.#turns.run(async () => {
       clearTimeout(this.#idle);
-      const { arn, untilMs = 0 } = this.#open ?? {};
+      const { arn, sinceMs = 0 } = this.#open ?? {};
+      const untilMs = sinceMs + (this.#slots.isWanted ? times.turnMs : times.lifeMs);
       const isReused = arn === definition.masterarn && performance.now() < untilMs;
       if (!isReused) await this.#end();
       try {
@@ -124,7 +125,7 @@ export class SuperuserSession {
       if (this.#isClosed) throw new RotationError("transport", "The node is stopping.");
       this.#open ??= {
         ...(await connect(this.#deps, definition, this.#stop.signal)),
-        untilMs: performance.now() + times.lifeMs,
+        sinceMs: performance.now(),
         arn: definition.masterarn,
       };
       return await work(this.#open.database);

@@ -76,7 +76,7 @@ function stateOf({ state = "", error }: DatabaseLease): ReactNode {
 function report({ revoked = 0, pending = 0, problem }: ResponseOf<"RevokeLeases">): void {
   if (pending === 0 && problem === undefined) notify(`Revoked ${plural(revoked, "login")}.`);
   else {
-    notifyError(new Error(`Some logins may still work. Holdfast keeps trying. ${problem ?? ""}`));
+    notifyError(new Error(`Some logins may still work. ${problem ?? ""}`));
   }
 }
 

@@ -90,7 +90,7 @@ export function withoutBlanks(value: ByteString): ByteString {
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
 /** Of a string: its UTF-8. */
-export function byteString(value: string | Uint8Array): ByteString {
+function byteString(value: string | Uint8Array): ByteString {
   const bytes = typeof value === "string" ? encoder.encode(value) : value;
   return String.fromCharCode.apply(undefined, bytes as unknown as number[]);
 }

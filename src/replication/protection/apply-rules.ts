@@ -1,6 +1,7 @@
 // Reconciles the replicas in one region with the protection rules for it. A sweep visits every
 // secret; between sweeps only changed secrets are visited. No progress is persisted, because a new
 // leader starts with a sweep.
+import { isLeased } from "../../secrets/owning-service.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import type { KnownRegion, StoredRule } from "../../generated/record-types.ts";
 import type { PlacementChange } from "../../secrets/commands/place-secret.ts";
@@ -124,9 +125,9 @@ async function allDependencies(
 ): Promise<Set<string>> {
   const dependencies = new Set<string>();
   if (rules.length === 0) return dependencies;
-  const isRotated = (secret: SecretRecord): boolean =>
-    secret.rotation !== undefined && isMatched(rules, secret);
-  for await (const secret of sharedSecrets(call.deps.group.view, isRotated, call.caller)) {
+  const mayDepend = (secret: SecretRecord): boolean =>
+    (secret.rotation !== undefined || isLeased(secret)) && isMatched(rules, secret);
+  for await (const secret of sharedSecrets(call.deps.group.view, mayDepend, call.caller)) {
     for (const name of dependenciesOf(call, secret)) dependencies.add(name);
   }
   return dependencies;
