@@ -3,10 +3,10 @@ import { lazy, type ReactNode } from "react";
 import { Route, Routes } from "react-router";
 import { useCan } from "../ui/can.ts";
 import { PermittedPage } from "../ui/page.tsx";
-import { DeletedSecrets } from "./deleted.tsx";
 import { SecretList } from "./list.tsx";
 
 const Create = lazy(async () => ({ default: (await import("./create.tsx")).CreateSecret }));
+const Deleted = lazy(async () => ({ default: (await import("./deleted.tsx")).DeletedSecrets }));
 const Import = lazy(async () => ({ default: (await import("./import.tsx")).ImportSecrets }));
 
 export function Screen(): ReactNode {
@@ -38,7 +38,7 @@ export function Screen(): ReactNode {
         path="deleted"
         element={
           <PermittedPage title="Deleted secrets" if={mayList} to="list secrets">
-            <DeletedSecrets />
+            <Deleted />
           </PermittedPage>
         }
       />
