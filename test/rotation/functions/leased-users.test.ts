@@ -264,12 +264,21 @@ for (const [title, start] of [
     before(async function () {
       server = await start(this);
     });
-    onEveryServer({}, ["GRANT ALL ON shop.* TO $role"]);
+    // The privileges that the manual lists.
+    onEveryServer({ ...manager, username: "lessor" }, [
+      "GRANT ALL ON shop.* TO $role",
+      "CREATE USER lessor IDENTIFIED BY 'managing'",
+      "GRANT CREATE USER, PROCESS, SELECT, TRIGGER, EVENT ON *.* TO lessor",
+      "GRANT $role TO lessor WITH ADMIN OPTION",
+      ...(title === "MySQL"
+        ? ["GRANT CONNECTION_ADMIN ON *.* TO lessor"]
+        : ["GRANT CONNECTION ADMIN ON *.* TO lessor", "GRANT UPDATE ON mysql.* TO lessor"]),
+    ]);
 
     it("reports sessions that it cannot see or end", async () => {
       await admin(
         "CREATE USER manager IDENTIFIED BY 'managing'",
-        "GRANT CREATE USER, SELECT ON *.* TO manager",
+        "GRANT CREATE USER, SELECT, TRIGGER, EVENT ON *.* TO manager",
       );
       await connect(one);
       assert.match((await dropBoth(await leasedAs(manager)))[one.username] ?? "", /PROCESS/);
