@@ -38,7 +38,7 @@ export interface SecretSource {
 
 /** The clock, randomness and timer of a cache. Tests supply their own. */
 export interface CacheWorld {
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, "monotonicMs"> & Partial<Clock>;
   readonly entropy: Pick<Entropy, "below">;
   /** Ends early when `signal` aborts. */
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
@@ -248,7 +248,7 @@ export class SecretCache implements Disposable {
 
   /** The value to serve: `current`, or the previous period's login until this cache's turn. */
   #choose({ key, waiters }: Reading, current: KeptValue): { value: KeptValue; forMs: number } {
-    const now = this.#world.clock.now();
+    const now = this.#wallTime();
     const held = this.#store.find(key)?.value ?? current;
     const forMs = moveDelayMs(held.facts, current.facts, now, this.#turn);
     const isUrgent = waiters.some(({ cause }) => cause === "requested" || cause === "auth_failure");
@@ -404,7 +404,7 @@ export class SecretCache implements Disposable {
 
   /** By the wall clock, because the monotonic one stops while the machine is suspended. */
   #isValid({ validUntil }: KeptValue): boolean {
-    return this.#world.clock.now() < validUntil;
+    return this.#wallTime() < validUntil;
   }
 
   #lifeMs(): number {
@@ -414,6 +414,10 @@ export class SecretCache implements Disposable {
 
   #random(): number {
     return this.#world.entropy.below(1_000) / 1_000;
+  }
+
+  #wallTime(): number {
+    return this.#world.clock.now?.() ?? systemClock.now();
   }
 
   #now(): number {

@@ -5,7 +5,7 @@ import type {
   GetSecretValueRequest,
   GetSecretValueResponse,
 } from "../generated/public-contract.ts";
-import { systemClock } from "../base/clock.ts";
+import { systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { LruCache } from "../base/lru-cache.ts";
 import { codeOf, isOutage } from "./call-errors.ts";
@@ -24,7 +24,7 @@ const minRecheckMs = 5_000;
 export class SeenVersions {
   readonly #seen = new LruCache<string, Seen>(maxCached);
   readonly #onKept: (message: string) => void;
-  readonly #clock: CacheWorld["clock"];
+  readonly #clock: Clock;
   readonly #turn: number;
   /** When each leased login needs another read, in epoch milliseconds. */
   readonly #dueAt = new Map<string, number>();
@@ -32,7 +32,10 @@ export class SeenVersions {
   /** `onKept` is called once for a version in use that the region lacks, or that has expired. */
   constructor(
     onKept: (message: string) => void,
-    { clock, entropy }: Omit<CacheWorld, "wait"> = { clock: systemClock, entropy: systemEntropy },
+    { clock, entropy }: Pick<CacheWorld, "entropy"> & { readonly clock: Clock } = {
+      clock: systemClock,
+      entropy: systemEntropy,
+    },
   ) {
     this.#onKept = onKept;
     this.#clock = clock;
