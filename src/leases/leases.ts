@@ -15,7 +15,7 @@ import { BackgroundJob, jobCall, minIntervalMs, onLeader } from "../services/bac
 import { changeRecords } from "../services/change-records.ts";
 import type { LeasePort } from "../services/deps.ts";
 import { hashOfSecret, type Holder } from "../services/leases/lease-names.ts";
-import { leaseUnavailable } from "../services/leases/read-lease.ts";
+import { leaseUnavailable, mayHaveUsers } from "../services/leases/read-lease.ts";
 import type { OperationCall } from "../services/operation-call.ts";
 import { findOwnSecret } from "../services/secrets/find-secret.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
@@ -175,14 +175,14 @@ export class Leases implements LeasePort {
 
   readonly offboard: LeasePort["offboard"] = async (caller, who, { dryRun }) => {
     const matches = (lease: Lease): boolean => isHeldBy(who, lease);
-    const secrets = (await this.#leasedSecrets()).filter((each) => !isReplica(each));
+    const secrets = (await this.#leasedSecrets()).filter((each) =>
+      mayHaveUsers(this.deps.services.group.view, each),
+    );
     const results = secrets.map(async (secret) => {
       const { store } = this.of(secret);
       const held: string[] = [];
       for await (const [lease] of store.leases()) if (matches(lease)) held.push(lease.username);
-      if (dryRun || (secret.deletion && held.length === 0)) {
-        return { revoked: held, problem: undefined };
-      }
+      if (dryRun) return { revoked: held, problem: undefined };
       return this.revoke(caller, secret, { matches, sweep: false }).catch((error: unknown) => ({
         revoked: held,
         problem: problemOf(error),

@@ -167,6 +167,14 @@ describe("a leased secret", function () {
     await region.assertLogins();
   });
 
+  it("tells offboarding of a login that its deletion has not dropped yet", async () => {
+    await region.read(web);
+    region.isDown = true;
+    await call("DeleteSecret", { secretId });
+    await region.pass(0);
+    assert.equal((await call("Offboard", { who: "user/web" })).hasStuckLeases, true);
+  });
+
   it("is not purged while the database has its users", async () => {
     await region.read(web);
     const purge = () => call("DeleteSecret", { secretId, forceDeleteWithoutRecovery: true });
