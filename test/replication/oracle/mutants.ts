@@ -20,7 +20,7 @@ export const mutants: readonly Mutant[] = [
     find: "rebuilt: isShared && isEmpty",
     replace: "rebuilt: false",
     seed: 4,
-    finding: /the failback does not complete|databaseUsers/,
+    finding: /the failback does not complete/,
   },
   {
     name: "a failback overlooks new secrets",
@@ -59,7 +59,16 @@ export async function differencesWith(
   try {
     const oracle = (await load("oracle.js")) as { judge: typeof judge };
     const script = (await load("script.js")) as { scriptOf: typeof scriptOf };
-    return (await oracle.judge(script.scriptOf(seed))).differences;
+    // A lease check ends the run, and would hide the finding that another mutant is there for.
+    const entries = script
+      .scriptOf(seed)
+      .filter(
+        (entry) =>
+          mutant.file.startsWith("src/leases/") ||
+          entry.kind !== "step" ||
+          entry.state !== "leases",
+      );
+    return (await oracle.judge(entries)).differences;
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
