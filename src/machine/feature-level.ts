@@ -40,6 +40,8 @@ export const since = {
   /** Replacing the CA bundle of a linked region. */
   caRotation: 14,
   leases: 14,
+  /** History entries that are derived from versions. */
+  derivedHistory: 14,
   /** Takeovers, copies of other regions' rules, and torn (partly replicated) atomic batches. */
   recovery: 14,
 } as const;

@@ -2,14 +2,12 @@
 // values. Apply records it for commands that name their author, which they do from feature level
 // 13. From level 14, a replica stores the entries of its primary region instead of its own.
 //
-// A secret's newest entries are in one head record, so most writes cost one more row. Full chunks
-// move to a ring buffer. Records are JSON lines, so a write appends without parsing other entries.
+// history-records.ts has the stored form.
 // All of this is part of apply: changing a format or a limit needs a new feature level.
-import { concat, textOf, utf8 } from "../base/bytes.ts";
+import { textOf, utf8 } from "../base/bytes.ts";
 import type { EpochMs } from "../base/ids.ts";
 import { isEmptied } from "../secrets/commands/delete-secret.ts";
 import type {
-  History,
   HistoryEntry,
   HistoryUpdate,
   LabelChange,
@@ -20,33 +18,24 @@ import type { SecretRecord, Tag } from "../secrets/secret.ts";
 import { addedVersions } from "../secrets/versions.ts";
 import type { Command, Envelope } from "./command.ts";
 import { since, dataFeatureLevel } from "./feature-level.ts";
-import { enqueue, journalRow, type QueuedRecord, nextPosition } from "./journal.ts";
-import type { FoundRecord, RecordPlace } from "./record-place.ts";
+import {
+  appendedRows,
+  canOpen,
+  closingRows,
+  emptyHead,
+  firstEntryIn,
+  headOf,
+  historyOf,
+  isDerivable,
+  removalRows,
+} from "./history-records.ts";
+import { enqueue, type QueuedRecord, nextPosition } from "./journal.ts";
+import type { FoundRecord } from "./record-place.ts";
 import type { RowChange, StateView } from "./state-view.ts";
 import { personOf, type Principal } from "../access/principal.ts";
 import { receiptTable } from "./change-secrets.ts";
 
-interface HistoryHead {
-  /** No change after this time is missing. */
-  readonly since: number;
-  /** The secret's `changedAt` when this was written. A mismatch reveals an unrecorded change. */
-  readonly changedAt: number;
-  /** How many chunks were ever moved to the ring. */
-  readonly chunks: number;
-  readonly count: number;
-  /** The newest `count` entries, one per line. */
-  readonly lines: Uint8Array;
-}
-
 export const purgedTable = "journal-purged";
-export const historyTable = "journal-history";
-const chunkEntries = 4;
-const ringChunks = 25;
-/** The maximum number of entries retained for one secret. */
-export const maxEntries = (ringChunks + 1) * chunkEntries;
-
-const headPlace = (name: string): RecordPlace => ({ table: historyTable, id: name });
-const chunkPlace = (name: string, chunk: number) => headPlace(`${name} ${chunk % ringChunks}`);
 
 const onManySecrets: ReadonlySet<Command["kind"]> = new Set([
   "change_secrets",
@@ -99,7 +88,7 @@ export function parseAuthor(
   return { principal: by.slice(0, space), person: by.slice(space + 1) };
 }
 
-type Stamp = Pick<HistoryEntry, "at" | "by" | "latest" | "batch">;
+type Stamp = Pick<HistoryEntry, "at" | "by" | "latest" | "batch" | "earliest">;
 
 /** The history rows for `changes`, which are not in `view` yet. `at` is state time. */
 export function recordHistory(
@@ -108,16 +97,52 @@ export function recordHistory(
   { command, author: by, clockAt }: Envelope,
   at: EpochMs,
 ): readonly RowChange[] {
-  if (by === undefined) return [];
-  const dates = clockAt === undefined ? { at, by } : { at: clockAt, by, latest: at };
-  const stamp = { ...dates, batch: batchOf(view, command) };
+  if (by === undefined) return unrecordedRows(view, changes, command);
+  const latest = clockAt === undefined ? undefined : at;
+  const stamp = { at: clockAt ?? at, by, latest, batch: batchOf(view, command) };
+  const transitions = transitionsOf(view, changes);
+  const isWrite = command.kind === "put_secret_value" || command.kind === "update_secret";
+  return isWrite
+    ? writeRows(view, transitions, stamp)
+    : changeRows(view, transitions, command, stamp);
+}
+
+/** A change without an author must not pass for a write by the author of an open head. */
+function unrecordedRows(
+  view: StateView,
+  changes: readonly RowChange[],
+  { kind }: Command,
+): readonly RowChange[] {
+  // These keep the IDs, dates and order of the versions.
+  if (kind === "note_accesses" || kind === "rewrap_data_keys") return [];
+  return transitionsOf(view, changes).flatMap(({ before, ended }) => {
+    const secret = before ?? ended;
+    return secret === undefined ? [] : closingRows(view, secret);
+  });
+}
+
+type Transitions = ReturnType<typeof transitionsOf>;
+
+/** For a command that changes at most one existing secret, and may append a version to it. */
+function writeRows(view: StateView, [only]: Transitions, stamp: Stamp): readonly RowChange[] {
+  if (only?.before === undefined || only.after === undefined) return [];
+  const change = { before: only.before, after: only.after, hasNewPolicy: only.hasNewPolicy };
+  const entry = entryOf(view, change, stamp);
+  return isDerivable(view, change, entry) ? [] : entryRows(view, change, entry);
+}
+
+function changeRows(
+  view: StateView,
+  transitions: Transitions,
+  command: Command,
+  stamp: Stamp,
+): readonly RowChange[] {
   const placed = command.kind === "place_secrets" ? command.secrets : [];
   const updates = new Map(placed.map(({ name, history }) => [name, history]));
-  const transitions = transitionsOf(view, changes);
   const rows: RowChange[] = [];
   const purged: QueuedRecord[] = [];
   const lastPolicies: QueuedRecord[] = [];
-  for (const { name, ended, after, ...transition } of transitions) {
+  for (const { name, ended, before, after, hasNewPolicy } of transitions) {
     const update = updates.get(name);
     purged.push(...purgedRecords(view, { name, ended, update }, stamp));
     if (ended !== undefined) {
@@ -125,9 +150,13 @@ export function recordHistory(
       rows.push(...removalRows(view, name));
     }
     if (after === undefined) continue;
-    const change = { ...transition, after };
+    const change = { before, after, hasNewPolicy };
     const dated = updates.has(name) && !update ? placedStamp(view, change, stamp) : stamp;
-    rows.push(...(update ? updateRows(view, change, update) : entryRows(view, change, dated)));
+    rows.push(
+      ...(update
+        ? updateRows(view, change, update)
+        : entryRows(view, change, entryOf(view, change, dated))),
+    );
   }
   return rows.concat(
     enqueue(view, purgedTable, purged),
@@ -143,7 +172,7 @@ function batchOf(view: StateView, command: Command): number | undefined {
 /** Each changed secret before and after. `ended` is one that was removed or replaced. */
 function transitionsOf(view: StateView, changes: readonly RowChange[]) {
   const policies = new Map(
-    changes.flatMap((row) => (row.row === "policy" ? [[row.name, row.policy]] : [])),
+    changes.filter((row) => row.row === "policy").map(({ name, policy }) => [name, policy]),
   );
   return changes
     .filter((change) => change.row === "secret")
@@ -159,11 +188,7 @@ function transitionsOf(view: StateView, changes: readonly RowChange[]) {
  * Dates the entry for a replicated document that arrived without its history. The entry gets the
  * time of the document's last change and, if it may cover several changes, `earliest`.
  */
-function placedStamp(
-  view: StateView,
-  { before, after }: Transition,
-  stamp: Stamp,
-): Stamp & Pick<HistoryEntry, "earliest"> {
+function placedStamp(view: StateView, { before, after }: Transition, stamp: Stamp): Stamp {
   if (before?.placement === undefined || after.placement === undefined) return stamp;
   if (!isShared(view)) return stamp;
   const next = { ...before.placement, generation: before.placement.generation + 1 };
@@ -179,103 +204,11 @@ function existing(secret: SecretRecord | undefined): SecretRecord | undefined {
   return secret === undefined || isEmptied(secret) ? undefined : secret;
 }
 
-const noLines = new Uint8Array();
-const newline = 0x0a;
-
-function lineOf(content: unknown): Uint8Array {
-  return Buffer.from(`${JSON.stringify(content)}\n`);
-}
-
-function parseLines(lines: Uint8Array | undefined): unknown[] {
-  const texts = (textOf(lines ?? noLines) ?? "").split("\n").slice(0, -1);
-  return texts.map((text): unknown => JSON.parse(text));
-}
-
-/** The rows that append `entries`: any full chunks, then the head, whose first line is metadata. */
-function appendedRows(
-  { name, changedAt }: SecretRecord,
-  head: HistoryHead,
-  entries: readonly HistoryEntry[],
-): readonly RowChange[] {
-  const rows: RowChange[] = [];
-  let { chunks, count } = head;
-  let lines = [head.lines];
-  for (const entry of entries) {
-    if (count >= chunkEntries) {
-      rows.push(journalRow(chunkPlace(name, chunks), concat(lines)));
-      [chunks, count, lines] = [chunks + 1, 0, []];
-    }
-    lines.push(lineOf(entry));
-    count += 1;
-  }
-  const numbers = lineOf([head.since, changedAt, chunks, count]);
-  return [...rows, journalRow(headPlace(name), concat([numbers, ...lines]))];
-}
-
-function decodeHead(content: Uint8Array): HistoryHead {
-  const end = content.indexOf(newline) + 1;
-  const [numbers] = parseLines(content.subarray(0, end)) as [[number, number, number, number]];
-  const [since, changedAt, chunks, count] = numbers;
-  return { since, changedAt, chunks, count, lines: content.subarray(end) };
-}
-
-function emptyHead(since: number): HistoryHead {
-  return { since, changedAt: since, chunks: 0, count: 0, lines: noLines };
-}
-
-function headOf(view: Pick<StateView, "record">, { name, changedAt }: SecretRecord): HistoryHead {
-  const stored = view.record(headPlace(name));
-  if (stored === undefined) return emptyHead(changedAt);
-  const head = decodeHead(stored.content);
-  return head.changedAt === changedAt ? head : { ...head, since: changedAt };
-}
-
-export function historyOf(view: Pick<StateView, "record">, secret: SecretRecord): History {
-  return historyReader(view, secret)(() => false);
-}
-
-/** Reads backward from the newest entry, and stops at the first that `isKnown`, excluding it. */
-export type HistoryReader = (
-  isKnown: (entry: HistoryEntry) => boolean,
-) => History & { readonly isTail: boolean };
-
-/** Captures the current head, so that a later read excludes entries added in the meantime. */
-export function historyReader(
-  view: Pick<StateView, "record">,
-  secret: SecretRecord,
-): HistoryReader {
-  const { since, chunks, lines } = headOf(view, secret);
-  return (isKnown) => {
-    const first = chunks === 0 ? 0 : Math.max(0, headOf(view, secret).chunks - ringChunks);
-    const entries: HistoryEntry[] = [];
-    for (let chunk = chunks; chunk >= Math.min(first, chunks); chunk -= 1) {
-      const stored =
-        chunk === chunks ? lines : view.record(chunkPlace(secret.name, chunk))?.content;
-      const parsed = parseLines(stored) as HistoryEntry[];
-      const known = parsed.findLastIndex(isKnown);
-      entries.unshift(...parsed.slice(known + 1));
-      if (known !== -1) return { since, entries, isTail: true };
-    }
-    // Entries that the ring overwrote may be as recent as the oldest one that remains.
-    const kept = first > 0 ? (entries[0]?.at ?? 0) : 0;
-    return { since: Math.max(since, kept), entries, isTail: false };
-  };
-}
-
-export function newestEntry(
-  view: Pick<StateView, "record">,
-  secret: SecretRecord,
-): HistoryEntry | undefined {
-  return parseLines(headOf(view, secret).lines).at(-1) as HistoryEntry | undefined;
-}
-
 /** The secret's name and creator's ARN, if this `historyTable` record holds the creation entry. */
-export function creatorIn({ id, content }: FoundRecord): [name: string, by: string] | undefined {
-  // Secret names contain no spaces, so an ID with a space belongs to a chunk.
-  const lines = id.includes(" ") ? content : decodeHead(content).lines;
-  const [first] = parseLines(lines) as HistoryEntry[];
+export function creatorIn(record: FoundRecord): [name: string, by: string] | undefined {
+  const first = firstEntryIn(record);
   if (first?.changes[0] !== "created" || first.by === "") return undefined;
-  return [id.replace(/ \d+$/, ""), parseAuthor(first.by).principal ?? ""];
+  return [record.id.replace(/ \d+$/, ""), parseAuthor(first.by).principal ?? ""];
 }
 
 interface Transition {
@@ -284,14 +217,18 @@ interface Transition {
   readonly hasNewPolicy: boolean;
 }
 
-function entryRows(view: StateView, transition: Transition, stamp: Stamp): readonly RowChange[] {
-  const { before, after } = transition;
-  const entry = entryOf(transition, stamp);
-  if (entry.changes.length === 0 && before?.changedAt === after.changedAt) return [];
+function entryRows(
+  view: StateView,
+  { before, after }: Transition,
+  entry: HistoryEntry,
+): readonly RowChange[] {
+  if (entry.changes.length === 0 && before?.changedAt === after.changedAt) {
+    return closingRows(view, before);
+  }
   const head = before === undefined ? emptyHead(0) : headOf(view, before);
   if (entry.changes.length === 0) return appendedRows(after, head, []);
-  const generation = after.placement && isShared(view) ? after.placement.generation : undefined;
-  return appendedRows(after, head, [{ ...entry, generation }]);
+  const isOpen = canOpen(entry, after) && dataFeatureLevel(view) >= since.derivedHistory;
+  return appendedRows(after, head, [entry], isOpen ? after.versions.size : undefined);
 }
 
 function updateRows(
@@ -307,7 +244,7 @@ function updateRows(
   return appendedRows(after, { ...head, since: Math.max(head.since, since) }, entries);
 }
 
-function entryOf(transition: Transition, stamp: Stamp): HistoryEntry {
+function entryOf(view: StateView, transition: Transition, stamp: Stamp): HistoryEntry {
   const { before, after, hasNewPolicy } = transition;
   const versions = addedVersions(before?.versions, after.versions);
   const labels = differences(before?.labels ?? new Map<string, string>(), after.labels).map(
@@ -326,12 +263,21 @@ function entryOf(transition: Transition, stamp: Stamp): HistoryEntry {
       ? ["created"]
       : [...wordsOf(has), ...wordsOf(settingsChanged(before, after))];
   return {
-    ...stamp,
+    at: stamp.at,
+    by: stamp.by,
+    latest: stamp.latest,
+    batch: stamp.batch,
+    earliest: stamp.earliest,
     changes,
     versions: unlessEmpty(versions),
     labels: unlessEmpty(labels),
     tagKeys: unlessEmpty(tagKeys),
+    generation: generationOf(view, after),
   };
+}
+
+function generationOf(view: StateView, { placement }: SecretRecord): number | undefined {
+  return placement && isShared(view) ? placement.generation : undefined;
 }
 
 function settingsChanged(before: SecretRecord, after: SecretRecord): Record<string, boolean> {
@@ -374,16 +320,6 @@ function differences(
 ): string[] {
   const keys = new Set([...one.keys(), ...other.keys()]);
   return [...keys].filter((key) => one.get(key) !== other.get(key)).sort();
-}
-
-function removalRows(view: StateView, name: string): readonly RowChange[] {
-  const stored = view.record(headPlace(name));
-  if (stored === undefined) return [];
-  const ring = Array.from(
-    { length: Math.min(decodeHead(stored.content).chunks, ringChunks) },
-    (_, at) => chunkPlace(name, at),
-  );
-  return [headPlace(name), ...ring].map((place) => journalRow(place, undefined));
 }
 
 interface Ending {

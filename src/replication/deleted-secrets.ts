@@ -1,7 +1,8 @@
 // A permanent deletion wins over a backup. Regions record deletions in the history of secrets, so a
 // region restored from an earlier backup learns of the deletion from a region that kept running.
 import { arnSuffix, storedSecretArn } from "../base/arn.ts";
-import { decodePurged, purgedTable, newestEntry } from "../machine/history.ts";
+import { decodePurged, purgedTable } from "../machine/history.ts";
+import { newestEntry } from "../machine/history-records.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import { emptied } from "../secrets/commands/delete-secret.ts";
 import type { PlacementChange } from "../secrets/commands/place-secret.ts";

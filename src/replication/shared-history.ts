@@ -5,14 +5,13 @@
 import { arnIn } from "../base/arn.ts";
 import { digestOf } from "../crypto/digest.ts";
 import { supports } from "../machine/feature-level.ts";
+import { decodePurged, purgedTable } from "../machine/history.ts";
 import {
-  decodePurged,
   historyOf,
   maxEntries,
   newestEntry,
-  purgedTable,
   type HistoryReader,
-} from "../machine/history.ts";
+} from "../machine/history-records.ts";
 import type { QueryView, StateView } from "../machine/state-view.ts";
 import { isEmptied } from "../secrets/commands/delete-secret.ts";
 import type { PlacedSecret } from "../secrets/commands/place-secret.ts";

@@ -53,7 +53,7 @@ const target = targetWith(
   ),
 );
 
-function versionOf(versionId: string, content: string): NewVersion {
+export function versionOf(versionId: string, content: string): NewVersion {
   const fingerprint = utf8(content);
   const value = { kind: "string", sealedValue: fingerprint, sealedDataKey: utf8("key") } as const;
   return { versionId, keyRef: "key#1", fingerprint, value };

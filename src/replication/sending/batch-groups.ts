@@ -1,7 +1,8 @@
 // A replica region must apply an atomic batch completely or not at all. Secrets that are connected
 // by unreplicated atomic batches form a group, which is read from one state and sent together.
 import { receiptTable } from "../../machine/change-secrets.ts";
-import { historyReader, purgingBatch } from "../../machine/history.ts";
+import { purgingBatch } from "../../machine/history.ts";
+import { historyReader } from "../../machine/history-records.ts";
 import { queuedAt } from "../../machine/journal.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { HistoryEntry } from "../../secrets/history-entry.ts";

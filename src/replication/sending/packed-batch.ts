@@ -1,5 +1,5 @@
 // Fills one replication batch from the offered secrets, keeping each `BatchGroup` together.
-import type { HistoryReader } from "../../machine/history.ts";
+import type { HistoryReader } from "../../machine/history-records.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
 import { requireKeyring } from "../../services/deps.ts";
 import type { OperationCall } from "../../services/operation-call.ts";

@@ -3,7 +3,7 @@
 import type { ClusterId } from "../../base/ids.ts";
 import type { LinkKeys } from "../../crypto/curve-keys.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
-import { historyReader } from "../../machine/history.ts";
+import { historyReader } from "../../machine/history-records.ts";
 import type { IndexedName, IndexPlace, StateView } from "../../machine/state-view.ts";
 import { owedTerm } from "../../secrets/queries/index-entries.ts";
 import { replicaKeyId } from "../../secrets/placement.ts";

@@ -2,7 +2,8 @@
 // value.
 import { epochMs } from "../../base/ids.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
-import { decodePurged, historyOf, purgedTable, parseAuthor } from "../../machine/history.ts";
+import { decodePurged, purgedTable, parseAuthor } from "../../machine/history.ts";
+import { historyOf } from "../../machine/history-records.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { isEmptied } from "../../secrets/commands/delete-secret.ts";
 import type { HistoryEntry, PurgedSecret } from "../../secrets/history-entry.ts";

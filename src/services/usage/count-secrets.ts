@@ -3,7 +3,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { supports } from "../../machine/feature-level.ts";
-import { creatorIn, historyTable } from "../../machine/history.ts";
+import { creatorIn } from "../../machine/history.ts";
+import { historyTable } from "../../machine/history-records.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { changeRecords } from "../change-records.ts";
