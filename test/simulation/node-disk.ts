@@ -369,6 +369,10 @@ function viewOf(rows: Rows): DatabaseView {
     get: (key) => rows.get(keyText(key))?.[1],
     scan: (range) => iterate(within(rows, range)),
     pages: (range) => iterate([within(rows, range)]),
+    async *visit(range, visit) {
+      for (const [key, value] of within(rows, range)) visit(key, value);
+      yield;
+    },
     narrow: () => undefined,
     close: () => Promise.resolve(),
   };

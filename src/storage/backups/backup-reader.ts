@@ -3,7 +3,7 @@
 import { createHash, type Hash } from "node:crypto";
 import { hasSameBytes } from "../../base/bytes.ts";
 import { dataLevelOf, ownFeatureLevel, preReleaseReason } from "../../machine/feature-level.ts";
-import { unpackRows, type SnapshotRow, StateTally } from "../snapshots/snapshot-rows.ts";
+import { RowCounts, unpackRows, type SnapshotRow, StateTally } from "../snapshots/snapshot-rows.ts";
 import { rowKindOf } from "../codecs/keys.ts";
 import { decodeMember } from "../codecs/member-fields.ts";
 import {
@@ -44,9 +44,9 @@ export async function checkBackup(
   onRow: (row: SnapshotRow) => void = () => undefined,
 ): Promise<{ readonly header: BackupHeader } & BackupCounts> {
   const reading = await readBackup(source);
-  const tally = new StateTally();
+  const tally = new RowCounts();
   for await (const row of reading.rows()) {
-    tally.add(row);
+    tally.count(row.key);
     onRow(row);
   }
   const { rowCount, secretCount, valueCount } = tally;

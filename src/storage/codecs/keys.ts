@@ -209,7 +209,10 @@ export function statePrefix(generation: number): Uint8Array {
 /** The full database key of a state row. */
 export function stateKey(generation: number, row: KeyText | Uint8Array): Uint8Array {
   if (typeof row === "string") return keyBytes(row, statePrefix(generation));
-  const key = withGeneration(stateTag, generation, row.length);
+  // A small array of its own would be moved out of V8's heap for the checksum.
+  const key = Buffer.allocUnsafe(generationPrefix + row.length);
+  key[0] = stateTag;
+  setU32(key, 1, generation);
   key.set(row, generationPrefix);
   return key;
 }

@@ -2,6 +2,7 @@
 // the simulator can substitute its own disk.
 import { Level } from "level";
 import { CorruptionError } from "../codecs/corruption.ts";
+import type { RowVisitor } from "./table-scan.ts";
 import { KeptView } from "./point-in-time-view.ts";
 import type { KeyRange } from "../codecs/keys.ts";
 import { CompactionThread } from "./compaction-thread.ts";
@@ -54,6 +55,8 @@ export interface DatabaseView {
   scan(range: KeyRange): AsyncIterable<Row>;
   /** Like `scan`, but in pages: awaiting each row costs more than verifying it. */
   pages(range: KeyRange): AsyncIterable<readonly Row[]>;
+  /** Like `scan`, but allocates no buffers for the rows. Yields after each slice of the range. */
+  visit(range: KeyRange, visit: RowVisitor): AsyncIterable<void>;
   /** Promises that only `scope` will be read from now on, so rows outside it need not be saved. */
   narrow(scope: KeyRange): void;
   close(): Promise<void>;
@@ -245,7 +248,8 @@ class LevelDatabase implements Database {
   }
 
   view(): DatabaseView {
-    const view: KeptView = new KeptView(this, { onClosed: () => this.#views.delete(view) });
+    const files = { folder: this.#path, lock: this.#turns };
+    const view: KeptView = new KeptView(this, { files, onClosed: () => this.#views.delete(view) });
     view.afterWrite(this.#underWay);
     this.#views.add(view);
     return view;

@@ -6,6 +6,9 @@ export class UnexpectedEndError extends Error {
   override readonly name = "UnexpectedEndError";
 }
 
+/** LevelDB ends each key in a table with 8 bytes: the type, then the sequence number. */
+export const suffixLength = 8;
+
 export class ByteReader {
   readonly #bytes: Uint8Array;
   #offset = 0;

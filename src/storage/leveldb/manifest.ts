@@ -4,7 +4,7 @@
 import { existsSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ByteReader, UnexpectedEndError } from "./encoding.ts";
+import { ByteReader, suffixLength, UnexpectedEndError } from "./encoding.ts";
 import { damagedFile } from "../codecs/corruption.ts";
 import { readRecordFile } from "./record-file.ts";
 
@@ -12,6 +12,9 @@ export interface LiveTable {
   readonly fileName: string;
   /** In bytes, as it was when LevelDB finished it. */
   readonly length: number;
+  /** Its lowest and highest keys. */
+  readonly first: Uint8Array;
+  readonly last: Uint8Array;
 }
 
 export interface Manifest {
@@ -53,7 +56,7 @@ export function numberedFile(number: number, extension: "ldb" | "log"): string {
 }
 
 interface Edited {
-  readonly tables: Map<number, number>;
+  readonly tables: Map<number, LiveTable>;
   /**
    * By tag. A manifest that `CURRENT` names has the three required numbers in its first records.
    */
@@ -72,13 +75,7 @@ function manifestOf(path: string, records: readonly Uint8Array[]): Manifest {
   const logNumber = numbers.get(tags.logNumber);
   const isWhole = numbers.has(tags.nextFileNumber) && numbers.has(tags.lastSequence);
   if (logNumber === undefined || !isWhole) throw damagedFile(path, "the manifest is truncated");
-  return {
-    tables: [...tables].map(([number, length]) => ({
-      fileName: numberedFile(number, "ldb"),
-      length,
-    })),
-    logNumber,
-  };
+  return { tables: [...tables.values()], logNumber };
 }
 
 const tags = {
@@ -123,10 +120,13 @@ function applyEdit(edited: Edited, record: Uint8Array): void {
   }
 }
 
-function addTable(tables: Map<number, number>, reader: ByteReader): void {
+function addTable(tables: Map<number, LiveTable>, reader: ByteReader): void {
   reader.varint();
   const number = reader.varint();
-  tables.set(number, reader.varint());
-  reader.prefixed();
-  reader.prefixed();
+  tables.set(number, {
+    fileName: numberedFile(number, "ldb"),
+    length: reader.varint(),
+    first: reader.prefixed().subarray(0, -suffixLength),
+    last: reader.prefixed().subarray(0, -suffixLength),
+  });
 }

@@ -9,7 +9,10 @@ import {
   type KeyText,
   type KeyTextRange,
 } from "../codecs/keys.ts";
-import type { Change, DatabaseView, Row } from "./database.ts";
+import type { Change, DatabaseView, ReadWriteLock, Row } from "./database.ts";
+import { readManifest, type LiveTable } from "./manifest.ts";
+import { isUnreadable, TableScan, type RowVisitor } from "./table-scan.ts";
+import { logFiles, visitLoggedKeys } from "./write-ahead-log.ts";
 
 /** A view's memory limit, and the overhead that is counted for each saved row. */
 const maxKeptBytes = 256 * 1024 * 1024;
@@ -27,8 +30,21 @@ export interface LiveRows {
   next(range: KeyRange): Promise<readonly Row[]>;
 }
 
+/** The database's directory, and the lock that its writes hold. */
+interface LiveFiles {
+  readonly folder: string;
+  readonly lock: Pick<ReadWriteLock, "read">;
+}
+
+interface ViewOptions {
+  readonly files?: LiveFiles;
+  readonly maxBytes?: number;
+  readonly onClosed: () => void;
+}
+
 export class KeptView implements DatabaseView {
   readonly #live: LiveRows;
+  readonly #files: LiveFiles | undefined;
   readonly #maxBytes: number;
   readonly #onClosed: () => void;
   /** The value that each changed key had when the view was taken; `undefined` if it had none. */
@@ -39,11 +55,9 @@ export class KeptView implements DatabaseView {
   #scope: KeyTextRange | undefined;
   #isClosed = false;
 
-  constructor(
-    live: LiveRows,
-    { maxBytes = maxKeptBytes, onClosed }: { maxBytes?: number; onClosed: () => void },
-  ) {
+  constructor(live: LiveRows, { files, maxBytes = maxKeptBytes, onClosed }: ViewOptions) {
     this.#live = live;
+    this.#files = files;
     this.#maxBytes = maxBytes;
     this.#onClosed = onClosed;
   }
@@ -91,6 +105,41 @@ export class KeptView implements DatabaseView {
       }
     } finally {
       await settled;
+    }
+  }
+
+  /** LevelDB reads what the files do not yield: it may have it in memory, or reports the damage. */
+  async *visit(range: KeyRange, visit: RowVisitor): AsyncGenerator<void> {
+    const gte = this.#files ? yield* this.#visitTables(this.#files, range, visit) : range.gte;
+    for await (const page of this.pages({ gte, lt: range.lt })) {
+      for (const [key, value] of page) visit(key, value);
+      yield;
+    }
+  }
+
+  /** Starts a new pass whenever a compaction ends one. Returns the start of what is left. */
+  async *#visitTables(
+    files: LiveFiles,
+    { gte, lt }: KeyRange,
+    visit: RowVisitor,
+  ): AsyncGenerator<void, Uint8Array> {
+    const { folder } = files;
+    const get = this.get.bind(this);
+    const logged = await loggedKeys(files, textsOf({ gte, lt })).catch(unlessUnreadable);
+    for (let from = gte; ;) {
+      const tables = await tablesIn(folder).catch(unlessUnreadable);
+      if (logged === undefined || tables === undefined) return from;
+      this.#requireWhole();
+      // Later writes are in none of these tables.
+      const range = { gte: from, lt };
+      const exceptions = logged
+        .within(textsOf(range))
+        .filter((key) => !this.#former.has(key))
+        .concat(this.#changed.within(textsOf(range)))
+        .sort();
+      const rest = yield* new TableScan({ folder, tables, range, exceptions, get, visit }).run();
+      if (rest === lt || rest === from) return rest;
+      from = rest;
     }
   }
 
@@ -163,6 +212,34 @@ export class KeptView implements DatabaseView {
     }
     return former.concat(rows.slice(taken));
   }
+}
+
+async function tablesIn(folder: string): Promise<readonly LiveTable[] | undefined> {
+  return (await readManifest(folder))?.tables;
+}
+
+/** The keys of the range that may not be in a table yet. Undefined if there are no tables. */
+async function loggedKeys(
+  { folder, lock }: LiveFiles,
+  { gte, lt }: KeyTextRange,
+): Promise<SortedKeys | undefined> {
+  const manifest = await readManifest(folder);
+  if (manifest === undefined || manifest.tables.length === 0) return undefined;
+  const distinct = new Set<KeyText>();
+  // Between two writes, an incomplete record is damage.
+  for (const file of await lock.read(() => logFiles(folder, manifest.logNumber))) {
+    await visitLoggedKeys(file, (key) => {
+      const text = keyText(key);
+      if (text >= gte && text < lt) distinct.add(text);
+    });
+  }
+  const keys = new SortedKeys();
+  for (const key of distinct) keys.add(key);
+  return keys;
+}
+
+function unlessUnreadable(error: unknown): undefined {
+  if (!isUnreadable(error)) throw error;
 }
 
 function textsOf({ gte, lt }: KeyRange): KeyTextRange {

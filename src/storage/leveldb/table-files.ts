@@ -4,15 +4,15 @@
 import { open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { concat } from "../../base/bytes.ts";
-import { ByteReader, UnexpectedEndError, maskedCrc32c } from "./encoding.ts";
+import { ByteReader, suffixLength, UnexpectedEndError, maskedCrc32c } from "./encoding.ts";
 import { damagedFile } from "../codecs/corruption.ts";
 import type { LiveTable } from "./manifest.ts";
 
-const footerLength = 48;
+export const footerLength = 48;
 /** After every block: its compression type, and a checksum over the block and that type. */
 const trailerLength = 5;
 
-interface BlockHandle {
+export interface BlockHandle {
   readonly offset: number;
   readonly length: number;
 }
@@ -86,9 +86,8 @@ export interface TableRow {
   readonly value: Uint8Array;
 }
 
-/** The type of a put. LevelDB ends each key with 8 bytes: the type, then the sequence number. */
-const putKind = 1;
-const suffixLength = 8;
+/** The type of a put, in a key's suffix. */
+export const putKind = 1;
 
 /**
  * The newest write of `key` in a verified table; `undefined` if there is none or it is a deletion.
@@ -166,7 +165,7 @@ function blockAt(bytes: Uint8Array, { offset, length }: BlockHandle): Uint8Array
   return bytes.subarray(offset, offset + length);
 }
 
-function handleFrom(reader: ByteReader): BlockHandle {
+export function handleFrom(reader: ByteReader): BlockHandle {
   return { offset: reader.varint(), length: reader.varint() };
 }
 
@@ -183,7 +182,9 @@ function* handlesIn(block: Uint8Array): Generator<BlockHandle> {
 }
 
 /** A block's keys and values. Each key omits the prefix that it shares with the previous one. */
-function* rowsIn(block: Uint8Array): Generator<readonly [key: Uint8Array, value: Uint8Array]> {
+export function* rowsIn(
+  block: Uint8Array,
+): Generator<readonly [key: Uint8Array, value: Uint8Array]> {
   const reader = rowReader(block);
   let key: Uint8Array = new Uint8Array();
   while (!reader.isAtEnd) {
@@ -196,7 +197,7 @@ function* rowsIn(block: Uint8Array): Generator<readonly [key: Uint8Array, value:
 }
 
 /** Reads a block up to the list of restarts at its end. */
-function rowReader(block: Uint8Array): ByteReader {
+export function rowReader(block: Uint8Array): ByteReader {
   if (block.length < 4) throw new UnexpectedEndError("Cannot read a block: it is too short");
   const view = new DataView(block.buffer, block.byteOffset, block.byteLength);
   const restarts = view.getUint32(block.length - 4, true);

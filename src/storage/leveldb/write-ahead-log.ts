@@ -3,10 +3,11 @@
 // database with an intact copy.
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { hasSameBytes } from "../../base/bytes.ts";
 import { ByteReader, UnexpectedEndError } from "./encoding.ts";
 import { damagedFile, type CorruptionError } from "../codecs/corruption.ts";
-import { readRecordFile, type Damage } from "./record-file.ts";
+import { readRecordFile, recordFileSteps, type Damage } from "./record-file.ts";
 import { numberedFile } from "./manifest.ts";
 
 export interface WrittenAhead {
@@ -78,17 +79,55 @@ export function lastWritten(
 }
 
 function writtenIn(batch: Uint8Array, wanted: Uint8Array): Uint8Array | undefined {
-  const reader = new ByteReader(batch.subarray(batchHeaderLength));
   let last: Uint8Array | undefined;
+  forEachChange(batch, (key, value) => {
+    if (hasSameBytes(key, wanted)) last = value ?? last;
+  });
+  return last;
+}
+
+/** The value of a deletion is undefined. */
+function forEachChange(
+  batch: Uint8Array,
+  visit: (key: Uint8Array, value: Uint8Array | undefined) => void,
+): void {
+  const reader = new ByteReader(batch.subarray(batchHeaderLength));
   while (!reader.isAtEnd) {
     const tag = reader.varint();
-    const key = reader.prefixed();
-    if (tag === changeTags.del) continue;
-    if (tag !== changeTags.put) {
+    if (tag !== changeTags.put && tag !== changeTags.del) {
       throw new UnexpectedEndError("Cannot read a batch: it contains an unknown tag");
     }
-    const value = reader.prefixed();
-    if (hasSameBytes(key, wanted)) last = value;
+    visit(reader.prefixed(), tag === changeTags.put ? reader.prefixed() : undefined);
   }
-  return last;
+}
+
+/** The logs from number `first` on. Throws `CorruptionError` if that one is missing. */
+export async function logFiles(databasePath: string, first: number): Promise<readonly Buffer[]> {
+  const paths = await liveLogs(databasePath, first);
+  requireNamed(join(databasePath, numberedFile(first, "log")), first, paths);
+  return Promise.all(paths.map((path) => readFile(path)));
+}
+
+/** The event loop turns after this many bytes of a log. */
+const turnBytes = 256 * 1024;
+
+/** Visits the key of every change in a log. Throws `UnexpectedEndError` for any damage. */
+export async function visitLoggedKeys(
+  file: Uint8Array,
+  visit: (key: Uint8Array) => void,
+): Promise<void> {
+  let bytes = 0;
+  const isTurnOver = (more: number): boolean => {
+    bytes = (bytes % turnBytes) + more;
+    return bytes >= turnBytes;
+  };
+  const steps = recordFileSteps(file);
+  let step = steps.next();
+  for (; step.done !== true; step = steps.next()) if (isTurnOver(step.value)) await nextTurn();
+  const { records, damage } = step.value;
+  if (damage !== undefined) throw new UnexpectedEndError(`Cannot read a log: ${damage.found}`);
+  for (const batch of records) {
+    forEachChange(batch, visit);
+    if (isTurnOver(batch.length)) await nextTurn();
+  }
 }

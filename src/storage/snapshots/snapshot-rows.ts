@@ -29,45 +29,84 @@ export interface SnapshotRow {
 const lengthBytes = 4;
 const checksumBytes = 4;
 
-export function packRows(rows: readonly SnapshotRow[]): Uint8Array {
-  let length = checksumBytes;
-  for (const { key, payload } of rows) length += 2 * lengthBytes + key.length + payload.length;
-  const chunk = new Uint8Array(length);
-  let offset = checksumBytes;
-  const put = (part: Uint8Array): void => {
-    setU32(chunk, offset, part.length);
-    chunk.set(part, offset + lengthBytes);
-    offset += lengthBytes + part.length;
-  };
-  for (const { key, payload } of rows) {
-    put(key);
-    put(payload);
+/** Copies rows into chunks whose keys and payloads have at most `maxBytes`, or one larger row. */
+export class ChunkPacker {
+  /** The finished chunks. The caller removes them. */
+  readonly chunks: Uint8Array[] = [];
+  readonly #maxBytes: number;
+  #buffer = new Uint8Array(checksumBytes);
+  #length = checksumBytes;
+  #rowBytes = 0;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
   }
-  setU32(chunk, 0, crc32(chunk.subarray(checksumBytes)));
-  return chunk;
+
+  add(key: Uint8Array, payload: Uint8Array): void {
+    const rowBytes = key.length + payload.length;
+    if (this.#rowBytes > 0 && this.#rowBytes + rowBytes > this.#maxBytes) {
+      this.chunks.push(this.finish());
+    }
+    this.#rowBytes += rowBytes;
+    this.#put(key);
+    this.#put(payload);
+  }
+
+  /** Returns the current chunk, and begins another. */
+  finish(): Uint8Array {
+    const chunk = this.#buffer.slice(0, this.#length);
+    setU32(chunk, 0, crc32(chunk.subarray(checksumBytes)));
+    [this.#length, this.#rowBytes] = [checksumBytes, 0];
+    return chunk;
+  }
+
+  #put(part: Uint8Array): void {
+    const end = this.#length + lengthBytes + part.length;
+    if (end > this.#buffer.length) {
+      const former = this.#buffer;
+      this.#buffer = new Uint8Array(2 * end);
+      this.#buffer.set(former);
+    }
+    setU32(this.#buffer, this.#length, part.length);
+    this.#buffer.set(part, this.#length + lengthBytes);
+    this.#length = end;
+  }
+}
+
+export function packRows(rows: readonly SnapshotRow[]): Uint8Array {
+  const packer = new ChunkPacker(Infinity);
+  for (const { key, payload } of rows) packer.add(key, payload);
+  return packer.finish();
 }
 
 /** Throws `MalformedBytesError` for bytes that `packRows` did not make, or that were altered. */
 export function unpackRows(chunk: Uint8Array): readonly SnapshotRow[] {
-  const malformed = new MalformedBytesError("Cannot read a chunk of a snapshot: it is malformed");
-  if (chunk.length < checksumBytes) throw malformed;
-  const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.byteLength);
-  if (view.getUint32(0) !== crc32(chunk.subarray(checksumBytes))) throw malformed;
   const rows: SnapshotRow[] = [];
+  visitRows(chunk, (key, payload) => rows.push({ key, payload }));
+  return rows;
+}
+
+/** Like `unpackRows`, without retaining the rows. It may throw after it has visited some. */
+export function visitRows(
+  chunk: Uint8Array,
+  visit: (key: Uint8Array, payload: Uint8Array) => unknown,
+): void {
+  const { buffer, byteOffset, length } = chunk;
+  if (length < checksumBytes) throw malformed();
+  if (u32At(chunk, 0) !== crc32(chunk.subarray(checksumBytes))) throw malformed();
   let offset = checksumBytes;
   const take = (): Uint8Array => {
-    if (offset + lengthBytes > chunk.length) throw malformed;
-    const end = offset + lengthBytes + view.getUint32(offset);
-    if (end > chunk.length) throw malformed;
-    const part = chunk.subarray(offset + lengthBytes, end);
-    offset = end;
-    return part;
+    const start = offset + lengthBytes;
+    if (start > length) throw malformed();
+    offset = start + u32At(chunk, offset);
+    if (offset > length) throw malformed();
+    return new Uint8Array(buffer, byteOffset + start, offset - start);
   };
-  while (offset < chunk.length) {
-    const key = take();
-    rows.push({ key, payload: take() });
-  }
-  return rows;
+  while (offset < length) visit(take(), take());
+}
+
+function malformed(): MalformedBytesError {
+  return new MalformedBytesError("Cannot read a chunk of a snapshot: it is malformed");
 }
 
 export class RowCounts {
@@ -86,7 +125,7 @@ export class RowCounts {
   }
 
   /** The first byte of the key is enough. */
-  protected count(key: KeyText | Uint8Array): void {
+  count(key: KeyText | Uint8Array): void {
     this.rowCount += 1;
     const kind = rowKindOf(key);
     if (kind === "secret") this.secretCount += 1;

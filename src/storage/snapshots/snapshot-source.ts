@@ -1,12 +1,14 @@
 // A snapshot of the live state: a point-in-time view, read in key order while writes continue. A
 // view yields the same chunks each time it is read, so an interrupted transfer can resume.
+import { widenHeapHeadroom } from "../../base/heap-headroom.ts";
+import { CorruptionError } from "../codecs/corruption.ts";
 import { decodeApplied, decodeHead } from "../codecs/meta-rows.ts";
 import { needRow, readGeneration } from "../state/checked-rows.ts";
 import type { Database, DatabaseView } from "../leveldb/database.ts";
 import { decodeEntry } from "../codecs/entry-codec.ts";
 import { unframe } from "../codecs/frame.ts";
 import { allStateRows, appliedKey, entryKey, headKey, rowOfStateKey } from "../codecs/keys.ts";
-import { type SnapshotMeta, packRows, type SnapshotRow } from "./snapshot-rows.ts";
+import { type SnapshotMeta, ChunkPacker } from "./snapshot-rows.ts";
 
 const chunkBytesMax = 256 * 1024;
 
@@ -62,22 +64,24 @@ export class SnapshotSource implements AsyncDisposable {
 
   /** The packed rows, by default a quarter of a mebibyte at a time. Throws `CorruptionError`. */
   async *chunks(): AsyncGenerator<Uint8Array> {
-    let rows: SnapshotRow[] = [];
-    let sizeBytes = 0;
-    for await (const page of this.#view.pages(allStateRows(this.#generation))) {
-      for (const [key, framed] of page) {
-        const row = { key: rowOfStateKey(key), payload: unframe(key, framed, "a state row") };
-        const rowBytes = row.key.length + row.payload.length;
-        if (rows.length > 0 && sizeBytes + rowBytes > this.#chunkBytes) {
-          yield packRows(rows);
-          rows = [];
-          sizeBytes = 0;
-        }
-        rows.push(row);
-        sizeBytes += rowBytes;
-      }
+    const packer = new ChunkPacker(this.#chunkBytes);
+    let rowCount = 0;
+    const slices = this.#view.visit(allStateRows(this.#generation), (key, framed) => {
+      packer.add(rowOfStateKey(key), unframe(key, framed, "a state row"));
+      rowCount += 1;
+    });
+    for await (const _ of slices) {
+      widenHeapHeadroom();
+      yield* packer.chunks.splice(0);
     }
-    if (rows.length > 0) yield packRows(rows);
+    if (rowCount !== this.meta.rowCount) {
+      throw new CorruptionError(
+        "the state",
+        `found ${rowCount} rows, expected ${this.meta.rowCount}`,
+      );
+    }
+    yield* packer.chunks;
+    if (rowCount > 0) yield packer.finish();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

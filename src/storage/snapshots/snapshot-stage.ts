@@ -1,5 +1,6 @@
 // A snapshot that is being received. Its rows go into a new generation beside the live one, and
 // become the state only when their count and digest match. Received chunks survive a crash.
+import { widenHeapHeadroom } from "../../base/heap-headroom.ts";
 import { assert } from "../../base/assert.ts";
 import type { Change, Database } from "../leveldb/database.ts";
 import { frame, unframe } from "../codecs/frame.ts";
@@ -12,7 +13,7 @@ import {
   stateKey,
   type KeyRange,
 } from "../codecs/keys.ts";
-import { type SnapshotMeta, unpackRows, StateTally } from "./snapshot-rows.ts";
+import { type SnapshotMeta, visitRows, StateTally } from "./snapshot-rows.ts";
 import { decodeStaging, encodeStaging, type Staging } from "../codecs/meta-rows.ts";
 import { emptyDigest, withRow } from "../codecs/state-digest.ts";
 
@@ -77,21 +78,21 @@ export class SnapshotStage {
 
   /** Stages the next chunk; durable when it resolves. Throws `MalformedBytesError`. */
   async add(chunk: Uint8Array): Promise<void> {
-    const rows = unpackRows(chunk);
+    widenHeapHeadroom();
+    const changes: Change[] = [];
     let { digest } = this.#staging;
-    for (const { key, payload } of rows) digest = withRow(digest, key, payload);
+    visitRows(chunk, (key, payload) => {
+      digest = withRow(digest, key, payload);
+      changes.push(put(stateKey(this.generation, key), payload));
+    });
     const staging: Staging = {
       ...this.#staging,
       nextChunk: this.#staging.nextChunk + 1,
       digest,
-      rowCount: this.#staging.rowCount + rows.length,
+      rowCount: this.#staging.rowCount + changes.length,
     };
-    await this.during(() =>
-      this.#database.write([
-        ...rows.map(({ key, payload }) => put(stateKey(staging.generation, key), payload)),
-        put(stagingKey, encodeStaging(staging)),
-      ]),
-    );
+    changes.push(put(stagingKey, encodeStaging(staging)));
+    await this.during(() => this.#database.write(changes));
     this.#staging = staging;
   }
 

@@ -2,19 +2,21 @@
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 import { epochMs, logIndex, term } from "../../../src/base/ids.ts";
 import { applyCommand } from "../../../src/machine/apply.ts";
 import { openDatabase, type Database } from "../../../src/storage/leveldb/database.ts";
 import { MalformedBytesError } from "../../../src/storage/codecs/internal-codec.ts";
-import { allStateRows } from "../../../src/storage/codecs/keys.ts";
+import { allStateRows, firstGeneration } from "../../../src/storage/codecs/keys.ts";
 import type { NodeStore } from "../../../src/storage/node-store.ts";
 import {
   type SnapshotMeta,
   packRows,
   unpackRows,
 } from "../../../src/storage/snapshots/snapshot-rows.ts";
+import { SnapshotSource } from "../../../src/storage/snapshots/snapshot-source.ts";
 import { SnapshotStage } from "../../../src/storage/snapshots/snapshot-stage.ts";
 import { folderInMemory } from "../../support/temporary-folder.ts";
 import { commandAt, entryOf, flush, live, openStore } from "../example-data.ts";
@@ -205,6 +207,29 @@ describe("a snapshot in storage", function () {
     await using reopened = await openStore(other);
     assert.equal(reopened.state.applied.digest, source.meta.digest);
   });
+
+  for (const [fault, finding] of [
+    ["missing", /rows, expected/],
+    ["damaged", /checksum/],
+  ] as const) {
+    it(`is not completed if a row in a table is ${fault}`, async () => {
+      await using folder = await folderInMemory();
+      await takeSnapshot(folder.path);
+      const database = await openDatabase(join(folder.path, "db"));
+      const range = allStateRows(firstGeneration);
+      const [[key, value] = assert.fail()] = await database.page(range, {
+        limit: 1,
+        reverse: true,
+      });
+      const type = fault === "missing" ? "del" : "put";
+      await database.write([{ type, key, value: value.fill(7, -3) }]);
+      await database.shred([range]);
+      await using source = SnapshotSource.open(database, { snapshotId: "one" });
+
+      await assert.rejects(buffer(source.chunks()), { name: "CorruptionError", message: finding });
+      await database.close();
+    });
+  }
 
   it("that was discarded is begun anew, and leaves no row behind", async () => {
     await using folder = await folderInMemory();
