@@ -91,6 +91,7 @@ export class AwsGateway {
   readonly #deps: AwsGatewayDeps;
   readonly #hosts: ReadonlySet<string>;
   readonly #budget: BodyBudget;
+  #endOfTurn: Promise<void> | undefined;
 
   constructor(deps: AwsGatewayDeps) {
     const { hostNames, bodiesBytes: bytes = defaultBodiesBytes } = deps;
@@ -111,6 +112,7 @@ export class AwsGateway {
       accessKeyId: accessKeyIdForm.exec(headers.authorization ?? "")?.[1],
       deadline: Infinity,
     });
+    await this.#withOthers();
     let result: AwsResponse;
     try {
       result = await this.#serve({ http, response, protocol, request, address: origin.sourceIp });
@@ -120,6 +122,19 @@ export class AwsGateway {
     }
     sendResponse(http, response, result, request);
   };
+
+  /**
+   * Resumes all requests that arrive in one turn of the event loop together. They then take each
+   * step one after another, while its code is in the CPU's caches, and most bodies are complete.
+   */
+  #withOthers(): Promise<void> {
+    return (this.#endOfTurn ??= new Promise((resolve) => {
+      setImmediate(() => {
+        this.#endOfTurn = undefined;
+        resolve();
+      });
+    }));
+  }
 
   async #serve(exchange: Exchange): Promise<AwsResponse> {
     const { http, response, protocol, request } = exchange;

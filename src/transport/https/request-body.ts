@@ -81,7 +81,10 @@ export async function readBody(
     return undefined;
   };
   try {
-    await readChunks(request, keep, leftMs);
+    if (request.destroyed) throw new CallerGone();
+    if (request.complete) takeBuffered(request, keep);
+    else await readChunks(request, keep, leftMs);
+    if (request.rawTrailers.length > 0) throw malformedHead("Trailers are not accepted.");
     // Most bodies arrive as one chunk, which is not copied and is zeroed on disposal.
     const whole = chunks.length === 1 ? chunks.pop() : undefined;
     return new HeldBody(whole ?? concat(chunks), () => {
@@ -101,6 +104,15 @@ function tooLarge(limitBytes: number): RefusedError {
 
 /** Returns an error to stop reading. */
 type KeepChunk = (chunk: Uint8Array) => RefusedError | undefined;
+
+function takeBuffered(request: IncomingMessage, keep: KeepChunk): void {
+  // A paused stream would return a joined copy, and the chunks could not be zeroed.
+  request.resume();
+  while (request.readableLength > 0) {
+    const error = keep(request.read() as Uint8Array);
+    if (error !== undefined) throw error;
+  }
+}
 
 async function readChunks(
   request: IncomingMessage,
@@ -122,10 +134,7 @@ async function readChunks(
     };
     if (leftMs !== undefined) timer = setTimeout(onTimeout, leftMs);
     request.on("data", onChunk);
-    request.on("end", () => {
-      if (request.rawTrailers.length > 0) reject(malformedHead("Trailers are not accepted."));
-      else resolve();
-    });
+    request.on("end", resolve);
     // A complete request also emits `close`, after `end`.
     const onGone = (): void => {
       if (!request.readableEnded) reject(new CallerGone());

@@ -3,8 +3,22 @@ import { Socket } from "node:net";
 import { describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { BodyBudget, readBody } from "../../../src/transport/https/request-body.ts";
+import { refusalOf } from "../../services/service-node.ts";
 
 describe("readBody", () => {
+  it("limits and wipes a body that has arrived already", async () => {
+    const pieces = [Buffer.from("hunter"), Buffer.from("2")];
+    const read = (request: IncomingMessage) =>
+      readBody(Object.assign(request, { complete: true }), { limitBytes: 7, budget: budgetOf(9) });
+
+    using body = await read(bodyOf(...pieces));
+
+    assert.equal(Buffer.from(body.bytes).toString(), "hunter2");
+    assert.deepEqual(pieces, [Buffer.alloc(6), Buffer.alloc(1)]);
+    await assert.rejects(read(bodyOf("hunter", "22")), refusalOf("request_too_large"));
+    await assert.rejects(read(bodyOf("x").destroy()), { name: "CallerGone" });
+  });
+
   it("wipes what it read in pieces, and the whole when it is disposed of", async () => {
     const request = new IncomingMessage(new Socket());
     const pieces = [Buffer.from("hunter"), Buffer.from("2")];
