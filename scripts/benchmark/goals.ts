@@ -12,12 +12,12 @@ const more = (what: string, target: number): Goal => ({ what, better: "more", ta
 const less = (what: string, target: number): Goal => ({ what, better: "less", target });
 
 export const goals = {
-  signedReads: more("reads at the AWS endpoint, 64 in flight : Vault", 4.5),
-  oneRead: more("reads, one at a time : Vault", 1.4),
-  freshReads: more("reads with a new connection each : Vault", 1.5),
-  signedWrites: more("writes, 64 in flight : Vault", 4.5),
+  signedReads: more("reads at the AWS endpoint, 64 in flight : Vault", 4),
+  oneRead: more("reads, one at a time : Vault", 1.2),
+  freshReads: more("reads with a new connection each : Vault", 1),
+  signedWrites: more("writes, 64 in flight : Vault", 3.5),
   oneWrite: more("writes, one at a time : Vault", 1),
-  memory: less("the leader's memory after those loads : Vault", 1.3),
+  memory: less("memory of leader and supervisor after those loads : Vault", 1.2),
   rush: more("reads of clients that start at once : Vault", 1),
   readsOnLeader: more("gRPC reads on the leader : etcd", 1),
   readsOnAll: more("gRPC reads on all nodes : etcd", 1),

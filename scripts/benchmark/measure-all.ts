@@ -18,6 +18,7 @@ import { echoName } from "./reached.ts";
 import type { BenchmarkResult } from "./report.ts";
 import { certifiedRun, runs, type Run } from "./runs.ts";
 import type { Subject } from "./subject.ts";
+import { supervisorMemory } from "./supervisor-memory.ts";
 import { VaultRegion } from "./vault-region.ts";
 
 export interface Means {
@@ -114,6 +115,7 @@ async function measureRuns(
       loadedMemory,
       memory: await memoryOf(regions),
       silences: await measureFailures(regions, failures, { workers, secrets, region }),
+      supervisorMemory: vault && (await supervisorMemory(region.home)),
     };
   } finally {
     for (const floor of floors) floor[Symbol.dispose]();

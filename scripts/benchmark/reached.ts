@@ -12,7 +12,7 @@ export function echoName(server: GrpcServer, ofNodes: GrpcServer): string {
 }
 
 export function reachedIn(result: BenchmarkResult): Reached {
-  const { runs, silences, catchUps, loadedMemory, afterOutage } = result;
+  const { runs, silences, catchUps, loadedMemory, supervisorMemory = 0, afterOutage } = result;
   const against = (name: string, other: string): number | undefined => {
     const found = runs.find(({ run }) => run.name === name);
     return found && rateRatio(found, other);
@@ -30,7 +30,10 @@ export function reachedIn(result: BenchmarkResult): Reached {
     freshReads: against(signedRuns.freshReads.name, "vault"),
     signedWrites: against(signedRuns.writes.name, "vault"),
     oneWrite: against(signedRuns.oneWrite.name, "vault"),
-    memory: quotient(loadedMemory["holdfast"]?.[0], loadedMemory["vault"]?.[0]),
+    memory: quotient(
+      loadedMemory["holdfast"]?.map((own) => own + supervisorMemory)[0],
+      loadedMemory["vault"]?.[0],
+    ),
     readsOnLeader: against(runName(reads), "etcd"),
     readsOnAll: against(runName({ ...reads, nodes: "all nodes" }), "etcd"),
     certifiedReads: against(certifiedRun.name, certifiedEtcd),

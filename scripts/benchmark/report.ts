@@ -29,6 +29,8 @@ export interface BenchmarkResult {
   /** The same before the first request, and after the runs beside Vault. */
   readonly idleMemory: BySubject<readonly number[]>;
   readonly loadedMemory: BySubject<readonly number[]>;
+  /** Of the process that `holdfast server` keeps beside a node. Measured only beside Vault. */
+  readonly supervisorMemory?: number | undefined;
   readonly afterOutage?: Reached;
   readonly catchUps?: CatchUps;
   readonly listing?: Listing;
@@ -59,13 +61,20 @@ export function describeResult(result: BenchmarkResult): string {
   ].join("\n\n");
 }
 
-function describeMemory({ idleMemory, loadedMemory, memory }: BenchmarkResult): string {
+function describeMemory({
+  idleMemory,
+  loadedMemory,
+  memory,
+  supervisorMemory,
+}: BenchmarkResult): string {
   const head = ["memory in MiB, the leader first", "idle", "after the AWS runs", "at the end"];
   const table = plainTable(head, 1);
   for (const name of Object.keys(memory)) {
     const moments = [idleMemory, loadedMemory, memory];
     table.push([name, ...moments.map((each) => each[name]?.map(Math.round).join(", "))]);
   }
+  if (supervisorMemory !== undefined)
+    {table.push(["a supervisor", Math.round(supervisorMemory), "", ""]);}
   return table.toString();
 }
 

@@ -1,0 +1,29 @@
+// The benchmark starts its nodes directly. `holdfast server` adds a process, measured here.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { ownMemory } from "./processor-time.ts";
+
+/** By then V8 has released the garbage of the start. */
+const settleMs = 20_000;
+
+/** In MiB, without mapped files. */
+export async function supervisorMemory(home: string): Promise<number> {
+  const program = join(import.meta.dirname, "../../src/cli/main.js");
+  const words = [
+    "server",
+    "dev",
+    "--data-dir",
+    join(home, "dev"),
+    "--advertise",
+    "127.0.0.1:27400",
+  ];
+  const child = spawn(process.execPath, [program, ...words], { stdio: "ignore" });
+  await pause(settleMs);
+  if (child.exitCode !== null) throw new Error(`holdfast ${words.join(" ")} failed.`);
+  const memory = ownMemory(child.pid ?? 0);
+  child.kill();
+  await once(child, "exit");
+  return memory;
+}
