@@ -18,6 +18,7 @@ import { callerOf, type Caller, type Origin } from "../services/authorization/ca
 import {
   respondedWith,
   askedBy,
+  reportOf,
   requestEvent,
   sourceOf,
   type AuditedRequest,
@@ -27,16 +28,22 @@ import {
 } from "./audited-event.ts";
 import { callerNetwork } from "./auth/client-address.ts";
 import { accessRequestIn } from "../services/authorization/authorization.ts";
+import type { ExpectedRead } from "../services/secrets/expected-read.ts";
 
 export interface AuditGateDeps extends EventDeps {
   readonly trail: Pick<AuditTrail, "isWritable" | "record" | "recordFirst" | "miss">;
   readonly clock: Clock;
 }
 
-/** The audit record of a call in progress. Call exactly one of its methods. */
+/** The audit record of a call in progress. End it with either `succeeded` or `failed`. */
 export interface CallRecord {
   /** The caller to run the handler as: it reports which statement allowed the call. */
   readonly caller: Caller;
+  /**
+   * Starts to write the record of the read that `predict` expects, before the handler runs. If the
+   * call ends in any other way, its record supersedes that one.
+   */
+  anticipate(predict: (caller: Caller) => ExpectedRead | undefined): void;
   /** Rejects if the response must be withheld because its record is not on disk. */
   succeeded(response: object): Promise<void>;
   failed(error: unknown): Promise<void>;
@@ -49,7 +56,23 @@ export interface CallRecord {
 const perNetwork = { capacity: 100, perSecond: 1, keys: 10_000 };
 const inTotal = { capacity: 1_000, perSecond: 20, keys: 1 };
 
+/**
+ * A prediction saves waiting but costs CPU time, which is what limits a node with more reads in
+ * progress than this. It also bounds the records that one failed quorum round supersedes.
+ */
+const maxAnticipatedReads = 4;
+
+/** The record of an expected read. */
+interface EarlyRecord {
+  readonly expected: ExpectedRead;
+  readonly allowedBy: string | undefined;
+  readonly eventId: string;
+  readonly durable: Promise<void>;
+}
+
 export class AuditGate {
+  /** For `CallRecord`: the calls between `anticipate` and their end. */
+  readsInProgress = 0;
   readonly #deps: AuditGateDeps;
   readonly #perNetwork = new TokenBuckets(perNetwork);
   readonly #inTotal = new TokenBuckets(inTotal);
@@ -134,6 +157,15 @@ export class AuditGate {
   }
 
   /** For `CallRecord`. */
+  recordEarly(request: AuditedRequest, expected: ExpectedRead): EarlyRecord {
+    const event = requestEvent(this.#deps, request, reportOf(request, expected));
+    const durable = this.#deps.trail.recordFirst(event);
+    // It may reject before the call awaits it, and a superseded record is never awaited.
+    durable.catch(() => undefined);
+    return { expected, allowedBy: request.allowedBy, eventId: event.eventID, durable };
+  }
+
+  /** For `CallRecord`. */
   recordSuccess(
     operation: PublicOperationName,
     request: AuditedRequest,
@@ -206,6 +238,8 @@ class PendingRecord implements CallRecord {
   readonly #operation: PublicOperationName;
   readonly #request: AuditedRequest;
   #allowedBy: string | undefined;
+  #isAnticipated = false;
+  #early: EarlyRecord | undefined;
 
   constructor(
     gate: AuditGate,
@@ -229,15 +263,38 @@ class PendingRecord implements CallRecord {
     );
   }
 
-  succeeded(response: object): Promise<void> {
-    const allowedBy = this.#allowedBy;
-    const request = { ...this.#request, allowedBy, accessRequestId: accessRequestIn(allowedBy) };
-    return this.#gate.recordSuccess(this.#operation, request, response);
+  anticipate(predict: (caller: Caller) => ExpectedRead | undefined): void {
+    this.#isAnticipated = true;
+    this.#gate.readsInProgress += 1;
+    if (this.#gate.readsInProgress > maxAnticipatedReads) return;
+    const expected = predict(this.caller);
+    this.#early = expected && this.#gate.recordEarly(this.#described(this.#allowedBy), expected);
+    this.#allowedBy = undefined;
+  }
+
+  succeeded(response: Partial<ExpectedRead>): Promise<void> {
+    if (this.#isAnticipated) this.#gate.readsInProgress -= 1;
+    const early = this.#early;
+    const isAsRecorded =
+      early !== undefined &&
+      early.expected.arn === response.arn &&
+      early.expected.versionId === response.versionId &&
+      early.allowedBy === this.#allowedBy;
+    if (isAsRecorded) return early.durable;
+    return this.#gate.recordSuccess(this.#operation, this.#described(this.#allowedBy), response);
   }
 
   failed(error: unknown): Promise<void> {
+    if (this.#isAnticipated) this.#gate.readsInProgress -= 1;
+    const { subject } = this.#request;
+    // A search that finds the early record by its ARN must find this one too.
+    if (subject !== undefined) subject.secret ??= this.#early?.expected.arn;
+    return this.#gate.recordFailure(this.#described(undefined), error);
+  }
+
+  #described(allowedBy: string | undefined): AuditedRequest {
     const accessRequestId = accessRequestIn(this.#allowedBy);
-    return this.#gate.recordFailure({ ...this.#request, accessRequestId }, error);
+    return { ...this.#request, allowedBy, accessRequestId, supersedes: this.#early?.eventId };
   }
 }
 

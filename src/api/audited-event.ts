@@ -52,6 +52,8 @@ export interface AuditedRequest extends Origin {
   readonly allowedBy?: string | undefined;
   /** The access request whose grant allowed it, or a part of it. */
   readonly accessRequestId?: string | undefined;
+  /** The `eventID` of an earlier record of this request, whose outcome did not happen. */
+  readonly supersedes?: string | undefined;
   readonly source: EventSource;
   /** The internal service that made the call, for itself or on behalf of `principal`. */
   readonly invokedBy?: EventSource | undefined;
@@ -120,15 +122,15 @@ function timeText(ms: number): string {
 }
 
 function additionalDataOf(
-  { allowedBy, subject, accessRequestId }: AuditedRequest,
+  { allowedBy, subject, accessRequestId, supersedes }: AuditedRequest,
   outcome: RequestOutcome,
 ): AuditFields | undefined {
   const { error } = outcome;
   const grantsAccessTo = subject?.grantsAccessTo;
   const additionalEventData =
-    (grantsAccessTo ?? accessRequestId) === undefined
+    (grantsAccessTo ?? accessRequestId ?? supersedes) === undefined
       ? outcome.additionalEventData
-      : { grantsAccessTo, accessRequestId, ...outcome.additionalEventData };
+      : { grantsAccessTo, accessRequestId, supersedes, ...outcome.additionalEventData };
   if (allowedBy !== undefined) return { allowedBy, ...additionalEventData };
   const decisionId = decisionIn(error);
   return decisionId === undefined ? additionalEventData : { decisionId, ...additionalEventData };
@@ -238,6 +240,7 @@ export function askedBy<Name extends PublicOperationName>(
     clientCertificate,
     allowedBy: undefined,
     accessRequestId: undefined,
+    supersedes: undefined,
     invokedBy: undefined,
     subject: { secret: undefined, grantsAccessTo: undefined },
     changes:
@@ -371,7 +374,7 @@ function idOf(secretId: string | undefined): AuditFields {
   return { secretId: fittingText(secretId ?? "") };
 }
 
-function reportOf({ readOnly }: AuditedRequest, response: Reply): RequestOutcome {
+export function reportOf({ readOnly }: AuditedRequest, response: Reply): RequestOutcome {
   const { arn, versionId, accessKeyId } = response;
   // In some responses, `arn` identifies a principal instead of a secret.
   const secrets = arn?.startsWith("arn:aws:secretsmanager:") === true ? [arn] : [];

@@ -5,6 +5,8 @@
 //   call | stream   audit availability → rate limit → validation → forwarding or handler → audit →
 //                   metrics
 //
+// The audit record of a GetSecretValue may be written while its handler waits for a quorum.
+//
 // A transport holds only a `Pipeline`. Its handlers are private, and only authentication returns
 // the type that has `call` and `stream`, so no transport can skip a guard.
 import { shareOf, type Principal } from "../access/principal.ts";
@@ -22,6 +24,7 @@ import { callerOf, type Caller, type Origin } from "../services/authorization/ca
 import { wipeBinary } from "../services/dispatch/dispatcher.ts";
 import type { RateLimits } from "../services/rate-limits.ts";
 import { withArnsIn } from "../services/regions/stand-in.ts";
+import type { ExpectedRead } from "../services/secrets/expected-read.ts";
 import type { AuditGate } from "./audit-gate.ts";
 import {
   decisionIn,
@@ -48,6 +51,8 @@ export interface Handlers {
   readonly dispatcher: {
     call(operation: PublicOperationName, caller: Caller, draft: object): Promise<object>;
   };
+  /** What a GetSecretValue will probably return. Only its audit record depends on this. */
+  readonly expectedRead: (caller: Caller, draft: object) => ExpectedRead | undefined;
   readonly status: (caller: Caller) => Promise<object>;
   readonly streams: Readonly<
     Record<StreamName, (caller: Caller, request: object) => AsyncIterable<object>>
@@ -329,6 +334,9 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
       let response: object;
       try {
         this.#limitRate(shareOf(caller.principal), operation);
+        if (operation === "GetSecretValue") {
+          record.anticipate((reader) => handlers.expectedRead(reader, draft));
+        }
         response = await handlers.dispatcher.call(operation, record.caller, draft);
       } catch (error) {
         await record.failed(error);

@@ -7,6 +7,7 @@ import {
 } from "../contract/incidents/activity.ts";
 import { secretNameIn } from "../contract/audit-search.ts";
 import type { AuditEvent, UserIdentity } from "./audit-event.ts";
+import { SupersededRecords } from "./superseded-records.ts";
 
 export interface ActivityFilter {
   readonly view: "reads" | "exposure" | "calls";
@@ -35,6 +36,8 @@ const incidental =
   /^(clientRequestToken|.*[vV]ersionId|sessionName|sourceIdentity|filters|secretIdList|maxResults|since|until|policy|.*Policy|policyDocument)$/;
 
 export class ActivityCounter {
+  /** The reader notes later records here before it adds a line. */
+  readonly superseded: SupersededRecords = new SupersededRecords();
   readonly #filter: ActivityFilter;
   /** What the line of a matching record contains. Most lines then need no parsing. */
   readonly #needle: RegExp;
@@ -70,7 +73,7 @@ export class ActivityCounter {
 
   #count(event: AuditEvent): void {
     const activity = activityOf(event, this.#filter);
-    if (activity === undefined) return;
+    if (activity === undefined || this.superseded.has(event)) return;
     const key = activityKey(activity);
     const row = this.#rows.get(key) ?? { ...activity, count: 0, lastDate: 0 };
     if (row.count === 0) this.bytes += key.length + 120;

@@ -4,6 +4,7 @@
 import { open, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { auditMatcher, plainAction, type AuditFilter } from "../contract/audit-search.ts";
+import { SupersededRecords } from "./superseded-records.ts";
 import { ActivityCounter, type ActivityFilter } from "./activity.ts";
 import type { AuditEvent } from "./audit-event.ts";
 import { recordLines } from "./chain.ts";
@@ -53,10 +54,11 @@ export async function scanTrail(
 ): Promise<ScannedTrail> {
   const { filter, maxScannedBytes, maxMs } = scan;
   const deadline = performance.now() + maxMs;
-  const files = new TrailFiles(directory, nodeId, await readdir(directory));
   const page = new Page(scan);
+  const files = new TrailFiles(directory, nodeId, await readdir(directory), page.superseded);
   const oldest = shifted(filter.since, -disorderMs) ?? "";
   let cursor = scan.from ?? (await files.seek(shifted(filter.until, disorderMs)));
+  await files.noteAfter(cursor);
   let time = "~";
   for (let scanned = 0; ;) {
     const chunk = await files.chunkBefore(cursor);
@@ -100,8 +102,8 @@ export async function summarizeTrail(
   { filter, from, maxMs, maxBytes }: ActivityScan,
 ): Promise<TrailSummary> {
   const deadline = performance.now() + maxMs;
-  const files = new TrailFiles(directory, nodeId, await readdir(directory));
   const counter = new ActivityCounter(filter);
+  const files = new TrailFiles(directory, nodeId, await readdir(directory), counter.superseded);
   const end = shifted(filter.since, -disorderMs) ?? "";
   let [scanned, seq] = [0, 0];
   let last: FoundLine | undefined;
@@ -121,6 +123,7 @@ export async function summarizeTrail(
   };
   const isFull = (): boolean =>
     scanned > 0 && (counter.bytes >= maxBytes || performance.now() >= deadline);
+  if (from !== undefined) await files.noteAfter(from);
   for (let cursor = from ?? (await files.seek(undefined)); !isFull();) {
     const chunk = await files.chunkBefore(cursor);
     if (chunk === undefined) return summary();
@@ -153,6 +156,7 @@ function timeOf(line: string): string | undefined {
 }
 
 class Page {
+  readonly superseded = new SupersededRecords();
   readonly found: FoundLine[] = [];
   readonly #maxRecords: number;
   readonly #matches: (event: AuditEvent) => boolean;
@@ -187,7 +191,8 @@ class Page {
       if (name?.toLowerCase() !== this.#action) return false;
     }
     try {
-      return this.#matches(JSON.parse(text) as AuditEvent);
+      const event = JSON.parse(text) as AuditEvent;
+      return this.#matches(event) && !this.superseded.has(event);
     } catch {
       // A damaged record is for `audit verify` to report.
       return false;
@@ -209,8 +214,15 @@ class TrailFiles {
   /** Ascending. */
   readonly #numbers: readonly number[];
   readonly #buffer = Buffer.allocUnsafe(chunkBytes);
+  readonly #superseded: SupersededRecords;
 
-  constructor(directory: string, nodeId: string, names: readonly string[]) {
+  constructor(
+    directory: string,
+    nodeId: string,
+    names: readonly string[],
+    superseded: SupersededRecords,
+  ) {
+    this.#superseded = superseded;
     this.#directory = directory;
     this.#nodeId = nodeId;
     this.#numbers = filesOfNode(nodeId, names).map((name) => parseTrailFileName(name)?.number ?? 0);
@@ -231,6 +243,14 @@ class TrailFiles {
     return [file, Math.min(size, (chunks + 1) * chunkBytes)];
   }
 
+  /** The records just after the start of a scan may supersede some of those before it. */
+  async noteAfter([file, offset]: TrailCursor): Promise<void> {
+    const buffer = Buffer.allocUnsafe(maxPageBytes);
+    const rest = await this.#read(file, offset, buffer);
+    this.#superseded.note(rest);
+    if (rest.length < buffer.length) this.#superseded.note(await this.#read(file + 1, 0, buffer));
+  }
+
   /** Undefined at the start of the log. The bytes are valid until the next call. */
   async chunkBefore(cursor: TrailCursor): Promise<Chunk | undefined> {
     const earlier = this.#numbers.findLast((number) => number < cursor[0]);
@@ -247,6 +267,7 @@ class TrailFiles {
     const read = await this.#read(file, from, buffer.subarray(0, end - from));
     const bytes = read.subarray(from === 0 ? 0 : read.indexOf(newline) + 1 || read.length);
     const start = bytes.length === 0 ? from : from + read.length - bytes.length;
+    this.#superseded.note(bytes);
     return { bytes, start: [file, start], readBytes: end - from };
   }
 

@@ -17,6 +17,7 @@ import { healthRoutes, metricsRoute, voterRoute } from "../transport/https/monit
 import { parseAddress } from "./config/config.ts";
 import { watchLimits } from "./config/sections.ts";
 import type { Components, NodeContext } from "./assembly.ts";
+import { expectedRead } from "../services/secrets/expected-read.ts";
 import { healthOf, isReadyVoter, statusOf } from "./node-status.ts";
 import { consoleRoute } from "./open-console.ts";
 
@@ -122,6 +123,8 @@ function pipelineOf(
     metrics,
     handlers: {
       dispatcher: deps.dispatcher,
+      expectedRead: (caller, draft) =>
+        deps.node.isReadPredictable ? expectedRead(deps.services, caller, draft) : undefined,
       status: () => Promise.resolve(statusOf(deps)),
       streams: {
         Watch: watches.watch.bind(watches),

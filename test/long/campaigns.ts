@@ -30,7 +30,11 @@ export const campaigns: readonly Campaign[] = [
   {
     command: "test:nemesis -- --histories 18 --seconds 10",
     seedOption,
-    figures: { histories: /^(\d+) passed/m, calls: /^(\d+) calls/m },
+    figures: {
+      histories: /^(\d+) passed/m,
+      calls: /^(\d+) calls/m,
+      "superseded audit records": /"supersededRecords":(\d+)/,
+    },
   },
   {
     command: "test:nemesis -- --kills 100 --power-cuts 10 --flips 250",

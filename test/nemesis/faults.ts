@@ -20,6 +20,7 @@ export interface Tally {
   failedSyncs: number;
   flips: number;
   flipsNoticed: number;
+  supersededRecords: number;
 }
 
 export function emptyTally(): Tally {
@@ -33,6 +34,7 @@ export function emptyTally(): Tally {
     failedSyncs: 0,
     flips: 0,
     flipsNoticed: 0,
+    supersededRecords: 0,
   };
 }
 

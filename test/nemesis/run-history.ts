@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { setTimeout as pause } from "node:timers/promises";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { Faults, type Tally } from "./faults.ts";
+import { checkAudit, recordedReads } from "./audit-check.ts";
 import { Recorder } from "./history.ts";
 import type { NemesisRegion } from "./nemesis-region.ts";
 import { NodeCaller } from "./node-caller.ts";
@@ -72,6 +73,12 @@ export async function runHistory(
   for (const node of region.nodes) {
     complaints.push(...node.unexpected.splice(0));
     node.blame();
+    const { findings, superseded } = checkAudit(
+      recorder.calls.filter((call) => call.node === node.id),
+      recordedReads(`${node.parts.dataDir}-audit`, name),
+    );
+    complaints.push(...findings.map((finding) => `${node.id}: ${finding}`));
+    tally.supersededRecords += superseded;
   }
   for (const caller of callers) caller[Symbol.dispose]();
   return { plan, verdict: judge(recorder), complaints, isRegionSpent };

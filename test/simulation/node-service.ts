@@ -13,6 +13,7 @@ import type { Command, CommandOutcome } from "../../src/machine/command.ts";
 import { defaultSecretLimits } from "../../src/secrets/limits.ts";
 import type { NewVersion, SealedValue, SecretRecord } from "../../src/secrets/secret.ts";
 import { provenByEntry } from "../../src/services/dispatch/group-in-call.ts";
+import { AuditedRead } from "./node-audit.ts";
 import { SimGroup } from "./node-group.ts";
 import type { SimNode } from "./node-machine.ts";
 import type { Random } from "./node-random.ts";
@@ -182,7 +183,13 @@ export class NodeService {
   }
 
   async #read(node: SimNode, operation: Operation, deadlineMs: number): Promise<Answer> {
-    await node.readBarrier({ deadlineMs });
+    const audited = new AuditedRead(node, operation.name);
+    try {
+      await node.readBarrier({ deadlineMs });
+    } catch (error) {
+      audited.end(undefined, error);
+      throw error;
+    }
     const { running } = node;
     if (running === undefined) throw new Error("the node is down");
     const { state } = running.store;
@@ -193,6 +200,7 @@ export class NodeService {
       return { kind: "names", index, names: names.map(({ name }) => name).join(" ") };
     }
     const record = state.secret(operation.name);
+    audited.end(record);
     const current = record?.labels.get("AWSCURRENT");
     const value = current === undefined ? undefined : state.sealedValue(operation.name, current);
     return { kind: "secret", index, record, value };

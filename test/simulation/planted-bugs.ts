@@ -127,6 +127,18 @@ export const plantedBugs: readonly PlantedBug[] = [
     replace: "if (options.deadlineMs > 0) return;",
   },
   {
+    name: "early audit record kept for another version",
+    file: "src/api/audit-gate.ts",
+    find: "early.expected.versionId === response.versionId &&",
+    replace: "response.versionId !== undefined &&",
+  },
+  {
+    name: "early audit record kept after a failure",
+    file: "src/api/audit-gate.ts",
+    find: "recordFailure(this.#described(undefined), error)",
+    replace: "recordFailure(this.#request, error)",
+  },
+  {
     name: "plan of a leader before an entry of its own is committed",
     file: readIndex,
     find: 'role.kind === "leader" && commitIndex >= role.firstOwnIndex ? commitIndex : undefined',

@@ -14,6 +14,7 @@ import { ClientCertificates } from "../../src/api/auth/client-certificates.ts";
 
 export interface PipelineChoices extends Partial<Omit<PipelineDeps, "handlers" | "authenticator">> {
   readonly call?: Handlers["dispatcher"]["call"];
+  readonly expectedRead?: Handlers["expectedRead"];
   readonly status?: Handlers["status"];
   readonly streams?: Partial<Handlers["streams"]>;
   readonly credentials?: PipelineDeps["authenticator"]["credentials"];
@@ -30,6 +31,7 @@ const empty = (): Promise<object> => Promise.resolve({});
 
 export function testPipeline({
   call = empty,
+  expectedRead = ignore,
   status = empty,
   streams,
   credentials = administratorCredentials(undefined),
@@ -60,6 +62,7 @@ export function testPipeline({
     metrics: { countRequest: ignore, countLimit: ignore },
     handlers: {
       dispatcher: { call },
+      expectedRead,
       status,
       streams: { Watch: nothing, CreateBackup: nothing, ...streams },
     },

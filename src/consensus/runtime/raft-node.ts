@@ -45,7 +45,7 @@ import type {
   RaftGroup,
   NodeStatus,
 } from "../raft-group.ts";
-import { readRoundsOfALife, type ReadRounds } from "./read-rounds.ts";
+import { isReadPredictable, readRoundsOfALife, type ReadRounds } from "./read-rounds.ts";
 import { recoveredState } from "./recovered-state.ts";
 import { type RegionClock, StateClock } from "./region-clock.ts";
 import type { RegionMembership } from "../membership/region-membership.ts";
@@ -255,6 +255,10 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
         clock: this.regionClock.now(),
       }),
     );
+  }
+
+  get isReadPredictable(): boolean {
+    return isReadPredictable(this.#driver);
   }
 
   readBarrier(options: BarrierOptions): Promise<LogIndex> {

@@ -3,7 +3,7 @@
 import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 import { logIndex, type LogIndex } from "../../base/ids.ts";
 import { committedByLeader } from "../../raft/read-index.ts";
-import type { RaftState } from "../../raft/state.ts";
+import { knownLeader, type RaftState } from "../../raft/state.ts";
 import type { Proposals } from "./proposals.ts";
 import type { BarrierOptions } from "../raft-group.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -61,6 +61,15 @@ const maxTimeout = 8;
 interface Progress {
   readonly state: RaftState;
   readonly applied: LogIndex;
+}
+
+/**
+ * Whether a read barrier will wait for another node, and probably leave the state as it is: a
+ * leader is known, and every entry that this node has is applied.
+ */
+export function isReadPredictable({ state, applied }: Progress): boolean {
+  const isAlone = state.role.kind === "leader" && state.role.progress.size === 0;
+  return !isAlone && knownLeader(state) !== undefined && applied === state.log.lastIndex;
 }
 
 interface Reader {

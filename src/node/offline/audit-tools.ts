@@ -5,6 +5,7 @@ import { join, basename, dirname, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { AuditEvent } from "../../audit/audit-event.ts";
 import { recordLines } from "../../audit/chain.ts";
+import { SupersededRecords } from "../../audit/superseded-records.ts";
 import { auditMatcher, eventLine, plainAction } from "../../contract/audit-search.ts";
 import type {
   SearchAuditOrder,
@@ -46,10 +47,11 @@ export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
   let count = 0;
   const actions = new Set<string>();
   using progress = showProgress("Searching files", files.length);
-  for (const file of files) {
-    const events = [...eventsIn(await file.read().catch(skip))];
+  const superseded = new SupersededRecords();
+  for await (const bytes of superseded.readAhead(files, (file) => file.read().catch(skip))) {
+    const events = [...eventsIn(bytes)];
     for (const { eventName } of events) actions.add(eventName);
-    const matching = events.filter(isWanted);
+    const matching = events.filter((event) => isWanted(event) && !superseded.has(event));
     count += matching.length;
     found = newest([...found, ...matching], order.limit);
     progress.advance();

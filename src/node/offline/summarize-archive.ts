@@ -19,8 +19,8 @@ export async function summarizeArchive(order: SummarizeArchiveOrder): Promise<un
   for (const trail of trails) {
     const counter = new ActivityCounter(filter);
     let start: Pick<ArchivedLog, "region" | "from"> | undefined;
-    for (const file of trail.files) {
-      const bytes = Buffer.from(await file.read());
+    for await (const content of counter.superseded.readAhead(trail.files, (file) => file.read())) {
+      const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
       start ??= startOf(bytes);
       if (count(counter, bytes, order) === "overtaken") break;
       progress.advance();
