@@ -85,7 +85,9 @@ export class Workload {
     const home = at % 2 === 0 ? undefined : (at >> 1) % this.#callers.length;
     while (this.#isOn()) {
       const secret = this.#secret(random);
-      const operation = this.#operation(secret, random);
+      const operation: Operation = isLull()
+        ? { op: "get_current" }
+        : this.#operation(secret, random);
       secret.calls += 1;
       if (isWrite(operation)) secret.writes += 1;
       for (let attempt = 1; attempt <= mostAttempts; attempt += 1) {
@@ -280,4 +282,9 @@ function labelsOf(reply: Readonly<Record<string, unknown>>): Labels {
     for (const name of names) labels[name.slice("AWS".length).toLowerCase()] = token;
   }
   return labels;
+}
+
+/** A quarter of the time has no writes: only a node that is up to date audits reads early. */
+function isLull(): boolean {
+  return performance.now() % 800 < 200;
 }
