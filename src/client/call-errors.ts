@@ -132,9 +132,10 @@ function failureWithoutRefusal(error: ServiceError, repeatability: Repeatability
   }
   // The request was sent, so a write may have been applied although no response arrived.
   const code = repeatability === "read" ? "timed_out" : "outcome_unknown";
+  const reason = isLate ? "No answer came in time" : "The connection to the node was lost";
   const sentence =
     code === "timed_out"
-      ? "No answer came in time. Nothing was changed; try again."
+      ? `${reason}. Nothing was changed; try again.`
       : "The outcome is not known: no answer came back. Look before you try again.";
   return {
     error: new HoldfastError(sentence, detailsOf(error, code), { cause: error }),
