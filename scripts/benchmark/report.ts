@@ -73,8 +73,9 @@ function describeMemory({
     const moments = [idleMemory, loadedMemory, memory];
     table.push([name, ...moments.map((each) => each[name]?.map(Math.round).join(", "))]);
   }
-  if (supervisorMemory !== undefined)
-    {table.push(["a supervisor", Math.round(supervisorMemory), "", ""]);}
+  if (supervisorMemory !== undefined) {
+    table.push(["a supervisor", Math.round(supervisorMemory), "", ""]);
+  }
   return table.toString();
 }
 

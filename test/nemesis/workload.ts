@@ -85,9 +85,7 @@ export class Workload {
     const home = at % 2 === 0 ? undefined : (at >> 1) % this.#callers.length;
     while (this.#isOn()) {
       const secret = this.#secret(random);
-      const operation: Operation = isLull()
-        ? { op: "get_current" }
-        : this.#operation(secret, random);
+      const operation = this.#next(secret, random);
       secret.calls += 1;
       if (isWrite(operation)) secret.writes += 1;
       for (let attempt = 1; attempt <= mostAttempts; attempt += 1) {
@@ -100,6 +98,11 @@ export class Workload {
       }
       await pause(random.below(12));
     }
+  }
+
+  /** A quarter of the time has no writes: only a node that is up to date audits reads early. */
+  #next(secret: KnownSecret, random: Random): Operation {
+    return performance.now() % 800 < 200 ? { op: "get_current" } : this.#operation(secret, random);
   }
 
   #isOn(): boolean {
@@ -282,9 +285,4 @@ function labelsOf(reply: Readonly<Record<string, unknown>>): Labels {
     for (const name of names) labels[name.slice("AWS".length).toLowerCase()] = token;
   }
   return labels;
-}
-
-/** A quarter of the time has no writes: only a node that is up to date audits reads early. */
-function isLull(): boolean {
-  return performance.now() % 800 < 200;
 }

@@ -222,7 +222,7 @@ describe("a snapshot in storage", function () {
         reverse: true,
       });
       const type = fault === "missing" ? "del" : "put";
-      await database.write([{ type, key, value: value.fill(7, -3) }]);
+      await database.write([{ type, key, value: value.fill(7, 5) }]);
       await database.shred([range]);
       await using source = SnapshotSource.open(database, { snapshotId: "one" });
 
