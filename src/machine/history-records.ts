@@ -164,9 +164,11 @@ function isPlainWrite(entry: HistoryEntry, after: SecretRecord): boolean {
 }
 
 /** Stores the derived entries of a secret that is about to change without a new entry. */
-export function closingRows(view: StateView, secret: SecretRecord): readonly RowChange[] {
-  const head = headOf(view, secret);
-  return head.openAt === undefined ? [] : appendedRows(secret, head, []);
+export function closingRows(view: StateView, name: string): readonly RowChange[] {
+  const stored = view.record(headPlace(name));
+  if (stored === undefined || decodeHead(stored.content).openAt === undefined) return [];
+  const secret = view.secret(name);
+  return secret === undefined ? [] : appendedRows(secret, headOf(view, secret), []);
 }
 
 export function historyOf(view: Pick<StateView, "record">, secret: SecretRecord): History {

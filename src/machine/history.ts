@@ -115,10 +115,9 @@ function unrecordedRows(
 ): readonly RowChange[] {
   // These keep the IDs, dates and order of the versions.
   if (kind === "note_accesses" || kind === "rewrap_data_keys") return [];
-  return transitionsOf(view, changes).flatMap(({ before, ended }) => {
-    const secret = before ?? ended;
-    return secret === undefined ? [] : closingRows(view, secret);
-  });
+  return changes.flatMap((change) =>
+    change.row === "secret" ? closingRows(view, change.name) : [],
+  );
 }
 
 type Transitions = ReturnType<typeof transitionsOf>;
@@ -223,7 +222,7 @@ function entryRows(
   entry: HistoryEntry,
 ): readonly RowChange[] {
   if (entry.changes.length === 0 && before?.changedAt === after.changedAt) {
-    return closingRows(view, before);
+    return closingRows(view, after.name);
   }
   const head = before === undefined ? emptyHead(0) : headOf(view, before);
   if (entry.changes.length === 0) return appendedRows(after, head, []);
