@@ -1,5 +1,5 @@
 // Reads a range of a view straight from LevelDB's table files. An iterator of `level` allocates two
-// buffers for every row, which costs more than all else that a snapshot does with the row.
+// buffers for every row, which the garbage collector must then free one by one.
 //
 // The tables are right about every key, except those that are only in the write-ahead log so far
 // and those written since the view was taken. These few are read through the view.
