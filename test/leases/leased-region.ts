@@ -103,7 +103,7 @@ export class LeasedRegion {
   /** The database has its own users, these logins, which work, and nothing else. */
   async assertLogins(...logins: readonly LeasedLogin[]): Promise<void> {
     assert.deepEqual(
-      (await query(this.#server, "SELECT usename FROM pg_user")).sort(),
+      (await usersOf(this.#server)).sort(),
       ["postgres", "hf_own", ...logins.map(({ username }) => username)].sort(),
     );
     for (const login of logins) await query(this.#server, "SELECT 1", login);
@@ -137,3 +137,7 @@ export class LeasedRegion {
     },
   };
 }
+
+/** Includes half-revoked users, which pg_user omits because they cannot log in. */
+export const usersOf = (server: PostgresServer) =>
+  query(server, "SELECT rolname FROM pg_roles WHERE rolcanlogin OR rolname LIKE 'hf%'");

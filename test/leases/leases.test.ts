@@ -31,7 +31,7 @@ describe("a leased secret", function () {
 
   afterEach(async () => {
     await region.node.leases.close();
-    const left = await query(server, "SELECT usename FROM pg_user WHERE length(usename) = 32");
+    const left = await query(server, "SELECT rolname FROM pg_roles WHERE length(rolname) = 32");
     for (const name of left) await query(server, `DROP USER ${name}`);
   });
 

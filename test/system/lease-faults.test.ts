@@ -8,7 +8,7 @@ import { regionPlaces } from "../../cluster/local/places.ts";
 import { reviveRegion } from "../../cluster/local/revive.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
-import { connect, query, type LeasedLogin } from "../leases/leased-region.ts";
+import { connect, query, usersOf, type LeasedLogin } from "../leases/leased-region.ts";
 import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
 import { clientOf, killLeader } from "./rotated-secrets.ts";
 import { regionName, TestRegion, until, untilCaughtUp } from "./test-region.ts";
@@ -34,7 +34,7 @@ describe("leased logins on a bad day", function () {
     });
   });
 
-  const users = () => query(server, "SELECT usename FROM pg_user");
+  const users = () => usersOf(server);
   const isDropped = async ({ username }: LeasedLogin) => !(await users()).includes(username);
 
   async function read(secretId: string): Promise<LeasedLogin> {

@@ -215,8 +215,8 @@ describe("holders of leased logins", function () {
     }
 
     async function databaseUsers(): Promise<string[]> {
-      const { rows } = await database.query<{ usename: string }>("SELECT usename FROM pg_user");
-      return rows.map(({ usename }) => usename);
+      const { rows } = await database.query<{ rolname: string }>("SELECT rolname FROM pg_roles");
+      return rows.map(({ rolname }) => rolname);
     }
 
     before("boto3, the agent and run --watch", async () => {
