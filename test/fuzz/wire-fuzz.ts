@@ -26,6 +26,8 @@ const atOnce = 8;
 const lookEvery = 100;
 /** Whoever says nothing for so long has nothing more to say. */
 const silenceMs = 200;
+/** The wait for the first byte of the response to a valid request, on a busy machine. */
+const responseMs = 30_000;
 
 /** Throws a `Finding` that names the input, or the last before the node was gone. */
 export async function fuzzWires(node: WireNode, { seed, inputs }: WireOrder): Promise<WireSummary> {
@@ -60,7 +62,8 @@ async function tell(node: WireNode, input: WireInput, { seed, number }: At): Pro
 }
 
 /** Every answer in it is looked at: there may be several of HTTP/1.1. */
-function kindOf(answer: Buffer, { wire }: WireInput): string {
+function kindOf(answer: Buffer, { wire, isIntact }: WireInput): string {
+  if (answer.length === 0 && isIntact) throw new Finding("a valid request got no response");
   if (answer.length === 0) return `${wire} nothing`;
   const text = answer.toString("latin1");
   if (wire === "h2") {
@@ -77,7 +80,7 @@ function kindOf(answer: Buffer, { wire }: WireInput): string {
   return `${wire} ${first}`;
 }
 
-function exchange({ ports, ca }: WireNode, { wire, bytes }: WireInput): Promise<Buffer> {
+function exchange({ ports, ca }: WireNode, { wire, bytes, isIntact }: WireInput): Promise<Buffer> {
   return new Promise((resolve) => {
     const socket = connect({
       port: ports[wire],
@@ -94,7 +97,8 @@ function exchange({ ports, ca }: WireNode, { wire, bytes }: WireInput): Promise<
       resolve(Buffer.concat(received));
     });
     socket.once("secureConnect", () => {
-      socket.setTimeout(silenceMs, () => socket.destroy());
+      socket.setTimeout(isIntact ? responseMs : silenceMs, () => socket.destroy());
+      socket.once("data", () => socket.setTimeout(silenceMs));
       socket.write(bytes);
     });
   });

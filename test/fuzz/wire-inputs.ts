@@ -19,6 +19,8 @@ export type Wire = "http/1.1" | "h2";
 export interface WireInput {
   readonly wire: Wire;
   readonly bytes: Bytes;
+  /** The bytes are a valid request, so the node must respond. */
+  readonly isIntact: boolean;
 }
 
 export type MakeWireInput = (chance: Chance) => WireInput;
@@ -34,10 +36,11 @@ export async function wireInputs(access: WireAccess): Promise<MakeWireInput> {
     const wire: Wire = chance.once(2) ? "http/1.1" : "h2";
     const whole = wire === "h2" ? http2 : http1;
     const words = wire === "h2" ? frames : fields;
-    const bytes = chance.once(20)
+    const isIntact = chance.once(20);
+    const bytes = isIntact
       ? chance.pick(whole)
       : mutateBytes(chance.pick(whole), chance, { donor: chance.pick(whole), words });
-    return { wire, bytes };
+    return { wire, bytes, isIntact };
   };
 }
 
