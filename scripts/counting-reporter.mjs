@@ -26,6 +26,10 @@ export default class CountingReporter extends Mocha.reporters.Spec {
         `${test.fullTitle().trim()}\n${String(error.stack ?? error.message).slice(0, 1500)}`,
       );
     });
+    if (runner.isParallelMode() && !options.bail) {
+      // The worker has ended a suite that bails. Mocha would also cancel all other files.
+      for (const event of ["suite", "suite end"]) runner.on(event, (suite) => delete suite._bail);
+    }
     runner.once("end", () => {
       printSlowest(msByFile);
       const { passes, failures, pending } = this.stats;

@@ -17,7 +17,10 @@ describe("the counting reporter", function () {
     rmSync(folder, { recursive: true });
   });
 
-  function run(test: string): { status: number | null; said: string; counts: unknown } {
+  function run(
+    test: string,
+    ...args: string[]
+  ): { status: number | null; said: string; counts: unknown } {
     const [file, counts] = [join(folder, "one.cjs"), join(folder, "counts")];
     writeFileSync(file, test);
     const { status, stderr } = spawnSync(
@@ -25,7 +28,7 @@ describe("the counting reporter", function () {
       [
         join(packageFolder(), "node_modules/mocha/bin/mocha.js"),
         ...["--no-config", "--reporter", join(packageFolder(), "scripts/counting-reporter.mjs")],
-        ...["--reporter-option", `counts=${counts},patience=100`, file],
+        ...["--reporter-option", `counts=${counts},patience=100`, file, ...args],
       ],
       { encoding: "utf8" },
     );
@@ -39,6 +42,17 @@ describe("the counting reporter", function () {
     const { failed, ...numbers } = counts as { failed: string[] };
     assert.deepEqual(numbers, { passes: 1, failures: 1, pending: 1 });
     assert.match(failed.join(), /^b\nError: the number 1 was thrown/);
+  });
+
+  it("runs the other files after a suite has bailed", () => {
+    const others = [1, 2, 3, 4, 5, 6].map((number) => join(folder, `other-${number}.cjs`));
+    for (const file of others) writeFileSync(file, 'it("c", (done) => setTimeout(done, 200));');
+    const suite = 'this.bail(true); it("a", () => { throw 1; }); it("b", () => {});';
+
+    const { counts } = run(`describe("s", function () { ${suite} });`, "-p", "-j2", ...others);
+
+    const { passes, failures } = counts as Record<string, number>;
+    assert.deepEqual([passes, failures], [others.length, 1]);
   });
 
   it("names the lines of the sources in a failure's stack", () => {
