@@ -1,16 +1,19 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { ChainedLines, emptyChain } from "../../src/audit/chain.ts";
 import { scanTrail, summarizeTrail, type ScannedTrail } from "../../src/audit/scan-trail.ts";
 import { trailFileName } from "../../src/audit/trail-files.ts";
+import type { ArchivedLog } from "../../src/contract/incidents/activity.ts";
 import { searchAudit } from "../../src/node/offline/audit-tools.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 
 /** An event's ID is its request's and a number, and is also the version that it read. */
 const read = (eventID: string, supersedes?: string, parameters?: object) => ({
   eventTime: new Date(0),
+  awsRegion: "us-east-1",
   eventName: "GetSecretValue",
   sourceIPAddress: "192.0.2.7",
   userIdentity: { arn: "arn:aws:iam::000000000000:user/app" },
@@ -64,6 +67,21 @@ describe("a record that a later one of its request supersedes", () => {
       inForce,
     );
   });
+
+  it("counts as no read in an archive", async () => {
+    await using folder = await logFolder();
+    const module = import.meta.resolve("../../src/node/offline/summarize-archive.js");
+    const order = { paths: [folder.path], filter: '{"view":"reads"}', counted: {} };
+    const program = `import("${module}").then((m) => m.summarizeArchive(${JSON.stringify(order)}))`;
+
+    const printed = execFileSync(process.execPath, ["-e", program], { encoding: "utf8" });
+
+    const [log] = JSON.parse(printed) as ArchivedLog[];
+    assert.deepEqual(
+      log?.activities.map(({ id }) => id),
+      inForce,
+    );
+  }).timeout(60_000);
 
   it("counts as no read, and as no hole in the log", async () => {
     await using folder = await logFolder();

@@ -74,6 +74,13 @@ describe("NodeConnection", () => {
     assert.equal(await connection.explain(1_000), "the client was closed");
   });
 
+  it("blames a lost connection if the node accepts a new one", async () => {
+    await using region = await serveRegion(() => Promise.resolve({}));
+    using opened = open(region.endpoint, region.ca);
+
+    assert.equal(await opened.connection.explain(20_000), "the connection was lost");
+  });
+
   const hosts: [host: string, isTrusted: boolean][] = [
     ["127.0.0.1", true],
     ["localhost", true],
