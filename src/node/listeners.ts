@@ -124,7 +124,9 @@ function pipelineOf(
     handlers: {
       dispatcher: deps.dispatcher,
       expectedRead: (caller, draft) =>
-        deps.node.isReadPredictable ? expectedRead(deps.services, caller, draft) : undefined,
+        configuration.audit.earlyRecords && deps.node.isReadPredictable
+          ? expectedRead(deps.services, caller, draft)
+          : undefined,
       status: () => Promise.resolve(statusOf(deps)),
       streams: {
         Watch: watches.watch.bind(watches),

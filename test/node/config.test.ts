@@ -86,7 +86,7 @@ describe("loadConfiguration", () => {
       },
       console: { enabled: true, idleMinutes: 30, sessionHours: 12, sso: [] },
       watch: { streams: 4_000, streamsPerPrincipal: 2_000, queueKiB: 1_024, heartbeatMs: 5_000 },
-      audit: { enabled: true, fileMiB: 64, keptMiB: 10_240, stdout: false },
+      audit: { enabled: true, fileMiB: 64, keptMiB: 10_240, earlyRecords: true, stdout: false },
       logLevel: "info",
       grpcServer: "lean",
       rotation: { plainOnLoopback: false },

@@ -17,6 +17,12 @@ export const auditSection = z.strictObject({
     .describe(
       "The total size above which the oldest files are deleted. The log records the deletion.",
     ),
+  earlyRecords: z
+    .boolean()
+    .default(true)
+    .describe(
+      "Whether to record a read during its quorum round. `false` slows single reads, but no record is ever superseded.",
+    ),
   stdout: z.boolean().default(false).describe("Whether to copy records to standard output."),
   https: z
     .strictObject({
