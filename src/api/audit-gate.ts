@@ -61,6 +61,11 @@ const inTotal = { capacity: 1_000, perSecond: 20, keys: 1 };
  * progress than this. It also bounds the records that one failed quorum round supersedes.
  */
 const maxAnticipatedReads = 4;
+/**
+ * How many reads in a row must be within that limit before predictions resume. A busy node's reads
+ * come in bursts, and predicting the first few of each would add an fsync to every burst.
+ */
+const calmReads = 32;
 
 /** The record of an expected read. */
 interface EarlyRecord {
@@ -71,12 +76,12 @@ interface EarlyRecord {
 }
 
 export class AuditGate {
-  /** For `CallRecord`: the calls between `anticipate` and their end. */
-  readsInProgress = 0;
   readonly #deps: AuditGateDeps;
   readonly #perNetwork = new TokenBuckets(perNetwork);
   readonly #inTotal = new TokenBuckets(inTotal);
   #dropped = 0;
+  #readsInProgress = 0;
+  #readsSinceBurst = Infinity;
 
   constructor(deps: AuditGateDeps) {
     this.#deps = deps;
@@ -154,6 +159,19 @@ export class AuditGate {
     const readOnly = name === undefined || operationKind(name) !== "write";
     const event = this.#failureEvent({ ...known, readOnly, source: sourceOf(name) }, error);
     if (event !== undefined) this.#deps.trail.record(event);
+  }
+
+  /** For `CallRecord`: returns whether the load is light enough to predict this read. */
+  beginRead(): boolean {
+    this.#readsInProgress += 1;
+    this.#readsSinceBurst += 1;
+    if (this.#readsInProgress > maxAnticipatedReads) this.#readsSinceBurst = 0;
+    return this.#readsSinceBurst > calmReads;
+  }
+
+  /** For `CallRecord`. */
+  endRead(): void {
+    this.#readsInProgress -= 1;
   }
 
   /** For `CallRecord`. */
@@ -265,15 +283,14 @@ class PendingRecord implements CallRecord {
 
   anticipate(predict: (caller: Caller) => ExpectedRead | undefined): void {
     this.#isAnticipated = true;
-    this.#gate.readsInProgress += 1;
-    if (this.#gate.readsInProgress > maxAnticipatedReads) return;
+    if (!this.#gate.beginRead()) return;
     const expected = predict(this.caller);
     this.#early = expected && this.#gate.recordEarly(this.#described(this.#allowedBy), expected);
     this.#allowedBy = undefined;
   }
 
   succeeded(response: Partial<ExpectedRead>): Promise<void> {
-    if (this.#isAnticipated) this.#gate.readsInProgress -= 1;
+    if (this.#isAnticipated) this.#gate.endRead();
     const early = this.#early;
     const isAsRecorded =
       early !== undefined &&
@@ -285,7 +302,7 @@ class PendingRecord implements CallRecord {
   }
 
   failed(error: unknown): Promise<void> {
-    if (this.#isAnticipated) this.#gate.readsInProgress -= 1;
+    if (this.#isAnticipated) this.#gate.endRead();
     const { subject } = this.#request;
     // A search that finds the early record by its ARN must find this one too.
     if (subject !== undefined) subject.secret ??= this.#early?.expected.arn;

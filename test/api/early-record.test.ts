@@ -83,6 +83,17 @@ describe("a read that is recorded during its quorum round", () => {
     assert.deepEqual([texts.length, new Set(texts).size], [10, 1]);
   });
 
+  it("is recorded afterwards from a burst of reads until the load is light again", async () => {
+    await Promise.all(Array.from({ length: 5 }, () => read()));
+
+    const early: boolean[] = [];
+    for (let before = 5; before < 38; before += 1) {
+      duringRound(async () => early.push(trail.events.length > before));
+      await read();
+    }
+    assert.equal(early.indexOf(true), 32);
+  });
+
   it("returns a version that the round reveals, after a record that supersedes the first", async () => {
     duringRound(() =>
       node.call("PutSecretValue", {
