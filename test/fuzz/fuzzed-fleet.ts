@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
+import { ampleLimits, giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
 import type { GrpcServer } from "../../src/transport/grpc/server.ts";
@@ -14,13 +14,16 @@ export interface FuzzedFleet extends AsyncDisposable {
   readonly node: WireNode;
   /** The process that answers at the moment: another when the first has died. */
   pid(): Promise<number | null>;
-  /** Lines of the node's log about what was nobody's fault but its own. */
+  /** Lines of the node's log with an error, a stack trace or a token. */
   troubles(): readonly string[];
 }
 
-export async function fuzzedFleet(grpcServer: GrpcServer = "grpc-js"): Promise<FuzzedFleet> {
+export async function fuzzedFleet(grpcServer: GrpcServer): Promise<FuzzedFleet> {
   const home = mkdtempSync(join(tmpdir(), "holdfast-fuzz-"));
-  giveAmpleLimits(home, { grpcServer });
+  // grpc-js holds a connection for up to 80 s after a protocol error. At the default limit, later
+  // inputs would be turned away unread.
+  const connections = { total: 10_000, perAddress: 10_000 };
+  giveAmpleLimits(home, { grpcServer, limits: { ...ampleLimits, connections } });
   const shape = { regions: [region], nodesPerRegion: 1 };
   const fleet = await LocalFleet.launch({ home, shape });
   await fleet.waitReady();
@@ -40,7 +43,9 @@ export async function fuzzedFleet(grpcServer: GrpcServer = "grpc-js"): Promise<F
     troubles: () =>
       readFileSync(nodePlaces(home, region, node.id).log, "utf8")
         .split("\n")
-        .filter((line) => /"level":"?(?:error|fatal|50|60)/.test(line) || /^\s+at /.test(line)),
+        .filter(
+          (line) => /"level":"?(?:error|fatal|50|60)/.test(line) || /^\s+at |hft_/.test(line),
+        ),
     [Symbol.asyncDispose]: async () => {
       await fleet[Symbol.asyncDispose]();
       rmSync(home, { recursive: true, force: true });

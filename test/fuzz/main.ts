@@ -1,6 +1,7 @@
 // `npm run fuzz -- [--inputs N] [--seed S] [--from N] [--target NAME|all]`: shows a node inputs
 // that nobody should send, and says what came of them. A hundredth more goes over its wires.
 import { parseArgs } from "node:util";
+import { grpcServers, type GrpcServer } from "../../src/transport/grpc/server.ts";
 import { fuzzedFleet } from "./fuzzed-fleet.ts";
 import { describeFailure, describeSummary } from "./run-fuzz.ts";
 import { inputsFor, targets } from "./targets.ts";
@@ -69,7 +70,13 @@ async function runTarget(target: Target, order: Order): Promise<0 | 1> {
 }
 
 async function runWires(order: Order): Promise<0 | 1> {
-  await using fleet = await fuzzedFleet();
+  for (const server of grpcServers) if ((await runWiresOf(server, order)) === 1) return 1;
+  return 0;
+}
+
+async function runWiresOf(server: GrpcServer, order: Order): Promise<0 | 1> {
+  console.log(`With the gRPC server ${server}:`);
+  await using fleet = await fuzzedFleet(server);
   const before = await fleet.pid();
   try {
     const { inputs, seconds, answers } = await fuzzWires(fleet.node, order);

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:http2";
 import { describe, it } from "mocha";
 import { grpcServers } from "../../src/transport/grpc/server.ts";
 import { fuzzedFleet } from "./fuzzed-fleet.ts";
@@ -23,5 +25,24 @@ describe("bytes that nobody should send, over the wires of a node", () => {
       assert.ok((answers.get("http/1.1 400") ?? 0) > 0);
       assert.ok((answers.get("h2 frames") ?? 0) > 0);
     }).timeout(300_000);
+
+    it(`do not put a token into the log (${grpcServer})`, async () => {
+      await using fleet = await fuzzedFleet(grpcServer);
+      const { ports, ca, token } = fleet.node;
+      const session = connect(`https://127.0.0.1:${ports.h2}`, { ca, servername: "localhost" });
+      const call = session.request({
+        ":method": "POST",
+        ":path": "/holdfast.v1.SecretsManager/ListSecrets",
+        "content-type": "application/grpc",
+        // As pasted from a web page, with a no-break space.
+        authorization: `Bearer ${token}\u00a0`,
+      });
+
+      const [headers] = (await once(call.end(), "response")) as [Record<string, string>];
+      session.destroy();
+
+      assert.equal(headers["grpc-status"], "16");
+      assert.deepEqual(fleet.troubles(), []);
+    }).timeout(120_000);
   }
 });

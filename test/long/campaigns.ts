@@ -62,7 +62,7 @@ export const campaigns: readonly Campaign[] = [
   {
     command: "fuzz -- --inputs 100000",
     seedOption,
-    figures: { connections: /wire: (\d+) connections/ },
+    figures: { "connections to each server": /wire: (\d+) connections/ },
   },
   rotations("single-user"),
   rotations("alternating-users"),

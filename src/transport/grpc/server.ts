@@ -1,8 +1,10 @@
 // The two servers that can run behind the gRPC port: grpc-js, and the lean server, which runs the
 // services and interceptors of grpc-js on src/http2. A caller cannot tell them apart.
 import {
+  logVerbosity,
   Server,
   ServerCredentials,
+  setLogVerbosity,
   type ServerInterceptor,
   type ServerMethodDefinition,
   type ServiceDefinition,
@@ -72,6 +74,8 @@ export function openFrontEnd(kind: GrpcServer, options: FrontEndOptions): FrontE
 }
 
 function grpcJsFrontEnd({ interceptor, ageMs }: FrontEndOptions): FrontEnd {
+  // grpc-js would print a header that it rejects, such as a token with one stray character.
+  setLogVerbosity(logVerbosity.NONE);
   const server = new Server({
     "grpc.max_receive_message_length": messageBytes.received,
     "grpc.max_send_message_length": messageBytes.sent,
