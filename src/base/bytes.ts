@@ -117,6 +117,14 @@ export function wellFormed(text: string): string {
   return text.toWellFormed();
 }
 
+/** Counts code points without allocating, so it is cheap for oversized input too. */
+export function characterCount(text: string): number {
+  if (!/[\ud800-\udbff]/.test(text)) return text.length;
+  let count = 0;
+  for (let at = 0; at < text.length; count += 1) at += (text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1;
+  return count;
+}
+
 /** The longest prefix of `text` whose UTF-8 has at most `limitBytes`; cuts no character. */
 export function beginningOf(text: string, limitBytes: number): string {
   // No character takes more than three bytes for each of its code units.

@@ -75,8 +75,6 @@ interface Dialect {
 
 const aws: Dialect = { names: "awsName", timeUnitMs: 1000 };
 
-const halfSurrogate = /\p{Surrogate}/u;
-
 /** Decodes the fields of a JSON object. `path` locates the object in error messages. */
 function decodeMembers(json: unknown, members: Members, path: string, dialect: Dialect): Structure {
   const source = objectAt(json, path);
@@ -136,7 +134,7 @@ function objectAt(json: unknown, path: string): Structure {
 /** Rejects lone surrogates: they have no UTF-8 encoding, so the value would not round-trip. */
 function textAt(json: unknown, path: string): string {
   if (typeof json !== "string") throw wrongType(path, "a string");
-  if (halfSurrogate.test(json)) throw wrongType(path, "a string of whole characters");
+  if (!json.isWellFormed()) throw wrongType(path, "a string of whole characters");
   return json;
 }
 

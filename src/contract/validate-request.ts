@@ -3,7 +3,7 @@
 import { callFields } from "../generated/call-fields.ts";
 import { requireBatchSize } from "./batch.ts";
 import { aboutSecret, refuseCall, RefusedError } from "./errors/errors.ts";
-import { beginningOf } from "../base/bytes.ts";
+import { beginningOf, characterCount } from "../base/bytes.ts";
 import { operations, type DraftOf, type OperationName, type RequestOf } from "./operations.ts";
 import { checkTokens, jsonLimitsOf } from "./guarded-json.ts";
 import {
@@ -131,14 +131,10 @@ function outsideEnum(value: string, { values }: EnumShape): string[] {
 }
 
 function brokenTextConstraints(value: string, shape: StringShape): string[] {
-  const length = shape.unit === "bytes" ? Buffer.byteLength(value) : charactersOf(value);
+  const length = shape.unit === "bytes" ? Buffer.byteLength(value) : characterCount(value);
   const broken = outOfBounds("length", length, shape);
   if (shape.pattern === undefined || matchesWhole(value, shape.pattern)) return broken;
   return [...broken, `Member must satisfy regular expression pattern: ${shape.pattern}`];
-}
-
-function charactersOf(text: string): number {
-  return /[\ud800-\udbff]/.test(text) ? Array.from(text).length : text.length;
 }
 
 /** Patterns come only from the contract, and none backtracks over more than one character class. */

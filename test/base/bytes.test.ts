@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { textOf, utf8, utf8Key, shortLivedBytes } from "../../src/base/bytes.ts";
+import { characterCount, textOf, utf8, utf8Key, shortLivedBytes } from "../../src/base/bytes.ts";
 
 describe("utf8 and textOf", () => {
   for (const text of ["", "abc", "\ufeff", "\ufeffabc", "\ufeff\ufeff{}", "é😀\u0000"]) {
@@ -11,6 +11,13 @@ describe("utf8 and textOf", () => {
 
   it("give nothing for what is not UTF-8", () => {
     assert.equal(textOf(Uint8Array.of(0x61, 0xff)), undefined);
+  });
+});
+
+describe("characterCount", () => {
+  it("counts a surrogate pair as one character, and a lone surrogate too", () => {
+    const texts = ["", "aé", "😀a😀", "\ud800a", "\udc00\ud800", "\ud800😀"];
+    assert.deepEqual(texts.map(characterCount), [0, 2, 3, 2, 2, 2]);
   });
 });
 

@@ -1,4 +1,5 @@
 // Validates a watch request, compiles its filter, and encodes and parses positions.
+import { characterCount } from "../../base/bytes.ts";
 import { logIndex, type ClusterId, type LogIndex } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { WatchRequest, WatchTag } from "../../generated/public-contract.ts";
@@ -38,17 +39,20 @@ function violationsOf({ namePrefixes = [], tags = [], position }: WatchRequest):
   if (tooMany.length > 0) return tooMany;
   return [
     ...namePrefixes.flatMap((prefix, at) =>
-      violation(`namePrefixes.${at + 1}.member`, lengthOf(prefix), { min: 1, max: bounds.prefix }),
+      violation(`namePrefixes.${at + 1}.member`, characterCount(prefix), {
+        min: 1,
+        max: bounds.prefix,
+      }),
     ),
     ...tags.flatMap((tag, at) => tagViolations(tag, `tags.${at + 1}.member`)),
-    ...violation("position", lengthOf(position ?? ""), { max: bounds.position }),
+    ...violation("position", characterCount(position ?? ""), { max: bounds.position }),
   ];
 }
 
 function tagViolations({ key, value = "" }: Partial<WatchTag>, path: string): string[] {
   return [
-    ...violation(`${path}.key`, lengthOf(key ?? ""), { min: 1, max: bounds.key }),
-    ...violation(`${path}.value`, lengthOf(value), { max: bounds.value }),
+    ...violation(`${path}.key`, characterCount(key ?? ""), { min: 1, max: bounds.key }),
+    ...violation(`${path}.value`, characterCount(value), { max: bounds.value }),
   ];
 }
 
@@ -60,10 +64,6 @@ function violation(
   if (length >= min && length <= max) return [];
   const bound = length < min ? `greater than or equal to ${min}` : `less than or equal to ${max}`;
   return [`Value at '${path}' failed to satisfy constraint: Member must have length ${bound}`];
-}
-
-function lengthOf(text: string): number {
-  return Array.from(text).length;
 }
 
 // A watch position identifies a region's log and how much of it the watcher has received.
