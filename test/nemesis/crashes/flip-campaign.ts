@@ -3,7 +3,7 @@
 import { cpSync, rmSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { CorruptionError } from "../../../src/storage/codecs/corruption.ts";
-import { flipBack, flipOneKind, type Flip } from "../bit-flips.ts";
+import { flipBack, flipOneKind, kindsIn, type Flip } from "../bit-flips.ts";
 import type { Random } from "../random.ts";
 import { openData, secretsIn } from "./contents.ts";
 
@@ -54,7 +54,9 @@ export async function runFlips(
 }
 
 function flipIn(copy: string, at: number, random: Random): Flip {
-  const kind = kinds[at % kinds.length] ?? "ldb";
+  // A node that was killed just after it began a write-ahead log has no bit to flip there.
+  const next = kinds[at % kinds.length] ?? "ldb";
+  const kind = next === "log" && !kindsIn(copy).includes(next) ? "ldb" : next;
   const flip = flipOneKind(copy, kind, random.next);
   if (flip === undefined) throw new Error(`There is no file of this kind: ${kind}`);
   return flip;
