@@ -31,7 +31,9 @@ async function readWithoutQuorum(region: TestRegion): Promise<number> {
 
 async function createSecret(region: TestRegion): Promise<void> {
   const client = clientOf(region);
-  await client.createSecret({ name: secretId, secretString: "v" }).finally(() =>{  client.close(); });
+  await client.createSecret({ name: secretId, secretString: "v" }).finally(() => {
+    client.close();
+  });
 }
 
 describe("a read whose quorum round fails", function () {
