@@ -22,7 +22,7 @@ export async function fuzzedFleet(grpcServer: GrpcServer): Promise<FuzzedFleet> 
   const home = mkdtempSync(join(tmpdir(), "holdfast-fuzz-"));
   // grpc-js holds a connection for up to 80 s after a protocol error. At the default limit, later
   // inputs would be turned away unread.
-  const connections = { total: 10_000, perAddress: 10_000 };
+  const connections = grpcServer === "grpc-js" ? { total: 10_000, perAddress: 10_000 } : {};
   giveAmpleLimits(home, { grpcServer, limits: { ...ampleLimits, connections } });
   const shape = { regions: [region], nodesPerRegion: 1 };
   const fleet = await LocalFleet.launch({ home, shape });
