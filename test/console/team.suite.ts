@@ -287,7 +287,9 @@ describeConsole(
       await next("AccessDeniedException");
 
       await until("the reads are audited with their request", async () => {
-        const { records } = await harness.client.searchAudit({ action: "GetSecretValue" });
+        // The program's denials, ten a second, would push the reads off the first page.
+        const filter = { action: "GetSecretValue", outcome: "success" } as const;
+        const { records } = await harness.client.searchAudit(filter);
         return [id, second].every((each) =>
           records.some(({ json }) => json?.includes(`"accessRequestId":"${each}"`)),
         );
