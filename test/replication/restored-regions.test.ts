@@ -274,6 +274,57 @@ describe("three regions that each wait for the next after a restore", () => {
   });
 });
 
+describe("a secret that is switched over twice, while its first primary hears only of the first", () => {
+  let asia: RegionInProcess;
+  let backup: ReturnType<RegionInProcess["keep"]>;
+  const undecided = async () =>
+    (await europe.call("CompareRegion", { region: asia.name })).undecided;
+
+  beforeEach(async () => {
+    fleet = await FleetInProcess.open("us-east-1", "eu-west-1", "ap-south-1");
+    [america, europe] = [fleet.region("us-east-1"), fleet.region("eu-west-1")];
+    asia = fleet.region("ap-south-1");
+    await america.call("CreateSecret", {
+      name: secretId,
+      clientRequestToken: versionToken(1),
+      secretString: "first",
+      addReplicaRegions: [{ region: europe.name }, { region: asia.name }],
+    });
+    await fleet.settle();
+    backup = asia.keep();
+    await america.call("SwitchOver", { to: europe.name });
+    await fleet.settle();
+    await write(europe, 2, "second");
+    await europe.push(asia.name);
+    await europe.call("SwitchOver", { to: asia.name });
+  });
+
+  it("is not reported during or after the handover, or when it moves on", async () => {
+    assert.deepEqual(await undecided(), []);
+    await europe.push(asia.name);
+    assert.deepEqual(await undecided(), []);
+    await america.call("FailOver", { from: europe.name });
+    await america.push(asia.name);
+    assert.deepEqual(await undecided(), []);
+  });
+
+  it("is reported, and can be decided, if its last primary is restored to before both", async () => {
+    await europe.push(asia.name);
+    asia = await fleet.restore(asia, backup);
+    for (const other of [america, europe]) await fleet.introduce(other, asia);
+    await fleet.settle();
+    for (const each of fleet.regions) await assertRefused(write(each, 3, "x"), "replica_read_only");
+
+    assert.deepEqual(await undecided(), [secretId]);
+
+    await europe.call("CompareRegion", { region: asia.name, decide: true });
+    await fleet.settle();
+    for (const region of fleet.regions) assert.equal(await region.value(secretId), "second");
+    await write(europe, 3, "third");
+    assert.deepEqual(await undecided(), []);
+  });
+});
+
 describe("the status of a region after a restore", () => {
   /** After a round of the leader's own link. */
   async function statusIn(region: RegionInProcess) {

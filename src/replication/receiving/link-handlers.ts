@@ -30,6 +30,7 @@ import {
   outcomes,
   type ItemAnswer,
 } from "../region-wire.ts";
+import { listLostHandovers } from "../lost-handovers.ts";
 import { listPrimaries } from "../primary-states.ts";
 import { historyCursor } from "../shared-history.ts";
 import { missingVersions } from "../offered-secret.ts";
@@ -97,7 +98,7 @@ export const linkHandlers: {
       previous: cursor.previous,
       wanted: await wantedOf(call, from.region, secrets ?? []),
       addresses: [...(await ownAddresses(view))],
-
+      lostHandovers: listLostHandovers(view, offer),
       primaries: listPrimaries(view, from.region, offer),
       identities: await cursorFor(
         { view, keyring: requireKeyring(deps.services.keys) },

@@ -25,6 +25,7 @@ import {
   sharedSecrets,
   stride,
 } from "../document-digests.ts";
+import { findLostHandovers } from "../lost-handovers.ts";
 import { takenOver } from "../move-primaries.ts";
 import { pendingAgain } from "./failed-replicas.ts";
 import type { PushDeps } from "./push-documents.ts";
@@ -47,7 +48,7 @@ export interface Comparison {
    */
   readonly stranded: readonly string[];
   /**
-   * Secrets without a primary: each region believes that the other is the primary, and the other
+   * Secrets without a primary: each region believes that another is the primary, and the other
    * has no later document. A third region may have one, so an operator must decide.
    */
   readonly undecided: readonly string[];
@@ -73,7 +74,10 @@ export async function repairReplicas(
   const remote = await remoteReplicas(deps, to, { digests });
   const { compared, same } = remote;
   const stranded = await removeDeleted(deps, to, remote.stranded);
-  const { withoutPrimary, undecided } = await stillWithoutPrimary(deps, to, { digests, remote });
+  const { withoutPrimary, ...still } = await stillWithoutPrimary(deps, to, { digests, remote });
+  const listed = new Set([...withoutPrimary, ...still.undecided]);
+  const lost = await findLostHandovers(deps.call, deps.wire, to);
+  const undecided = [...still.undecided, ...lost.filter((name) => !listed.has(name))];
   const isDeciding = options.undecided === "decide";
   const taken = await takeOver(deps, to, [...withoutPrimary, ...(isDeciding ? undecided : [])]);
   const isDifferent = (secret: SecretRecord): boolean => {
