@@ -4,6 +4,7 @@ import { hash } from "node:crypto";
 import type { AuditFields } from "../audit/audit-event.ts";
 import { beginningOf, wellFormed } from "../base/bytes.ts";
 import { operations, type PublicOperationName } from "../contract/operations.ts";
+import { withoutTokens } from "../contract/token-text.ts";
 
 /** An oversized request is rejected but still recorded, truncated to these limits. */
 const textBytes = 2_048;
@@ -51,7 +52,7 @@ function tagKeys(tags: unknown): unknown {
 }
 
 export function fittingText(text: string): string {
-  return beginningOf(wellFormed(text), textBytes);
+  return withoutTokens(beginningOf(wellFormed(text), textBytes));
 }
 
 function fitting(member: unknown): unknown {

@@ -46,6 +46,40 @@ function call<Name extends PublicOperationName>(
 const db = { name: "db", clientRequestToken: token(1), secretString: "hunter2" };
 
 describe("AuditGate", () => {
+  it("records only the ID of a token that is given in place of an ID or a name", async () => {
+    const principal = "user/ci";
+    await call("CreatePrincipal", { principal });
+    const { token: leaked = "", tokenId } = await call("CreateToken", { principal });
+    const secret = leaked.split("_")[2] ?? assert.fail();
+    const others = [
+      `hfs_ASIAAAAAAAAAAAAAAAAA_${secret.slice(0, 40)}_${secret}`,
+      ...["hfc_", "hfl_", "hfr_eyJ", "hfshare-"].map((prefix) => prefix + secret + secret),
+      `hfj_${secret}@10.0.0.1:7403`,
+      `eyJhbGciOiJFUzI1NiJ9.eyJzdWIiOiJjaSJ9.${secret}`,
+    ];
+
+    await assert.rejects(call("DeleteToken", { principal, tokenId: leaked }));
+    assert.equal(trail.events.at(-1)?.requestParameters?.["tokenId"], `hft_${tokenId}_[redacted]`);
+    for (const secretId of [leaked, `Bearer ${leaked}\n`, ...others]) {
+      await assert.rejects(call("GetSecretValue", { secretId }));
+      await assert.rejects(call("GetSecretValue", { secretId }, { principal: stranger }));
+      await call("BatchGetSecretValue", { secretIdList: [secretId] });
+    }
+    assert.deepEqual(
+      trail.events.filter((each) => JSON.stringify(each).includes(secret.slice(0, 20))),
+      [],
+    );
+  });
+
+  it("lets no user or secret hide behind a name that looks like a token", async () => {
+    const principal = `user/hfc_${"a".repeat(60)}`;
+    await call("CreatePrincipal", { principal });
+    assert.equal(trail.events.at(-1)?.requestParameters?.["principal"], principal);
+    const { arn, name } = await call("CreateSecret", { ...db, name: `hfc_${"a".repeat(99)}` });
+    await call("GetSecretValue", { secretId: name });
+    assert.equal(trail.events.at(-1)?.resources?.[0]?.ARN, arn);
+  });
+
   it("records a batch that changed nothing under each secret, with its outcome and no step", async () => {
     const changes = ["a", "b"].map((name) => ({ name, action: "create" as const }));
     const batch = { clientRequestToken: token(2), changes };

@@ -49,6 +49,23 @@ describe("reports of a region", function () {
     assert.match(own?.records[0]?.json ?? "", /"secretName":"db"/);
   });
 
+  it("takes a token for its ID", async () => {
+    const search = (text: string) => holdfast("audit", "search", "--principal", text);
+    await holdfast("access", "user", "create", "leaker");
+    const created = await holdfast("access", "token", "create", "user/leaker", "-o", "json");
+    const { Token: token, TokenId: id } = JSON.parse(created.stdout) as {
+      Token: string;
+      TokenId: string;
+    };
+    const endpoints = region.nodes().map(({ grpc }) => grpc);
+    const leaker = new HoldfastClient({ endpoints, ca: region.ca, token });
+    await leaker.whoAmI();
+    leaker.close();
+    const found = await search(token);
+    assert.match(found.stdout, /user\/leaker/);
+    assert.deepEqual(found, await search(id));
+  });
+
   it("prints what a search of the files prints", async () => {
     const search = ["audit", "search", "--secret", "db", "--outcome", "success"];
     const folders = region.nodes().map(({ dataDir }) => `${dataDir}-audit`);

@@ -7,6 +7,7 @@ import {
   type SearchedEvent,
 } from "../../contract/audit-search.ts";
 import type { AuditHeadDetail, VerifyAuditOrder } from "../../contract/local/offline-order.ts";
+import { tokenIdOr } from "../../contract/token-text.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, isSettingsError, UsageError } from "../core/errors.ts";
@@ -33,6 +34,7 @@ export const commands = [
     .option(
       "--principal <text>",
       "part of the caller's ARN or access key ID, or of the person behind it",
+      tokenIdOr,
     )
     .option("--secret <text>", "part of the secret's name or ARN")
     .option("--secret-name <name>", "the secret's whole name")

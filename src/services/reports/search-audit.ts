@@ -10,6 +10,7 @@ import {
 import { epochMs, type NodeId } from "../../base/ids.ts";
 import { summarizeEvent, type AuditFilter } from "../../contract/audit-search.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
+import { tokenIdOr } from "../../contract/token-text.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import {
@@ -71,7 +72,8 @@ export const searchAudit: Handler<"SearchAudit"> = async (call, request) => {
 };
 
 function filterOf(request: RequestOf<"SearchAudit">): AuditFilter {
-  const { principal, secret, secretName, action, outcome } = request;
+  const { secret, secretName, action, outcome } = request;
+  const principal = request.principal && tokenIdOr(request.principal);
   const [since, until] = [request.since, request.until].map((ms) =>
     ms === undefined ? undefined : new Date(ms).toISOString(),
   );
