@@ -179,10 +179,10 @@ export class Leases implements LeasePort {
       mayHaveUsers(this.deps.services.group.view, each),
     );
     const results = secrets.map(async (secret) => {
-      const { store } = this.of(secret);
+      const { store, revoker } = this.of(secret);
       const held: string[] = [];
       for await (const [lease] of store.leases()) if (matches(lease)) held.push(lease.username);
-      if (dryRun) return { revoked: held, problem: undefined };
+      if (dryRun) return { revoked: held, problem: await revoker.mayRemain(matches) };
       return this.revoke(caller, secret, { matches, sweep: false }).catch((error: unknown) => ({
         revoked: held,
         problem: problemOf(error),

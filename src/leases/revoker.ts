@@ -1,5 +1,6 @@
 // Drops the revoked and expired users of one secret. The backlog stays on disk and is read a batch
 // at a time, so its length costs no memory.
+import { isOnHold } from "../storage/recovery-hold.ts";
 import type { Lease, LeaseRevocation } from "../generated/record-types.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { isReplica } from "../secrets/placement.ts";
@@ -78,6 +79,14 @@ export class Revoker {
     if (problem !== this.#issueProblem) this.#retryAtMs = 0;
     this.#issueProblem = problem;
     this.#issuedAtMs = this.#store.deps.services.clock.monotonicMs();
+  }
+
+  /** Whether the database may have such a user that is revoked, or unknown to this region. */
+  async mayRemain(matches: (lease: Lease) => boolean): Promise<boolean> {
+    const store = this.#store;
+    for await (const each of store.revocations()) if (matches(leaseOf(each))) return true;
+    if (this.hasSwept) return false;
+    return store.status?.problem !== undefined || isOnHold(store.deps.services.group.view);
   }
 
   /** Reports on the awaited users. Throws only the region's errors. */

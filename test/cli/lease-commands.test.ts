@@ -99,6 +99,8 @@ describe("the command line and leased secrets", function () {
       await holdfast(0, "lease list -o text"),
       new RegExp(`app/b\t${ofB}\t\\S*user/alice`),
     );
+    assert.match(await holdfast(0, "lease list -o json"), /"Complete": true/);
+    assert.match(await holdfast(1, "lease list -o json", asAlice), /"Complete": false/);
     await holdfast(2, "lease revoke");
     await holdfast(1, "lease revoke hf_unknown");
     await holdfast(0, `lease revoke ${own}`, asAlice);

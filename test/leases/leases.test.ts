@@ -175,6 +175,21 @@ describe("a leased secret", function () {
     assert.equal((await call("Offboard", { who: "user/web" })).hasStuckLeases, true);
   });
 
+  it("tells a dry run of offboarding of a revoked login that the database still has", async () => {
+    const isStuck = async (who: string) =>
+      (await call("Offboard", { who, dryRun: true })).hasStuckLeases;
+    await region.read(web);
+    region.isDown = true;
+    await call("Offboard", { who: "user/web" });
+    assert.deepEqual([await isStuck("user/web"), await isStuck("user/batch")], [true, false]);
+    await region.elect();
+    await region.pass(0);
+    assert.equal(await isStuck("user/batch"), true, "a new leader has not listed the users");
+    region.isDown = false;
+    await region.pass(60_000);
+    assert.equal(await isStuck("user/web"), false);
+  });
+
   it("is not purged while the database has its users", async () => {
     await region.read(web);
     const purge = () => call("DeleteSecret", { secretId, forceDeleteWithoutRecovery: true });

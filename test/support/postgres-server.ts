@@ -83,6 +83,7 @@ export async function postgresServer(
     port,
     unix_socket_directories: folder.path,
     fsync: "off",
+    max_prepared_transactions: "2",
     log_statement: "all",
     password_encryption: "scram-sha-256",
     ssl: "on",

@@ -121,7 +121,7 @@ async function list(
   });
   for (const gap of gaps) printWarning(gap, self);
   return {
-    json: { Leases: results.flat() },
+    json: { Leases: results.flat(), Complete: gaps.length === 0 },
     columns: ["Leases", "Secret", ...leaseFields],
     isFailure: results.length === 0 && gaps.length > 0,
   };

@@ -101,14 +101,32 @@ export class PostgresLeasedUsers implements LeasedUsers {
     await removal.run(users, (batch, waitMs) =>
       commit(client, waitMs, [`DROP ROLE IF EXISTS ${batch.map(client.name).join(", ")}`]),
     );
-    const problems = [...removal.problems].map(([user, problem]) => {
+    return await this.#withRemedies(removal.problems, role, owners);
+  }
+
+  async #withRemedies(
+    problems: ReadonlyMap<string, string>,
+    role: string,
+    owners: Owners,
+  ): Promise<Record<string, string>> {
+    if (problems.size === 0) return {};
+    // A prepared transaction keeps its locks after its session has ended. Only an operator can tell
+    // whether its coordinator is going to commit it.
+    const prepared = await this.#select("SELECT 1 FROM pg_prepared_xacts LIMIT 1").catch(() => []);
+    const entries = [...problems].map(([user, problem]) => {
       const where = owners
         .filter(([, names]) => names.includes(user))
         .map(([dbname]) => quoted(dbname ?? this.#login.dbname ?? "postgres"));
-      const advice = ` If this lasts, run as a superuser in ${where.join(" and ")}: REASSIGN OWNED BY ${user} TO ${client.name(role)}; DROP OWNED BY ${user}.`;
-      return [user, where.length === 0 ? problem : problem + advice] as const;
+      const sentences = [
+        problem.replace(/\.?$/, "."),
+        prepared.length > 0 &&
+          "If a transaction in pg_prepared_xacts holds a lock, end it with COMMIT PREPARED or ROLLBACK PREPARED.",
+        where.length > 0 &&
+          `If this lasts, run as a superuser in ${where.join(" and ")}: REASSIGN OWNED BY ${user} TO ${this.#client.name(role)}; DROP OWNED BY ${user}.`,
+      ];
+      return [user, sentences.filter(Boolean).join(" ")] as const;
     });
-    return Object.fromEntries(problems);
+    return Object.fromEntries(entries);
   }
 
   /** Waits only for those that are starting now, and returns those that did not finish. */

@@ -203,6 +203,16 @@ for (const [release, attribute] of [
       assert.deepEqual(await dropBoth(), {});
     });
 
+    it("names the remedy if a prepared transaction locks a user's role", async () => {
+      const holder = await connect(one);
+      await holder("SET ROLE NONE", "BEGIN", "ALTER ROLE $one PASSWORD 'other'");
+      await holder("SET ROLE $role", "PREPARE TRANSACTION 'held'");
+      const problem = (await dropBoth())[one.username] ?? "";
+      await admin("ROLLBACK PREPARED 'held'");
+      assert.match(problem, /lock timeout\. .*pg_prepared_xacts.*ROLLBACK PREPARED/);
+      assert.deepEqual(await dropBoth(), {});
+    });
+
     it("reports no success while a login is under way", async () => {
       const { host, port } = server.place;
       const slow = new Client({
