@@ -69,6 +69,13 @@ describe("the scanner", function () {
     });
   }
 
+  it("finds an apostrophe as shells and HTML escape it", () => {
+    const scanner = scannerOf("abcdef'ghijkl123");
+    for (const form of ["'\\''", `'"'"'`, "&#39;", "&#039;", "&#x27;", "&apos;"]) {
+      assert.deepEqual(found(scanner, `P='abcdef${form}ghijkl123'`), ["1 s0 L"], form);
+    }
+  });
+
   it("finds base64 at any alignment, and not a value whose first or last bit differs", () => {
     const around = fc.uint8Array({ maxLength: 5 });
     const alphabet = fc.constantFrom("base64", "base64url");

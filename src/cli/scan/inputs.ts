@@ -93,9 +93,22 @@ export async function readContent(chunks: Chunks, onChunk: (chunk: Buffer) => vo
   };
   const outer = await peek(chunks);
   if (!outer.head.startsWith("1f8b08")) return pass(outer);
-  await pipeline(outer.all, createGunzip(), async (inner: AsyncIterable<Buffer>) =>
+  const gunzip = createGunzip();
+  let fedBytes = 0;
+  async function* counted(): AsyncGenerator<Buffer> {
+    for await (const chunk of outer.all) {
+      fedBytes += chunk.length;
+      yield chunk;
+    }
+  }
+  // zlib takes a zero byte after a member for padding, and ends its output without an error.
+  const hasRest = (): boolean => gunzip.readableEnded && gunzip.bytesWritten < fedBytes;
+  await pipeline(counted, gunzip, async (inner: AsyncIterable<Buffer>) =>
     pass(await peek(inner)),
-  );
+  ).catch((error: unknown) => {
+    if (!hasRest()) throw error;
+  });
+  if (hasRest()) throw new TextError("has other bytes after the gzip stream");
 }
 
 interface Peeked {

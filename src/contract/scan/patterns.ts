@@ -104,8 +104,10 @@ function decodedByte(text: Uint8Array, bit: number): number {
 /** The forms that differ from the value even after the scanner has decoded escapes. */
 function spellingsOf(value: ByteString): ByteString[] {
   const xml = value.replaceAll("&", "&amp;").replaceAll("<", "&lt;");
+  const html = xml.replaceAll(">", "&gt;").replaceAll('"', "&quot;");
   return [
     value,
+    ...["&#39;", "&#039;", "&#x27;", "&apos;"].map((entity) => html.replaceAll("'", entity)),
     // XML need not escape these two.
     ...[xml, xml.replaceAll(">", "&gt;")].flatMap((each) => [each, each.replaceAll('"', "&quot;")]),
     // In an HTML form, and in JSON inside JSON.
@@ -116,6 +118,8 @@ function spellingsOf(value: ByteString): ByteString[] {
     // In CSV, and in SQL or YAML.
     value.replaceAll('"', '""'),
     value.replaceAll("'", "''"),
+    // In a shell's single quotes.
+    ...["'\\''", `'"'"'`].map((quote) => value.replaceAll("'", quote)),
   ];
 }
 
