@@ -290,9 +290,13 @@ describe("a secret that is switched over twice, while its first primary hears on
       secretString: "first",
       addReplicaRegions: [{ region: europe.name }, { region: asia.name }],
     });
+    for (const other of [europe, asia]) {
+      await america.call("ShareIdentities", { region: other.name });
+      await other.call("FollowIdentities", { region: america.name });
+    }
     await fleet.settle();
     backup = asia.keep();
-    await america.call("SwitchOver", { to: europe.name });
+    while (!(await america.call("SwitchOver", { to: europe.name })).complete) await fleet.settle();
     await fleet.settle();
     await write(europe, 2, "second");
     await europe.push(asia.name);
@@ -322,6 +326,7 @@ describe("a secret that is switched over twice, while its first primary hears on
     for (const region of fleet.regions) assert.equal(await region.value(secretId), "second");
     await write(europe, 3, "third");
     assert.deepEqual(await undecided(), []);
+    assert.deepEqual((await europe.call("FailBack", { dryRun: true })).to, [asia.name]);
   });
 });
 
@@ -333,6 +338,21 @@ describe("the status of a region after a restore", () => {
     await region.links.close();
     return (await region.call("ListRegions", {})).regions?.[0];
   }
+
+  it("names a secret without a primary until an operator has decided", async () => {
+    const backup = europe.keep();
+    await europe.call("FailOver", { from: america.name });
+    await write(america, 2, "second");
+    await america.push(europe.name);
+    await fleet.introduce(america, await fleet.restore(europe, backup));
+    const troubleAfter = async (request: { decide?: true }) => {
+      await america.call("CompareRegion", { region: europe.name, ...request });
+      return (await america.call("ListRegions", {})).regions?.[0]?.trouble;
+    };
+
+    assert.match((await troubleAfter({})) ?? "", /no primary region/);
+    assert.equal(await troubleAfter({ decide: true }), undefined);
+  });
 
   it("says that nothing is replicated during the hold", async () => {
     america = await fleet.restoreOnHold(america, america.keep());

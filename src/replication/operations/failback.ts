@@ -34,7 +34,7 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
     const problems = [...review.problems(moved.to), ...unmet];
     if (complete && movesAll(options)) await finish(call, lenders, problems);
     return {
-      to: [...new Set([...lenders, ...moved.to])].sort(),
+      to: [...new Set(moved.to.length > 0 ? moved.to : lenders)].sort(),
       secrets: moved.secrets,
       waiting: moved.waiting.filter(nameVisibleTo(call)),
       complete,

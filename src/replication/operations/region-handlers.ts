@@ -224,13 +224,18 @@ const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) =
 };
 
 function compareRegion({
+  links,
   wire,
   service: { clusterId },
 }: RegionHandlerDeps): Handler<"CompareRegion"> {
   return async (call, { region, decide = false }) => {
     const known = requireKnown(call, region);
     const undecided = decide ? "decide" : "name";
-    return reached(() => repairReplicas({ call, wire, clusterId }, known, { undecided }));
+    const found = await reached(() =>
+      repairReplicas({ call, wire, clusterId }, known, { undecided }),
+    );
+    links.noteComparison(region, found);
+    return found;
   };
 }
 

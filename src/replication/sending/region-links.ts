@@ -88,6 +88,11 @@ export class RegionLinks {
     return this.#linkTo(region).trouble;
   }
 
+  /** The result of an operator's comparison replaces that of the last periodic one. */
+  noteComparison(region: string, found: Comparison): void {
+    this.#linkTo(region).comparison.note(found, region);
+  }
+
   lagHistoryOf(region: string): readonly LagSample[] {
     return this.#linkTo(region).history.samples();
   }
@@ -281,6 +286,13 @@ class ReplicaComparison {
     if (this.#attempts > 0) this.#trouble = undefined;
   }
 
+  note(found: Comparison, region: string): void {
+    this.#attempts = 0;
+    this.#trouble = describeComparison(found, region);
+    // An operator may soon choose a primary, here or in another region.
+    this.#hasFailed ||= found.undecided.length > 0;
+  }
+
   /** Called when the backlog is empty. */
   beginIfDue(known: KnownRegion): void {
     if (this.#inProgress !== undefined || this.#ending.signal.aborted || !this.#isDue(known)) {
@@ -324,10 +336,7 @@ class ReplicaComparison {
       });
       this.#comparedAt = clock.monotonicMs();
       this.#comparedWith = known.clusterId;
-      this.#attempts = 0;
-      this.#trouble = describeComparison(found, known.region);
-      // An operator may soon choose a primary, here or in another region.
-      this.#hasFailed ||= found.undecided.length > 0;
+      this.note(found, known.region);
     } catch (error) {
       if (signal.aborted) return;
       if (!isLinkError(error)) onFatal(error);
