@@ -107,6 +107,7 @@ export class SelfWatch {
   readonly #reports = new Map<NodeId, { readonly report: PeerReport; readonly atMs: number }>();
   readonly #ending = new AbortController();
   #timer: NodeJS.Timeout | undefined;
+  #checking: Promise<void> = Promise.resolve();
   #scrubbing: Promise<void> = Promise.resolve();
 
   private constructor(deps: SelfWatchDeps) {
@@ -148,20 +149,21 @@ export class SelfWatch {
 
   start(): void {
     const round = (): void => {
-      this.#check().catch((error: unknown) => {
+      const check = this.#check().catch((error: unknown) => {
         if (!this.#ending.signal.aborted) this.#deps.onFatal(error);
       });
+      this.#checking = this.#checking.then(() => check);
     };
     round();
     this.#timer = setInterval(round, this.#deps.settings.everyMs);
     this.#scrubbing = this.#scrubOnAndOn();
   }
 
-  /** Resolves when the scrub no longer reads the store. */
+  /** Resolves when the scrub no longer reads the store, and no check writes the reserve file. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
     this.#ending.abort();
-    await this.#scrubbing;
+    await Promise.all([this.#scrubbing, this.#checking]);
   }
 
   /** Must be called while the entry at `index` is the last one applied to the state. */

@@ -4,7 +4,7 @@ import { strict as assert } from "node:assert";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { cp, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as pause } from "node:timers/promises";
 import { describe, it } from "mocha";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { nodeId, type NodeId } from "../../../src/base/ids.ts";
@@ -231,6 +231,25 @@ describe("a region that runs out of room", function () {
       await new Promise((resolve) => setTimeout(resolve, watchful.everyMs / 5));
     }
   }
+
+  it("leaves no write of the reserve file running when a node has stopped", async () => {
+    let onMeasure: (() => void) | undefined;
+    await using region = await RunningRegion.start(["n1"], compactionLimits, (starting) => {
+      starting.watch = watchful;
+      starting.spaceOf = () => ({
+        settings: { reserveBytes: 4096, lowBytes: 1e8 },
+        sizeAt: () => {
+          onMeasure?.();
+          return onMeasure === undefined ? Promise.resolve(little) : pause(1_000, plenty);
+        },
+      });
+    });
+    await new Promise<void>((resolve) => (onMeasure = resolve));
+
+    await region.stopNode(nodeId("n1"));
+
+    assert.ok(readdirSync(region.folderOf(nodeId("n1"))).includes("reserve"));
+  });
 
   it("refuses what is new on a node that is alone and low, deletes, and takes it up again", async () => {
     const disks = new Map<NodeId, DiskSize>();
