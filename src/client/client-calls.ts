@@ -105,7 +105,7 @@ interface FailureCounts {
 
 const backoff = { firstMs: 50, mostMs: 1_000 };
 const maxAttempts = 12;
-/** Enough for a change of leader. A replica region never creates a login, so move on. */
+/** Enough for a change of leader. */
 const maxLeaseAttempts = 3;
 /** A throttled caller waits longer, and retries less often. */
 const throttleBackoff = { firstMs: 200, mostMs: 5_000 };
@@ -330,7 +330,7 @@ async function* decodedMessages(
 function isFinal(result: Failed, { all }: FailureCounts): boolean {
   if (result.kind !== "failure") return false;
   if (result.error.code === "lease_unavailable") return all >= maxLeaseAttempts;
-  return result.again === "give_up";
+  return result.again === "give_up" || result.error.code === "lease_elsewhere";
 }
 
 async function errorOf(result: Failed): Promise<HoldfastError> {

@@ -14,7 +14,7 @@ export function loginExpiry({ versionId }: Version): number {
 
 /** Whether the region could not create a login, which says nothing against an earlier one. */
 export function isLoginUnavailable(code: CallErrorCode): boolean {
-  return code === "lease_unavailable" || code === "lease_limit";
+  return code === "lease_unavailable" || code === "lease_elsewhere" || code === "lease_limit";
 }
 
 /**

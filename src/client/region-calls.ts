@@ -33,6 +33,7 @@ const down: ReadonlySet<CallErrorCode> = new Set([
 /** The request had no effect, and another region may be able to serve it. */
 const elsewhere: ReadonlySet<CallErrorCode> = new Set([
   "replica_read_only",
+  "lease_elsewhere",
   "lease_unavailable",
   ...down,
 ]);
@@ -337,12 +338,14 @@ function mayAskOthers(
   return code === "outcome_unknown" ? repeatability === "token" : passed.has(code);
 }
 
-/** An unavailable primary region explains why the others reject a write. */
+/** An unavailable primary region explains why the others reject a write or a read of a login. */
 function reportedFailure(
   earlier: HoldfastError | undefined,
   last: HoldfastError,
   from: "meant" | "tried",
 ): HoldfastError {
+  if (last.code === "lease_unavailable") return last;
+  if (earlier?.code === "lease_unavailable") return earlier;
   if (earlier === undefined || isOutage(last.code)) return finalError(earlier, last);
   return from === "meant" && !isOutage(earlier.code) ? last : earlier;
 }

@@ -168,6 +168,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   secret_not_leased: "InvalidRequestException",
   lease_not_found: "ResourceNotFoundException",
   lease_check_failed: "InvalidRequestException",
+  lease_elsewhere: ["ServiceUnavailableException", 503],
   lease_unavailable: ["ServiceUnavailableException", 503],
   lease_limit: "LimitExceededException",
   leases_remain: "InvalidRequestException",

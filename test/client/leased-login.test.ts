@@ -86,7 +86,12 @@ describe("readers of a leased secret", () => {
     assert.deepEqual(await bench.read(), ["new", "new"]);
   });
 
-  for (const code of ["unreachable", "lease_unavailable", "lease_limit"] as const) {
+  for (const code of [
+    "unreachable",
+    "lease_unavailable",
+    "lease_elsewhere",
+    "lease_limit",
+  ] as const) {
     it(`keep a login through ${code} until it expires, and recover`, async () => {
       using bench = await openReaders(0.75);
       bench.region.set("db", refused(code));

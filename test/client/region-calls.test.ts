@@ -82,6 +82,19 @@ describe("an access request", () => {
   });
 });
 
+describe("a read of a leased secret", () => {
+  it("reports why the primary region has no login, wherever that region is listed", async () => {
+    for (const code of ["lease_unavailable", "lease_limit", "unreachable"] as const) {
+      for (const primary of [0, 1, 2]) {
+        const region = (at: number) => new Region(at === primary ? code : "lease_elsewhere");
+        const calls = new RegionCalls(region(0), [region(1), region(2)]);
+        await assert.rejects(calls.call(read), { code });
+        calls.close();
+      }
+    }
+  });
+});
+
 describe("a region that is known to be down", () => {
   function outage(code: CallErrorCode) {
     const [near, other] = [new Region(code), new Region()];

@@ -16,6 +16,11 @@ export const leaseErrors = {
     unavailable,
     ({ reason }) => `No login can be created now: ${reason}.`,
   ),
+  lease_elsewhere: error<{ region: string }>(
+    unavailable,
+    ({ region }) =>
+      `A replica creates no logins. Read this secret in its primary region, ${region}.`,
+  ),
   lease_limit: error<{ limit: number }>(
     limitExceeded,
     ({ limit }) =>

@@ -48,9 +48,7 @@ function choosePeriod({ deps }: OperationCall, secret: SecretRecord, choice: Ver
   const chosen = chooseVersion(secret, choice);
   if (!chosen.ok) throw new RefusedError(chosen.refusal);
   // A replica does not learn of revocations, so it serves no login, not even an earlier one.
-  if (isReplica(secret)) {
-    throw leaseUnavailable(`only the primary region, ${homeRegionOf(secret)}, has them`);
-  }
+  if (isReplica(secret)) throw refuseCall("lease_elsewhere", { region: homeRegionOf(secret) });
   const { versionId, version, labels } = chosen.reply;
   const period = parseLeaseVersion(versionId);
   if (period !== undefined && period.expiresAt > deps.clock.now()) {
