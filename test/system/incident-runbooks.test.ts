@@ -64,6 +64,11 @@ describe("the incident runbooks", function () {
     assert.match(await follow(first, leaver.slice(-1)), /Secrets to change: none/);
     assert.equal((await alice.read()).code, 1);
 
+    await admin.reinstate({ who: "user/alice" });
+    const preview = await first.run(leaver.at(-1) ?? "");
+    assert.match(preview.stdout, /sign-in and sessions/);
+    assert.equal(preview.code, 1);
+
     const ci = await reader("user/ci");
     assert.match(
       await follow(first, value),

@@ -56,7 +56,10 @@ export const incidentCommands = [
   )
     .argument(...personArgument)
     .option("--dry-run", "change nothing; also accepts role/NAME")
-    .option("--fail-if-any", "exit with 1 if a secret is listed")
+    .option(
+      "--fail-if-any",
+      "exit with 1 if a secret is listed, or a dry run finds access to revoke",
+    )
     .option("--rotate", "start the rotation of each listed secret that has one")
     .addOptions([sinceOption("all records"), archive, localOnly])
     .call(
@@ -107,7 +110,7 @@ function inquire(question: (inquiry: Inquiry, name: string, options: Options) =>
   return async (client: HoldfastClient, name: string, options: Options, self: Command) => {
     const inquiries = await import("../../contract/incidents/inquiry.ts");
     using progress = showProgress("Reading audit records");
-    const { archive: paths, failIfAny, failIfStale } = options;
+    const { archive: paths } = options;
     const inquiry = new inquiries.Inquiry({
       localOnly: self.getOptionValue("localOnly") === true,
       readArchive:
@@ -120,10 +123,19 @@ function inquire(question: (inquiry: Inquiry, name: string, options: Options) =>
     });
     const report = await question(inquiry, name, options);
     for (const problem of report.problems) printWarning(`Incomplete. ${problem}`, self);
-    const { rows = [] } = report.tables.at(-1) ?? {};
-    const isListed = rows.some((row) => failIfAny ?? (failIfStale && row["Stale"]));
-    return { ...outputOf(report), isFailure: report.problems.length > 0 || isListed };
+    return {
+      ...outputOf(report),
+      isFailure: report.problems.length > 0 || hasFindings(report, options),
+    };
   };
+}
+
+function hasFindings({ tables }: Report, { failIfAny, failIfStale, dryRun }: Options): boolean {
+  if (failIfStale) return tables.some(({ rows }) => rows.some((row) => row["Stale"]));
+  const open = dryRun ? ["Secrets", "Revoked"] : ["Secrets"];
+  return (
+    failIfAny === true && tables.some(({ name, rows }) => open.includes(name) && rows.length > 0)
+  );
 }
 
 function outputOf({ tables, policy, regions, period, notes, problems }: Report): Output {
