@@ -39,8 +39,8 @@ export async function testAll(args) {
     rmSync("coverage", { recursive: true, force: true });
     process.env.NODE_V8_COVERAGE = `${process.cwd()}/coverage/tmp`;
   }
-  // One job more than cores, because many tests wait for a process, a disk or a timeout.
-  const parallel = inParallel(availableParallelism() + 1);
+  // No more jobs than cores: a job may run several nodes, which miss their deadlines if starved.
+  const parallel = inParallel(availableParallelism());
   const shared = allFiles().filter((file) => !isIn(suites.exclusive)(file));
   results.push(runMocha("tests", [...parallel, ...shared]));
   if (withCoverage) runNode(["node_modules/c8/bin/c8.js", "report"]);

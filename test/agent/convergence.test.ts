@@ -17,7 +17,7 @@ import { loopbackCertificate } from "../support/test-certificates.ts";
 import { RunningAgent } from "./running-agent.ts";
 
 describe("the agent's templates", function () {
-  this.timeout(90_000);
+  this.timeout(180_000);
 
   let node: DevNode;
 

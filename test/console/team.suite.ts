@@ -73,6 +73,7 @@ describeConsole(
   "a team that was set up as the manual says",
   function (harness) {
     this.bail(true);
+    this.timeout(300_000);
     let provider: IdentityProvider;
     let folder: string;
     let ciToken: string;

@@ -26,7 +26,7 @@ describe("the nemesis with --namespaces", () => {
   });
 
   it("says so and fails where it cannot have them", async function () {
-    this.timeout(60_000);
+    this.timeout(120_000);
 
     const withoutPrograms = run(process.execPath, words, { env: { PATH: "/nowhere" } });
 

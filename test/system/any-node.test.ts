@@ -132,7 +132,8 @@ describe("any node of a region", function () {
 
   it("takes a batch of full size, of which one of three concurrent ones wins", async function () {
     this.timeout(180_000);
-    const options = { ...optionsFromEnvironment(region.environment), deadlineMs: 30_000 };
+    // An attempt gets a third of the deadline, and a node allows it 30 s.
+    const options = { ...optionsFromEnvironment(region.environment), deadlineMs: 90_000 };
     const each = region
       .nodes()
       .map(({ grpc }) => new HoldfastClient({ ...options, endpoints: [grpc] }));

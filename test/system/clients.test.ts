@@ -30,7 +30,7 @@ const byUrl: ClientName = "the AWS CLI with --endpoint-url";
 const kinds = ["text", "bytes"] as const;
 
 describe("clients with nothing but the env file of the fleet", function () {
-  this.timeout(60_000);
+  this.timeout(180_000);
 
   let region: TestRegion;
   let clients: ReadonlyMap<ClientName, SecretClient>;

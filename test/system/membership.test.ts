@@ -14,7 +14,7 @@ import { differences, WriteLoad } from "./write-load.ts";
 const nodeProgram = join(import.meta.dirname, "../../src/server/main.js");
 
 describe("a region whose members change", function () {
-  this.timeout(60_000);
+  this.timeout(180_000);
 
   let region: TestRegion;
   let load: WriteLoad;

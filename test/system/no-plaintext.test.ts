@@ -19,7 +19,7 @@ import { regionName, TestRegion, until, untilCaughtUp } from "./test-region.ts";
 const holdfastProgram = join(import.meta.dirname, "../../src/cli/main.js");
 
 describe("a value in the clear", function () {
-  this.timeout(60_000);
+  this.timeout(120_000);
 
   let region: TestRegion;
   let outside: string;

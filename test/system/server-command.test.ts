@@ -13,7 +13,7 @@ import { sdkFor } from "./sdk-client.ts";
 import { clientOf, fails, init, store, useMachines } from "./server-machines.ts";
 
 describe("holdfast server", function () {
-  this.timeout(120_000);
+  this.timeout(240_000);
 
   const { machine, newHost, region, pathOf } = useMachines();
   const read = (on: Machine) =>

@@ -10,7 +10,7 @@ import { startVault, vaultProgram, type TestVault } from "./stores.ts";
 import { twoEnds } from "./two-ends.ts";
 
 describe("import and export", function () {
-  this.timeout(120_000);
+  this.timeout(240_000);
 
   const { ends, holdfast, valueOf, followManual } = twoEnds();
 

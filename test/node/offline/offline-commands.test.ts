@@ -332,7 +332,7 @@ describe("forcing a new cluster", function () {
 });
 
 describe("the command line for what is at rest", function () {
-  this.timeout(30_000);
+  this.timeout(60_000);
 
   it("verifies, restores, inspects and forces, with exit codes for scripts", async () => {
     await using place = await someNode();

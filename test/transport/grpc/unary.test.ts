@@ -288,7 +288,7 @@ describeOverServers("unary", (server) => {
 
     assert.equal(exitCode, 1);
     assert.match(Buffer.concat(written).toString(), /InvariantViolation: terms never go back/);
-  }).timeout(10_000);
+  }).timeout(30_000);
 });
 
 /** Loads proto/ by itself, as somebody who has nothing but the contract would. */
