@@ -183,7 +183,7 @@ describe("npm test", () => {
     });
 
     const files = stdout.trim().split(",");
-    assert.equal(files[0], "dist/test/system/leases.test.js");
+    assert.equal(files[0], "dist/test/system/server-command.test.js");
     assert.ok(files.includes("dist/test/scripts/setup.test.js"));
     assert.equal(new Set(files).size, files.length);
   });
