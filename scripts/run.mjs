@@ -1,8 +1,7 @@
 // The entry point of `npm start`, `npm test` and the other scripts: `run.mjs COMMAND [ARGS]`.
 // It runs before anything is installed, so it imports only Node's own modules.
 import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import { resolve } from "node:path";
 import { runNode, setUp } from "./setup.mjs";
 
 const [command = "", ...args] = process.argv.slice(2);
@@ -25,7 +24,7 @@ const programs = {
   "check-history": "test/nemesis/check-history",
 };
 
-const fleetProgram = "dist/cluster/local/main.js";
+const fleetProgram = "dist/cluster/local/command-main.js";
 const checks = () => import("./check.mjs");
 
 /** Each returns the exit code. */
@@ -43,8 +42,7 @@ for (const [name, program] of Object.entries(programs)) {
   commands[name] = () => setUp() || runNode([`dist/${program}.js`, ...args]);
 }
 
-// npm runs scripts in the project's folder, and reports where the user was.
-const folder = process.env.INIT_CWD ?? process.cwd();
+process.env["INIT_CWD"] ??= process.cwd();
 process.chdir(resolve(import.meta.dirname, ".."));
 process.exitCode = await main();
 
@@ -70,9 +68,8 @@ async function main() {
   return 2;
 }
 
+/** In this process, so that it receives the signals that npm forwards. */
 async function runFleetCommand() {
-  const projectRoot = process.cwd();
-  const fleet = await import(pathToFileURL(join(projectRoot, fleetProgram)).href);
-  const surroundings = { folder, projectRoot, variables: process.env };
-  return fleet.runFleetCommand({ kind: command, words: args, surroundings });
+  await import("#cluster/local/command-main");
+  return Number(process.exitCode);
 }

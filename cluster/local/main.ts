@@ -1,4 +1,4 @@
-// `npm start`, `npm stop` and `npm run status`. scripts/run.mjs calls this once all is built.
+// `npm start`, `npm stop` and `npm run status`.
 import { relative } from "node:path";
 import { consoleInvitation } from "../../src/cli/core/browser.ts";
 import { HoldfastError } from "../../src/client/call-errors.ts";

@@ -8,10 +8,9 @@ import { after, before, describe, it } from "mocha";
 import { readClusterFile, type ClusterNode } from "../../cluster/local/cluster-file.ts";
 import { readEnvFile } from "../../cluster/local/env-file.ts";
 import { placesOf, regionPlaces } from "../../cluster/local/places.ts";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import { PlainClient } from "./plain-client.ts";
 import { regionName } from "./test-region.ts";
-
-const program = join(import.meta.dirname, "fleet-command.js");
 
 describe("npm start, npm stop and npm run status", function () {
   this.timeout(60_000);
@@ -28,9 +27,10 @@ describe("npm start, npm stop and npm run status", function () {
     rmSync(home, { recursive: true, force: true });
   });
 
-  async function command(...words: readonly string[]): Promise<Ran> {
+  async function command(script: string, ...words: readonly string[]): Promise<Ran> {
     const begun = performance.now();
-    const child = spawn(process.execPath, [program, ...words], {
+    const child = spawn("npm", ["run", "--silent", script, "--", ...words], {
+      cwd: packageFolder(),
       env: { ...process.env, HOLDFAST_HOME: home },
       stdio: ["ignore", "pipe", "pipe"],
     });
