@@ -4,7 +4,17 @@ import protobuf from "protobufjs";
 
 const annotationNames = "required length bytes range items keys values pattern sensitive json";
 
-/** The annotations that apply to each protobuf type, besides those of lists and maps. */
+/**
+ * Returns the argument of a field's annotation, and marks the annotation as used.
+ *
+ * @typedef {(name: string) => string | undefined} Take
+ */
+
+/**
+ * The annotations that apply to each protobuf type, besides those of lists and maps.
+ *
+ * @type {Record<string, (take: Take) => object>}
+ */
 const scalarShapes = {
   string: stringShape,
   bytes: (take) => ({ kind: "blob", ...bounds(take("bytes")), ...sensitivity(take) }),
@@ -21,8 +31,8 @@ export function callFieldsSource(services) {
         service: service.name,
         method: method.name,
         isStream: method.responseStream === true,
-        input: fieldsOf(method.resolvedRequestType),
-        output: fieldsOf(method.resolvedResponseType),
+        input: fieldsOf(service.lookupType(method.requestType)),
+        output: fieldsOf(service.lookupType(method.responseType)),
       };
       return `  ${operationNameOf(method)}: ${JSON.stringify(row)},\n`;
     }),
@@ -52,17 +62,23 @@ export function annotationsOf(/** @type {protobuf.Field} */ field) {
   return commentLines(field).filter((line) => line.startsWith("@") && !line.startsWith("@field "));
 }
 
+/** @param {protobuf.Field} [field] */
 function commentLines(field) {
-  return (field.comment ?? "").split("\n");
+  return (field?.comment ?? "").split("\n");
 }
 
-/** `parent`: the field that holds this message, whose `@field` lines replace annotations. */
+/**
+ * `parent`: the field that holds this message, whose `@field` lines replace annotations.
+ *
+ * @param {protobuf.Type} message
+ * @param {protobuf.Field} [parent]
+ */
 function fieldsOf(message, parent) {
   const overrides = new Map(
-    commentLines(parent ?? {}).flatMap((line) => {
-      const [, name, annotations] = /^@field (\w+) (.*)$/.exec(line) ?? [];
+    commentLines(parent).flatMap((line) => {
+      const [, name, annotations = ""] = /^@field (\w+) (.*)$/.exec(line) ?? [];
       if (name === undefined) return [];
-      if (!(name in message.fields)) throw new Error(`${parent.fullName}: no field ${name}`);
+      if (!(name in message.fields)) throw new Error(`${parent?.fullName}: no field ${name}`);
       return [[name, [annotations]]];
     }),
   );
@@ -72,18 +88,24 @@ function fieldsOf(message, parent) {
       try {
         return [field.name, memberOf(field, lines)];
       } catch (error) {
-        throw new Error(`${field.fullName}: ${error.message}`, { cause: error });
+        const { message: reason } = /** @type {Error} */ (error);
+        throw new Error(`${field.fullName}: ${reason}`, { cause: error });
       }
     }),
   );
 }
 
+/** @param {protobuf.Field} field @param {string[]} lines */
 function memberOf(field, lines) {
   const unused = new Map(
     lines
       .flatMap((line) => line.split(/ (?=@\w)/))
-      .map((annotation) => /^@(\S*) ?(.*)$/.exec(annotation).slice(1)),
+      .map((annotation) => {
+        const [, name = annotation, argument] = /^@(\S*) ?(.*)$/.exec(annotation) ?? [];
+        return [name, argument];
+      }),
   );
+  /** @type {Take} */
   const take = (name) => {
     const argument = unused.get(name);
     unused.delete(name);
@@ -101,7 +123,14 @@ function memberOf(field, lines) {
   return member;
 }
 
-/** `annotated` differs from `field` inside a wrapped list. */
+/**
+ * `annotated` differs from `field` inside a wrapped list.
+ *
+ * @param {protobuf.Field} field
+ * @param {protobuf.Field} annotated
+ * @param {Take} take
+ * @returns {object}
+ */
 function shapeOf(field, annotated, take) {
   const element = elementShape(field, annotated, take);
   if (field.repeated) return { kind: "list", item: element, ...bounds(take("items")) };
@@ -110,14 +139,20 @@ function shapeOf(field, annotated, take) {
   return { kind: "map", key, value: element };
 }
 
+/** @param {protobuf.Field} field @param {protobuf.Field} annotated @param {Take} take */
 function elementShape({ type, resolvedType }, annotated, take) {
-  if (!(resolvedType instanceof protobuf.Type)) return scalarShapes[type](take);
+  if (!(resolvedType instanceof protobuf.Type)) {
+    const scalarShape = scalarShapes[type];
+    if (scalarShape === undefined) throw new Error(`the type ${type} is not supported`);
+    return scalarShape(take);
+  }
   if (resolvedType.fullName === ".google.protobuf.Timestamp") return { kind: "timestamp" };
   const wrapped = wrappedElement(resolvedType);
   if (wrapped !== undefined) return shapeOf(wrapped, annotated, take);
   return { kind: "structure", members: fieldsOf(resolvedType, annotated) };
 }
 
+/** @param {Take} take */
 function stringShape(take) {
   const values = take("values");
   if (values !== undefined) return { kind: "enum", values: values.split(" ") };
@@ -131,10 +166,12 @@ function stringShape(take) {
   };
 }
 
+/** @param {Take} take */
 function sensitivity(take) {
   return take("sensitive") === undefined ? {} : { sensitive: true };
 }
 
+/** @param {string | undefined} range */
 function bounds(range) {
   if (range === undefined) return {};
   const [whole, min, max] = /^(-?\d+)?\.\.(-?\d+)?$/.exec(range) ?? [];

@@ -5,6 +5,11 @@ import { existsSync, readdirSync, readFileSync, rmSync, statSync, watch } from "
 import { availableParallelism, constants, setPriority } from "node:os";
 import { install, runNode, setUp } from "./setup.mjs";
 
+/**
+ * @typedef {"passes" | "failures" | "pending"} Count
+ * @typedef {{ name: string, failed?: string[] } & Partial<Record<Count, number>>} Result
+ */
+
 const mocha = "node_modules/mocha/bin/mocha.js";
 
 const staticChecks = {
@@ -15,14 +20,24 @@ const staticChecks = {
   unused: ["node_modules/knip/bin/knip.js", "--no-progress"],
 };
 
+/** @type {typeof import("../test/suites.json")} */
 const suites = JSON.parse(readFileSync("test/suites.json", "utf8"));
-/** The position of the first prefix in a list of test/suites.json that a compiled file has. */
+/**
+ * The position of the first prefix in a list of test/suites.json that a compiled file has.
+ *
+ * @type {(prefixes: string[], file: string) => number}
+ */
 const rankIn = (prefixes, file) =>
   prefixes.findIndex((prefix) => file.startsWith(`dist/test/${prefix}`));
+/** @type {(prefixes: string[]) => (file: string) => boolean} */
 const isIn = (prefixes) => (file) => rankIn(prefixes, file) >= 0;
-const inParallel = (jobs) => ["--parallel", "--jobs", String(jobs)];
+const inParallel = (/** @type {number} */ jobs) => ["--parallel", "--jobs", String(jobs)];
 
-/** `npm test`: everything. With arguments for mocha, only the tests that they select. */
+/**
+ * `npm test`: everything. With arguments for mocha, only the tests that they select.
+ *
+ * @param {string[]} args
+ */
 export async function testAll(args) {
   installPrograms();
   if (setUp() !== 0) return conclude([{ name: "build", failures: 1 }]);
@@ -37,7 +52,7 @@ export async function testAll(args) {
   // Enabled only now, because coverage would slow the exclusive tests down.
   if (withCoverage) {
     rmSync("coverage", { recursive: true, force: true });
-    process.env.NODE_V8_COVERAGE = `${process.cwd()}/coverage/tmp`;
+    process.env["NODE_V8_COVERAGE"] = `${process.cwd()}/coverage/tmp`;
   }
   // No more jobs than cores: a job may run several nodes, which miss their deadlines if starved.
   const parallel = inParallel(availableParallelism());
@@ -47,7 +62,11 @@ export async function testAll(args) {
   return conclude(results);
 }
 
-/** `npm run test:fast`: the unit tests. */
+/**
+ * `npm run test:fast`: the unit tests.
+ *
+ * @param {string[]} args
+ */
 export function testFast(args) {
   if (setUp() !== 0) return 1;
   const files = allFiles().filter((file) => isIn(suites.fast)(file) && !isIn(suites.notFast)(file));
@@ -55,7 +74,11 @@ export function testFast(args) {
   return runNode([mocha, "--enable-source-maps", ...options, ...files, ...args]);
 }
 
-/** `npm run test:file PATH… [-- --watch] [mocha's flags]`, by source path. No type check. */
+/**
+ * `npm run test:file PATH… [-- --watch] [mocha's flags]`, by source path. No type check.
+ *
+ * @param {string[]} args
+ */
 export function testFiles(args) {
   if (!args.some((arg) => /\.[jt]s$/.test(arg))) {
     console.error("Name a test file, such as: npm run test:file test/raft/election.test.ts");
@@ -70,28 +93,40 @@ export function testFiles(args) {
 
 /** Each compiled test file once. The longest come first, so that no core idles at the end. */
 export function allFiles() {
-  const rank = (file) => rankIn([...suites.longest, ""], file);
-  return readdirSync("dist/test", { recursive: true })
+  const rank = (/** @type {string} */ file) => rankIn([...suites.longest, ""], file);
+  return readdirSync("dist/test", { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".test.js"))
     .map((name) => `dist/test/${name}`)
     .sort((one, other) => rank(one) - rank(other) || one.localeCompare(other));
 }
 
-/** Unit tests import the compiled sources. Other tests may start the bundled programs too. */
+/**
+ * Unit tests import the compiled sources. Other tests may start the bundled programs too.
+ *
+ * @param {string[]} mochaArgs
+ */
 function buildFor(mochaArgs) {
   const areUnits = mochaArgs.filter((arg) => arg.endsWith(".js")).every(isIn(suites.fast));
-  const changedAt = (path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
+  const changedAt = (/** @type {string} */ path) =>
+    statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
   const generatedAt = changedAt("src/generated/public-contract.ts");
-  const hasNewProto = readdirSync("proto", { recursive: true }).some(
+  const hasNewProto = readdirSync("proto", { recursive: true, encoding: "utf8" }).some(
     (name) => changedAt(`proto/${name}`) > generatedAt,
   );
   if (!areUnits || hasNewProto || !existsSync("dist/bundled")) return setUp();
   return install() || runNode(["scripts/compile.mjs"]);
 }
 
-/** Mocha's own watch mode cannot reload ES modules. */
+/**
+ * Mocha's own watch mode cannot reload ES modules.
+ *
+ * @param {string[]} mochaArgs
+ */
 function watchFiles(mochaArgs) {
-  let running, timer;
+  /** @type {import("node:child_process").ChildProcess | undefined} */
+  let running;
+  /** @type {NodeJS.Timeout | undefined} */
+  let timer;
   const restart = () => {
     running?.kill("SIGINT");
     running = spawn(process.execPath, ["scripts/run.mjs", "file", ...mochaArgs], {
@@ -100,7 +135,7 @@ function watchFiles(mochaArgs) {
   };
   for (const folder of ["src", "test", "cluster"]) {
     watch(folder, { recursive: true }, (_, name) => {
-      if (!/\.tsx?$/.test(name) || name.startsWith("generated")) return;
+      if (name === null || !/\.tsx?$/.test(name) || name.startsWith("generated")) return;
       clearTimeout(timer);
       timer = setTimeout(restart, 100);
     });
@@ -115,7 +150,13 @@ function installPrograms() {
   spawnSync("bash", ["scripts/install-programs.sh"], { stdio: "inherit" });
 }
 
-/** At the lowest priority: it uses the time in which the exclusive tests wait. */
+/**
+ * At the lowest priority: it uses the time in which the exclusive tests wait.
+ *
+ * @param {string} name
+ * @param {string[]} program
+ * @returns {Promise<Result>}
+ */
 function startCheck(name, program) {
   return new Promise((resolve) => {
     const options = { maxBuffer: 1 << 26 };
@@ -124,15 +165,16 @@ function startCheck(name, program) {
       const failed = [`${stdout}${stderr}`.slice(0, 3000)];
       resolve(error === null ? { name, passes: 1 } : { name, failures: 1, failed });
     });
-    setPriority(pid, constants.priority.PRIORITY_LOW);
+    if (pid !== undefined) setPriority(pid, constants.priority.PRIORITY_LOW);
   });
 }
 
+/** @param {string} name @param {string[]} args @returns {Result} */
 function runMocha(name, args) {
   const file = `.setup/counts-${process.pid}.json`;
   const reporter = ["--reporter", "./scripts/counting-reporter.mjs", "-O", `counts=${file}`];
   // CI runs every test that may be skipped on a developer's machine.
-  const strict = process.env.CI === "true" ? ["--forbid-pending"] : [];
+  const strict = process.env["CI"] === "true" ? ["--forbid-pending"] : [];
   const begun = performance.now();
   const status = runNode([mocha, ...reporter, ...strict, ...args]);
   const counts = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { passes: 0 };
@@ -144,10 +186,15 @@ function runMocha(name, args) {
   return { name, ...counts, failures: isSound ? 0 : counts.failures || 1 };
 }
 
-/** Repeats what failed, because often only the end of a long log is kept. Returns the exit code. */
+/**
+ * Repeats what failed, because often only the end of a long log is kept. Returns the exit code.
+ *
+ * @param {Result[]} results
+ */
 export function conclude(results) {
-  const sum = (key) => results.reduce((total, result) => total + (result[key] ?? 0), 0);
-  for (const { name, failures, failed = [] } of results) {
+  const sum = (/** @type {Count} */ key) =>
+    results.reduce((total, result) => total + (result[key] ?? 0), 0);
+  for (const { name, failures = 0, failed = [] } of results) {
     if (failures > 0) console.log([`\n✗ ${name}`, ...failed.slice(0, 20)].join("\n"));
   }
   const skipped = sum("pending") === 0 ? "" : `, ${sum("pending")} skipped`;

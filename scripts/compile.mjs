@@ -29,10 +29,11 @@ for (const output of folders.flatMap((folder) => filesBelow(join("dist", folder)
 }
 
 // The change time, unlike the modification time, also moves when a file is renamed or copied.
-const changedAt = (path) => statSync(path).ctimeMs;
+const changedAt = (/** @type {string} */ path) => statSync(path).ctimeMs;
 const tools = [import.meta.filename, "package-lock.json"].map(changedAt).join();
 const stampsFile = "dist/.compiled.json";
 const compiled = existsSync(stampsFile) ? JSON.parse(readFileSync(stampsFile, "utf8")) : {};
+/** @type {Record<string, string>} */
 const stamps = {};
 await Promise.all(
   [...sources].map(async ([output, source]) => {
@@ -41,13 +42,14 @@ await Promise.all(
       if (compiled[source] !== stamp || !existsSync(output)) await compile(output, source);
       stamps[source] = stamp;
     } catch (error) {
-      console.error(error.message);
+      console.error(error instanceof Error ? error.message : error);
       process.exitCode = 1;
     }
   }),
 );
 writeFileSync(stampsFile, JSON.stringify(stamps));
 
+/** @param {string} output @param {string} source */
 async function compile(output, source) {
   mkdirSync(dirname(output), { recursive: true });
   const text = readFileSync(source, "utf8");
@@ -79,6 +81,7 @@ async function compile(output, source) {
   );
 }
 
+/** @param {string} folder */
 function filesBelow(folder) {
   if (!existsSync(folder)) return [];
   return readdirSync(folder, { recursive: true, withFileTypes: true })

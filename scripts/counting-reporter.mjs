@@ -10,11 +10,12 @@ const patienceMs = 30_000;
 
 export default class CountingReporter extends Mocha.reporters.Spec {
   /**
-   * @param {Mocha.Runner} runner
+   * @param {Mocha.Runner & { isParallelMode(): boolean }} runner
    * @param {Mocha.MochaOptions} options
    */
   constructor(runner, options) {
     super(runner, options);
+    /** @type {string[]} */
     const failed = [];
     const msByFile = new Map();
     runner.on("test end", ({ file = "", duration = 0 }) => {

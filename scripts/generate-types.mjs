@@ -78,8 +78,10 @@ function generateCodecs(name, protos, extra) {
 
 /** @param {string} tool @param {string[]} args */
 function runTool(tool, args) {
-  const stdio = /** @type {const} */ (["ignore", "ignore", "inherit"]);
-  execFileSync(process.execPath, [resolvePackage(tool), ...args], { cwd: root, stdio });
+  execFileSync(process.execPath, [resolvePackage(tool), ...args], {
+    cwd: root,
+    stdio: ["ignore", "ignore", "inherit"],
+  });
 }
 
 /** @param {string} folder */

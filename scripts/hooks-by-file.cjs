@@ -3,6 +3,7 @@
 "use strict";
 const Mocha = require("mocha");
 
+/** @param {Mocha.Suite} root */
 module.exports = function hooksByFile(root) {
   root.on("pre-require", (context, file, mocha) => {
     const own = Mocha.Suite.create(root, "");

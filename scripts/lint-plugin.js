@@ -1,6 +1,8 @@
 // Project lint rules, in the ESLint plugin format that oxlint loads.
 import { basename, dirname, relative, resolve } from "node:path";
 
+/** @typedef {Parameters<import("oxlint/plugins-dev").RuleTester["run"]>[1]} Rule */
+
 const src = resolve(import.meta.dirname, "../src");
 
 /** Bottom up. A folder may import itself and any folder on an earlier line; never a neighbour. */
@@ -42,11 +44,24 @@ const packageOwners = new Map([
 const vagueName =
   /^(index|utils?|helpers?|common|shared|misc|types|constants|.*-(utils?|helpers?|manager|impl))\.tsx?$/;
 
-/** A rule that reports every node that matches an AST selector. */
+/**
+ * A rule that reports every node that matches an AST selector.
+ *
+ * @param {string} selector
+ * @param {string} message
+ * @returns {Rule}
+ */
 function forbid(selector, message) {
-  return { create: (context) => ({ [selector]: (node) => context.report({ node, message }) }) };
+  return {
+    create: (context) => ({
+      [selector]: (node) => {
+        context.report({ node, message });
+      },
+    }),
+  };
 }
 
+/** @type {{ meta: { name: string }, rules: Record<string, Rule> }} */
 export default {
   meta: { name: "holdfast" },
   rules: {
@@ -210,7 +225,7 @@ function isPlain(node) {
   );
 }
 
-/** @param {any} node */
+/** @param {any} node @returns {boolean} */
 function isSecret(node) {
   if (node.type === "CallExpression") {
     return isSecret(node.callee) || node.arguments.some(isSecret);

@@ -191,7 +191,7 @@ function methodsSource(/** @type {protobuf.Service[]} */ services) {
     const fields = method.resolvedRequestType?.fieldsArray ?? [];
     const optional = fields.some((field) => isRequired(field, "request")) ? "" : "?";
     const signature = `(request${optional}: ${name}Request): Promise<${name}Response>`;
-    return `${docs(method.comment, "  ")}  ${name[0].toLowerCase()}${name.slice(1)}${signature};\n`;
+    return `${docs(method.comment, "  ")}  ${name.charAt(0).toLowerCase()}${name.slice(1)}${signature};\n`;
   });
   return `export interface OperationMethods {\n${methods.join("")}}\n`;
 }

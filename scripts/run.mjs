@@ -27,13 +27,13 @@ const programs = {
 const fleetProgram = "dist/cluster/local/command-main.js";
 const checks = () => import("./check.mjs");
 
-/** Each returns the exit code. */
+/** @type {Record<string, () => number | Promise<number>>} Each returns the exit code. */
 const commands = {
   setup: () => setUp(),
   start: () => setUp() || runFleetCommand(),
   // A running cluster can be inspected and stopped even when the sources do not build.
   stop: () => (existsSync(fleetProgram) ? 0 : setUp()) || runFleetCommand(),
-  status: () => commands.stop(),
+  status: () => (existsSync(fleetProgram) ? 0 : setUp()) || runFleetCommand(),
   test: async () => (await checks()).testAll(args),
   fast: async () => (await checks()).testFast(args),
   file: async () => (await checks()).testFiles(args),
@@ -46,22 +46,27 @@ process.env["INIT_CWD"] ??= process.cwd();
 process.chdir(resolve(import.meta.dirname, ".."));
 process.exitCode = await main();
 
+/** The intersection of the `engines` of our dependencies. */
+function isNodeSupported() {
+  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
+  return major >= 24 || (major === 22 && minor >= 13) || (major === 20 && minor >= 19);
+}
+
 async function main() {
-  const [major, minor] = process.versions.node.split(".").map(Number);
-  // The intersection of the `engines` of our dependencies.
-  if (!(major >= 24 || (major === 22 && minor >= 13) || (major === 20 && minor >= 19))) {
+  if (!isNodeSupported()) {
     const wanted = "Node.js 20.19 or later in line 20, 22.13 or later in line 22, or 24 and later";
     console.error(`Holdfast needs ${wanted}; this is ${process.versions.node}.`);
     return 1;
   }
-  if (process.env.npm_config_global === "true" && /[\\/]git-clone/.test(process.cwd())) {
+  if (process.env["npm_config_global"] === "true" && /[\\/]git-clone/.test(process.cwd())) {
     // npm passes --global to its install in the clone, which links a folder that it then deletes.
     console.error(
       'npm cannot install a git URL globally. Run: npm install --global "$(npm pack git+URL | tail -1)"',
     );
     return 1;
   }
-  if (Object.hasOwn(commands, command)) return commands[command]();
+  const run = new Map(Object.entries(commands)).get(command);
+  if (run !== undefined) return run();
   console.error(
     `There is no command "${command}". There are: ${Object.keys(commands).join(", ")}.`,
   );

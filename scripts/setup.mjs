@@ -23,13 +23,19 @@ function build() {
   return runNpm(["run", "--silent", "build"], "The build failed.");
 }
 
+/** @param {string[]} args */
 export function runNode(args, env = process.env) {
   return spawnSync(process.execPath, args, { stdio: "inherit", env }).status ?? 1;
 }
 
-/** Shows npm's output only if it fails. */
+/**
+ * Shows npm's output only if it fails.
+ *
+ * @param {string[]} args
+ * @param {string} failure
+ */
 function runNpm(args, failure) {
-  const npm = process.env.npm_execpath;
+  const npm = process.env["npm_execpath"];
   const [program, ...first] = npm?.endsWith(".js") ? [process.execPath, npm] : ["npm"];
   // `npm pack` and `npm install` run this as `prepare`, and pass their own flags down.
   const words = [...first, ...args, "--no-dry-run", "--no-global"];
