@@ -1,30 +1,4 @@
-// `npm run bench`: starts a region of three nodes, measures it, prints a table and its conditions.
-//
-// Where Vault and etcd are installed, three nodes of each take turns with ours.
-//
-//   --quick         about a minute, instead of about thirty
-//   --vault         only the runs against Vault, in about five minutes
-//   --front-end F   serves gRPC with F: grpc-js, or lean
-//   --json FILE     also writes the results as JSON
-//   --chart FILE    draws them as an SVG chart
-//   --compare FILE  fails if a ratio to the echo baseline is 15 % below that in a --json file
-//   --against C     the cost of a call in the working tree and in commit C instead, with:
-//     --only REGEX  only the loads whose names match, such as read or aws-role-read
-//     --minutes N   how long to measure, 5 by default
-//   --soak N        N minutes of reads and writes instead, ten at least: fails when memory grows
-//   --large N       one node with N secrets instead: its restart, its memory, its backup
-//   --new-keys N    a backup of N secrets instead: the time and memory of a restore with new keys
-//   --fill N        N secrets created by clients instead: the rate, and the longest stall
-//   --catch-up N    a follower that is N entries behind instead, and a region, while others read
-//   --first-reads N N secrets instead, each read once on nodes that have just started
-//   --rush N        N clients instead, which connect concurrently to nodes that have just started
-//   --listing N     one node with N secrets instead: its pages of ListSecrets
-//   --leases N      N database logins instead: issued and revoked beside Vault, reads, a backlog
-//   --questions N   one node with N audit records instead: secret readers, and access offboard
-//   --scan N        one node with N secrets instead: holdfast scan of 1 GB, beside grep
-//   --console N     one node with N secrets instead: the console's first list, and its search
-//   --team N        one node with N secrets instead: a limited user's list, and many grants
-//   --failover N     the leader killed N times instead: how long writes are unavailable
+// The program of `npm run bench`. benchmark/flags.ts describes its options.
 import { writeFileSync } from "node:fs";
 import { measureFirstReads, measureRush } from "./benchmark/after-outage.ts";
 import { measureAgainst } from "./benchmark/against.ts";
@@ -34,7 +8,7 @@ import { chartOf } from "./benchmark/chart.ts";
 import { conditionsOf } from "./benchmark/conditions.ts";
 import { Contest, type RunResult } from "./benchmark/contest.ts";
 import { measureFailover } from "./benchmark/failover.ts";
-import { parseFlags, type Flags } from "./benchmark/flags.ts";
+import { parseFlags, usage, type Flags } from "./benchmark/flags.ts";
 import { measureLargeStore } from "./benchmark/large-store.ts";
 import { measureListing } from "./benchmark/listing.ts";
 import { quantile, Workers } from "./benchmark/load.ts";
@@ -76,12 +50,16 @@ const withExitCode = {
 process.exitCode = await main(process.argv.slice(2));
 
 async function main(words: readonly string[]): Promise<number> {
+  if (words.includes("--help")) {
+    console.log(usage);
+    return 0;
+  }
   let flags: Flags;
   try {
     flags = parseFlags(words);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    console.error(`${reason} scripts/benchmark.ts begins with the flags of npm run bench.`);
+    console.error(`${reason}\nFor the options, run: npm run bench -- --help`);
     return 2;
   }
   using workers = new Workers(3);

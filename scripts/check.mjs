@@ -91,6 +91,16 @@ export function testFiles(args) {
   return buildFor(mochaArgs) || runNode([mocha, "--enable-source-maps", ...mochaArgs]);
 }
 
+/**
+ * `npm run typecheck`. It builds first, because the source imports generated types.
+ *
+ * @param {string[]} args
+ */
+export function checkTypes(args) {
+  const { types, "console types": consoleTypes } = staticChecks;
+  return setUp() || runNode([...types, ...args]) || runNode([...consoleTypes, ...args]);
+}
+
 /** Each compiled test file once. The longest come first, so that no core idles at the end. */
 export function allFiles() {
   const rank = (/** @type {string} */ file) => rankIn([...suites.longest, ""], file);

@@ -1,11 +1,16 @@
 // `npm run docs`: rewrites the generated sections of the manual and reports what it cannot fix.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Command } from "commander";
 import { packageFolder } from "../src/base/package-folder.ts";
 import { undescribedKeys } from "./docs/configuration.ts";
 import { alertFile, withHealthAlerts } from "./docs/health.ts";
 import { brokenLinks, readPages, regenerate } from "./docs/pages.ts";
 import { sections } from "./docs/sections.ts";
+
+new Command("npm run docs --")
+  .description("Rewrites the generated sections of the manual, and reports broken links.")
+  .parse();
 
 const root = packageFolder();
 

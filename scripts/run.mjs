@@ -24,22 +24,46 @@ const programs = {
   "check-history": "test/nemesis/check-history",
 };
 
-const fleetProgram = "dist/cluster/local/command-main.js";
+const clusterProgram = "dist/cluster/local/command-main.js";
 const checks = () => import("./check.mjs");
+const wantsHelp = args.includes("--help");
 
 /** @type {Record<string, () => number | Promise<number>>} Each returns the exit code. */
 const commands = {
-  setup: () => setUp(),
-  start: () => setUp() || runFleetCommand(),
+  setup: withHelp(setUp, "npm run setup", "Installs the packages, and builds what has changed."),
+  start: () => setUpFor(clusterProgram) || runClusterProgram(),
   // A running cluster can be inspected and stopped even when the sources do not build.
-  stop: () => (existsSync(fleetProgram) ? 0 : setUp()) || runFleetCommand(),
-  status: () => (existsSync(fleetProgram) ? 0 : setUp()) || runFleetCommand(),
-  test: async () => (await checks()).testAll(args),
-  fast: async () => (await checks()).testFast(args),
-  file: async () => (await checks()).testFiles(args),
+  stop: () => setUpIfMissing(clusterProgram) || runClusterProgram(),
+  status: () => setUpIfMissing(clusterProgram) || runClusterProgram(),
+  test: withHelp(
+    async () => (await checks()).testAll(args),
+    "npm test -- [--coverage | mocha's options]",
+    "Runs every check and test. With options such as --grep TEXT, runs the tests that they select.",
+  ),
+  fast: withHelp(
+    async () => (await checks()).testFast(args),
+    "npm run test:fast -- [mocha's options]",
+    "Runs the unit tests.",
+  ),
+  file: withHelp(
+    async () => (await checks()).testFiles(args),
+    "npm run test:file -- FILE... [--watch] [mocha's options]",
+    "Runs test files, such as test/raft/election.test.ts. --watch repeats them after every edit.",
+  ),
+  screenshots: withHelp(
+    async () => (await checks()).testFiles(["test/console/screenshots.ts", ...args]),
+    "npm run screenshots -- [--grep NAME]",
+    "Writes pictures of the console to dist/screenshots, or to $HOLDFAST_SCREENSHOTS.",
+  ),
+  typecheck: withHelp(
+    async () => (await checks()).checkTypes(args),
+    "npm run typecheck -- [tsc's options]",
+    "Checks the types of the source, the console, the tests and the scripts.",
+  ),
 };
-for (const [name, program] of Object.entries(programs)) {
-  commands[name] = () => setUp() || runNode([`dist/${program}.js`, ...args]);
+for (const [name, path] of Object.entries(programs)) {
+  const program = `dist/${path}.js`;
+  commands[name] = () => setUpFor(program) || runNode([program, ...args]);
 }
 
 process.env["INIT_CWD"] ??= process.cwd();
@@ -73,8 +97,32 @@ async function main() {
   return 2;
 }
 
+/**
+ * For a command that has no program to answer `--help`.
+ *
+ * @param {() => number | Promise<number>} run
+ * @param {string} usage
+ * @param {string} description
+ */
+function withHelp(run, usage, description) {
+  return () => {
+    if (!wantsHelp) return run();
+    console.log(`Usage: ${usage}\n\n${description}`);
+    return 0;
+  };
+}
+
+/** A request for help does not wait for a build, if there is one already. */
+function setUpFor(/** @type {string} */ program) {
+  return wantsHelp ? setUpIfMissing(program) : setUp();
+}
+
+function setUpIfMissing(/** @type {string} */ program) {
+  return existsSync(program) ? 0 : setUp();
+}
+
 /** In this process, so that it receives the signals that npm forwards. */
-async function runFleetCommand() {
+async function runClusterProgram() {
   await import("#cluster/local/command-main");
   return Number(process.exitCode);
 }

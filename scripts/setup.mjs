@@ -2,6 +2,7 @@
 // decides which build steps are stale, and serializes concurrent builds.
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { resolve } from "node:path";
 
 /** Brings the project in the working directory up to date. Returns an exit code. */
 export function setUp() {
@@ -15,12 +16,23 @@ export function install() {
   console.log("Installing the packages of package-lock.json");
   // No dependency needs its install script.
   const flags = ["--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
-  return runNpm(["ci", ...flags, "--include=dev"], "The packages could not be installed.");
+  // `npm pack` and `npm install` run this as `prepare`, and pass their own flags down.
+  const overrides = ["--include=dev", "--no-dry-run", "--no-global"];
+  const path = process.env["npm_execpath"];
+  const npm = path?.endsWith(".js") ? [process.execPath, path] : ["npm"];
+  return runQuietly([...npm, "ci", ...flags, ...overrides], "The packages could not be installed.");
 }
 
 function build() {
   if (!existsSync("dist")) console.log("Building");
-  return runNpm(["run", "--silent", "build"], "The build failed.");
+  return runQuietly([process.execPath, "node_modules/.bin/wireit"], "The build failed.", {
+    // Wireit takes its step and its project from the variables that `npm run` sets.
+    npm_lifecycle_event: "all",
+    npm_package_json: resolve("package.json"),
+    // Its cache would keep a copy of every build.
+    WIREIT_CACHE: "none",
+    WIREIT_LOGGER: "quiet-ci",
+  });
 }
 
 /** @param {string[]} args */
@@ -29,21 +41,17 @@ export function runNode(args, env = process.env) {
 }
 
 /**
- * Shows npm's output only if it fails.
+ * Shows the command's output only if it fails.
  *
- * @param {string[]} args
+ * @param {string[]} command
  * @param {string} failure
+ * @param {Record<string, string>} [variables]
  */
-function runNpm(args, failure) {
-  const npm = process.env["npm_execpath"];
-  const [program, ...first] = npm?.endsWith(".js") ? [process.execPath, npm] : ["npm"];
-  // `npm pack` and `npm install` run this as `prepare`, and pass their own flags down.
-  const words = [...first, ...args, "--no-dry-run", "--no-global"];
-  const { status, stdout, stderr, error } = spawnSync(program, words, {
+function runQuietly([program = "", ...args], failure, variables) {
+  const { status, stdout, stderr, error } = spawnSync(program, args, {
     encoding: "utf8",
     maxBuffer: 1 << 26,
-    // Wireit's cache would keep a copy of every build.
-    env: { ...process.env, WIREIT_CACHE: "none", WIREIT_LOGGER: "quiet-ci" },
+    env: { ...process.env, ...variables },
   });
   if (status !== 0) console.error(`${error?.message ?? stdout + stderr}\n${failure}`);
   return status ?? 1;

@@ -1,6 +1,5 @@
-// `npm run test:conformance [-- --against-moto]`: the tables without the other tests, over both
-// faces of a node or against moto.
-import { parseArgs } from "node:util";
+// The program of `npm run test:conformance`.
+import { Command } from "commander";
 import { compareWithMoto } from "./against-moto.ts";
 import { allCases, ownName } from "./all-cases.ts";
 import type { Face } from "./aws-answer.ts";
@@ -8,12 +7,13 @@ import type { ConformanceCase } from "./conformance-case.ts";
 import { home, openFace, type FaceName } from "./one-node-region.ts";
 import { mustEqual, runCase } from "./run-case.ts";
 
-const { values } = parseArgs({
-  options: { "against-moto": { type: "boolean", default: false } },
-  strict: true,
-});
+const values = new Command("npm run test:conformance --")
+  .description("Runs the conformance tables over both APIs of a node.")
+  .option("--against-moto", "compare the tables with moto instead")
+  .parse()
+  .opts<{ againstMoto?: true }>();
 
-process.exit(values["against-moto"] ? await compareWithMoto() : await overBothFaces());
+process.exit(values.againstMoto ? await compareWithMoto() : await overBothFaces());
 
 async function overBothFaces(): Promise<0 | 1> {
   let failures = 0;

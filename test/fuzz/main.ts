@@ -1,7 +1,7 @@
-// `npm run fuzz -- [--inputs N] [--seed S] [--from N] [--target NAME|all]`: shows a node inputs
-// that nobody should send, and says what came of them. A hundredth more goes over its wires.
-import { parseArgs } from "node:util";
+// The program of `npm run fuzz`.
+import { Command, Option } from "commander";
 import { grpcServers, type GrpcServer } from "../../src/transport/grpc/server.ts";
+import { wholeNumber } from "../support/number-options.ts";
 import { fuzzedFleet } from "./fuzzed-fleet.ts";
 import { describeFailure, describeSummary } from "./run-fuzz.ts";
 import { inputsFor, targets } from "./targets.ts";
@@ -15,24 +15,16 @@ const known = [...targets.map(({ name }) => name), wires];
 process.exitCode = await main();
 
 async function main(): Promise<number> {
-  const { values } = parseArgs({
-    options: {
-      inputs: { type: "string", default: "100000" },
-      seed: { type: "string", default: String(Date.now() % 1_000_000) },
-      from: { type: "string", default: "0" },
-      target: { type: "string", default: "all" },
-    },
-  });
-  const order = {
-    seed: numberOf(values.seed),
-    inputs: numberOf(values.inputs),
-    from: numberOf(values.from),
-  };
-  const { target } = values;
-  if (target !== "all" && !known.includes(target)) {
-    console.error(`There is no target "${target}". There are: ${known.join(", ")}, all.`);
-    return 2;
-  }
+  const { target, ...order } = new Command("npm run fuzz --")
+    .description("Gives a node malformed inputs, and a hundredth as many malformed connections.")
+    .option("--inputs <count>", "how many inputs to generate", wholeNumber, 100_000)
+    .option("--seed <seed>", "the seed", wholeNumber, Date.now() % 1_000_000)
+    .option("--from <number>", "the first input of the seed to use", wholeNumber, 0)
+    .addOption(
+      new Option("--target <name>", "what to fuzz").choices([...known, "all"]).default("all"),
+    )
+    .parse()
+    .opts<Order & { target: string }>();
   console.log(`Seed ${order.seed}`);
   const begun = performance.now();
   const failures = await (target === "all" ? runAll(order) : runOne(target, order));
@@ -89,10 +81,4 @@ async function runWiresOf(server: GrpcServer, order: Order): Promise<0 | 1> {
   const troubles = fleet.troubles();
   console.error(troubles.join("\n"));
   return troubles.length === 0 && (await fleet.pid()) === before ? 0 : 1;
-}
-
-function numberOf(text: string): number {
-  const number = Number(text);
-  if (Number.isSafeInteger(number) && number >= 0) return number;
-  throw new TypeError(`"${text}" is not a whole number`);
 }

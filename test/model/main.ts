@@ -1,24 +1,26 @@
-// `npm run test:model -- --sequences N --seed S [--calls 1000] [--nodes 1|3|simulated]`: more of
-// what `npm test` plays, or one seed again. `--at-once 8` plays eight at a time: real nodes spend
-// most of it waiting for each other.
-import { parseArgs } from "node:util";
+// The program of `npm run test:model`.
+import { Command, Option } from "commander";
+import { wholeNumber } from "../support/number-options.ts";
 import { compare, type Comparison } from "./compare.ts";
 import { nodeInProcess } from "./node-in-process.ts";
 import { simulatedNodes } from "./simulated-nodes.ts";
 import { threeNodes } from "./three-nodes.ts";
 
-const { values } = parseArgs({
-  options: {
-    sequences: { type: "string", default: "100" },
-    seed: { type: "string", default: "1" },
-    calls: { type: "string", default: "1000" },
-    nodes: { type: "string", default: "1" },
-    "at-once": { type: "string", default: "1" },
-  },
-  strict: true,
-});
+const values = new Command("npm run test:model --")
+  .description("Compares random sequences of calls with the reference model.")
+  .option("--sequences <count>", "how many sequences to run", wholeNumber, 100)
+  .option("--seed <seed>", "the seed of the first", wholeNumber, 1)
+  .option("--calls <count>", "the calls in each", wholeNumber, 1_000)
+  .addOption(
+    new Option("--nodes <nodes>", "the region to run them on")
+      .choices(["1", "3", "simulated"])
+      .default("1"),
+  )
+  .option("--at-once <count>", "how many run concurrently; real nodes mostly wait", wholeNumber, 1)
+  .parse()
+  .opts<Record<"sequences" | "seed" | "calls" | "atOnce", number> & { nodes: string }>();
 
-const calls = Number(values.calls);
+const { calls } = values;
 const isRegion = values.nodes !== "1";
 const comparison: Omit<Comparison, "open"> = {
   choices: isRegion ? { time: "real", kills: true } : { time: "set", kills: false },
@@ -35,7 +37,7 @@ function opener(seed: number): Comparison["open"] {
 
 const total = { answered: 0, refused: 0, unknown: 0 };
 const begun = performance.now();
-const seeds = Array.from({ length: Number(values.sequences) }, (_, at) => Number(values.seed) + at);
+const seeds = Array.from({ length: values.sequences }, (_, at) => values.seed + at);
 
 async function playOn(): Promise<void> {
   for (let seed = seeds.shift(); seed !== undefined; seed = seeds.shift()) {
@@ -47,7 +49,7 @@ async function playOn(): Promise<void> {
 }
 
 try {
-  await Promise.all(Array.from({ length: Number(values["at-once"]) }, playOn));
+  await Promise.all(Array.from({ length: values.atOnce }, playOn));
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exit(1);

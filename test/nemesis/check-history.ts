@@ -1,12 +1,12 @@
-// `npm run check-history FILE ...`: judges histories that were kept, again.
+// The program of `npm run check-history`.
+import { Command } from "commander";
 import { readHistory } from "./history.ts";
 import { describeVerdict, judge } from "./verdict.ts";
 
-const files = process.argv.slice(2);
-if (files.length === 0) {
-  console.error("Say which: npm run check-history FILE ...");
-  process.exitCode = 2;
-}
+const { args: files } = new Command("npm run check-history --")
+  .description("Checks histories that test:nemesis kept for linearizability.")
+  .argument("<file...>", "histories, such as those in .holdfast/nemesis")
+  .parse();
 for (const file of files) {
   const history = readHistory(file);
   const verdict = judge(history);

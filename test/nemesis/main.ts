@@ -1,11 +1,10 @@
-// `npm run test:nemesis`: histories of a region that is hurt in every way, one after the other, and
-// what they prove. Histories that fail are kept. With --kills, --power-cuts or --flips it is single
-// nodes that are hurt (crashes/crashes.ts).
+// The program of `npm run test:nemesis`.
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
+import { Command } from "commander";
 import { packageFolder } from "../../src/base/package-folder.ts";
+import { positiveNumber, wholeNumber } from "../support/number-options.ts";
 import { hurtSingleNodes } from "./crashes/crashes.ts";
 import { emptyTally } from "./faults.ts";
 import { isEnclosed, runEnclosed, whyNoNamespaces } from "./namespaces.ts";
@@ -22,31 +21,39 @@ const keptFolder = join(packageFolder(), ".holdfast/nemesis");
 /** A region serves this many histories: founding one takes as long as a short history. */
 const historiesOfRegion = 12;
 
-const { values } = parseArgs({
-  options: {
-    histories: { type: "string", default: "30" },
-    seconds: { type: "string", default: "5" },
-    seed: { type: "string", default: String(Date.now() % 1_000_000) },
-    kinds: { type: "string" },
-    kills: { type: "string", default: "0" },
-    "power-cuts": { type: "string", default: "0" },
-    flips: { type: "string", default: "0" },
-    namespaces: { type: "boolean", default: false },
-    keep: { type: "boolean", default: false },
-  },
-});
-const count = Number(values.histories);
-const seconds = Number(values.seconds);
-const firstSeed = Number(values.seed);
+const values = new Command("npm run test:nemesis --")
+  .description("Injects faults into a real region, and checks that its histories are linearizable.")
+  .option("--histories <count>", "how many histories to record", wholeNumber, 30)
+  .option("--seconds <seconds>", "how long the faults of each last", positiveNumber, 5)
+  .option("--seed <seed>", "the seed of the first", wholeNumber, Date.now() % 1_000_000)
+  .option("--kinds <a,b>", `only these faults, of: ${faultKinds.join(", ")}`)
+  .option("--namespaces", "partition with network namespaces; needs root")
+  .option("--keep", "also keep the histories that pass, in .holdfast/nemesis")
+  .option("--kills <count>", "instead, kill a single node this many times", wholeNumber, 0)
+  .option("--power-cuts <count>", "instead, cut its power this many times", wholeNumber, 0)
+  .option("--flips <count>", "instead, flip this many bits of its files", wholeNumber, 0)
+  .parse()
+  .opts<{
+    histories: number;
+    seconds: number;
+    seed: number;
+    kinds?: string;
+    namespaces?: true;
+    keep?: true;
+    kills: number;
+    powerCuts: number;
+    flips: number;
+  }>();
+const { histories: count, seconds, seed: firstSeed } = values;
 const tally = emptyTally();
 const byKind = new Map<FaultKind, { passed: number; failed: number }>();
 const totals = { calls: 0, unknown: 0, undecided: 0, ok: 0 };
 
 const shim = buildShim();
 const crashes = {
-  kills: Number(values.kills),
-  powerCuts: Number(values["power-cuts"]),
-  flips: Number(values.flips),
+  kills: values.kills,
+  powerCuts: values.powerCuts,
+  flips: values.flips,
 };
 if (crashes.kills + crashes.powerCuts + crashes.flips > 0) {
   const { passed, failed } = await hurtSingleNodes(crashes, { seed: firstSeed, shim });

@@ -1,32 +1,49 @@
-// `npm run test:regions -- lag | drills | cut | protect | plays | oracle`: what several regions
-// promise, measured for as long as you like. Times are printed; it ends with 1 when another promise
-// was broken.
-import { parseArgs } from "node:util";
+// The program of `npm run test:regions`.
+import { Argument, Command } from "commander";
 import { FleetPlay } from "../replication/fleet-play.ts";
 import { judge } from "../replication/oracle/oracle.ts";
 import { scriptOf } from "../replication/oracle/script.ts";
+import { anyNumber, positiveNumber, wholeNumber } from "../support/number-options.ts";
 import { drill } from "./drill.ts";
 import { measureCut, measureLag } from "./measure-link.ts";
 import { FarRegions } from "./far-regions.ts";
 import { measureProtect } from "./measure-protect.ts";
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
-    regions: { type: "string", default: "2" },
-    nodes: { type: "string", default: "3" },
-    seconds: { type: "string", default: "60" },
-    "per-second": { type: "string", default: "50" },
-    drills: { type: "string", default: "50" },
-    secrets: { type: "string", default: "10000" },
-    changes: { type: "string", default: "100000" },
-    minutes: { type: "string", default: "10" },
-    seed: { type: "string", default: "1" },
-    plays: { type: "string", default: "100" },
-  },
-});
+const campaigns = ["lag", "cut", "protect", "drills", "plays", "oracle"] as const;
+type Name = (typeof campaigns)[number];
 
-const shape = { count: Number(values.regions), nodesPerRegion: Number(values.nodes) };
+const program = new Command("npm run test:regions --")
+  .description("Tests replication and failover. Durations are printed, and never cause a failure.")
+  .addArgument(new Argument("<campaign>", "what to run").choices(campaigns))
+  .option("--regions <count>", "how many real regions", wholeNumber, 2)
+  .option("--nodes <count>", "the nodes of each", wholeNumber, 3)
+  .option("--seconds <seconds>", "lag: how long to write", positiveNumber, 60)
+  .option("--per-second <count>", "lag: the rate of writes", positiveNumber, 50)
+  .option("--secrets <count>", "cut and protect: how many secrets", wholeNumber, 10_000)
+  .option("--changes <count>", "cut: the changes while the link is down", wholeNumber, 100_000)
+  .option("--minutes <minutes>", "cut: how long the link is down", anyNumber, 10)
+  .option("--drills <count>", "drills: how many failovers", wholeNumber, 50)
+  .option("--plays <count>", "plays and oracle: how many seeds to simulate", wholeNumber, 100)
+  .option("--seed <seed>", "plays and oracle: the first seed", wholeNumber, 1)
+  .parse();
+const values =
+  program.opts<
+    Record<
+      | "regions"
+      | "nodes"
+      | "seconds"
+      | "perSecond"
+      | "secrets"
+      | "changes"
+      | "minutes"
+      | "drills"
+      | "plays"
+      | "seed",
+      number
+    >
+  >();
+
+const shape = { count: values.regions, nodesPerRegion: values.nodes };
 
 function spread(times: readonly number[]): string {
   const sorted = [...times].sort((one, other) => one - other);
@@ -35,19 +52,19 @@ function spread(times: readonly number[]): string {
   return `median ${at(0.5)}, p99 ${at(0.99)}, most ${at(1)}`;
 }
 
-const commands: Readonly<Record<string, () => Promise<void>>> = {
+const commands: Readonly<Record<Name, () => Promise<void>>> = {
   lag: async () => {
     await using far = await FarRegions.open(shape);
-    const load = { seconds: Number(values.seconds), perSecond: Number(values["per-second"]) };
+    const load = { seconds: values.seconds, perSecond: values.perSecond };
     const { lagsMs, missing } = await measureLag(far, load);
     console.log(`${lagsMs.length} writes, heard after: ${spread(lagsMs)}; not told of: ${missing}`);
   },
   cut: async () => {
     await using far = await FarRegions.open(shape);
     const plan = {
-      secrets: Number(values.secrets),
-      changes: Number(values.changes),
-      minutes: Number(values.minutes),
+      secrets: values.secrets,
+      changes: values.changes,
+      minutes: values.minutes,
     };
     const { owedMost, cutMs, caughtUpMs } = await measureCut(far, plan);
     console.log(`${plan.changes} changes to ${plan.secrets} secrets: owed at most ${owedMost}`);
@@ -58,12 +75,12 @@ const commands: Readonly<Record<string, () => Promise<void>>> = {
   },
   protect: async () => {
     await using far = await FarRegions.open(shape);
-    await measureProtect(far, Number(values.secrets));
+    await measureProtect(far, values.secrets);
   },
   drills: async () => {
     await using far = await FarRegions.open(shape);
     const takeovers: number[] = [];
-    for (let number = 1; number <= Number(values.drills); number += 1) {
+    for (let number = 1; number <= values.drills; number += 1) {
       const { acknowledged, missing, takeoverMs } = await drill(far, number);
       takeovers.push(takeoverMs);
       const listed = `${missing} of ${acknowledged} writes had not arrived, and were listed`;
@@ -72,7 +89,7 @@ const commands: Readonly<Record<string, () => Promise<void>>> = {
     console.log(`${takeovers.length} drills; first write: ${spread(takeovers)}`);
   },
   plays: async () => {
-    const [first, plays] = [Number(values.seed), Number(values.plays)];
+    const [first, plays] = [values.seed, values.plays];
     let [simulatedMs, failed] = [0, 0];
     const names = ["us-east-1", "eu-west-1", "ap-south-1"];
     for (let seed = first; seed < first + plays; seed += 1) {
@@ -88,7 +105,7 @@ const commands: Readonly<Record<string, () => Promise<void>>> = {
     console.log(`${plays} seeds from ${first}: ${failed} failed, ${days} simulated days passed`);
   },
   oracle: async () => {
-    const [first, plays] = [Number(values.seed), Number(values.plays)];
+    const [first, plays] = [values.seed, values.plays];
     const total = { failed: 0, compared: 0, lost: 0, unsure: 0 };
     for (let seed = first; seed < first + plays; seed += 1) {
       const { differences, trace, counts } = await judge(scriptOf(seed));
@@ -105,8 +122,4 @@ const commands: Readonly<Record<string, () => Promise<void>>> = {
   },
 };
 
-const command = commands[positionals[0] ?? ""];
-if (command === undefined) {
-  console.error(`Say what to do: one of ${Object.keys(commands).join(", ")}`);
-  process.exitCode = 2;
-} else await command();
+await commands[program.args[0] as Name]();

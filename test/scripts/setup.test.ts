@@ -148,7 +148,7 @@ describe("the build", function () {
 
     setUp({ npm_execpath: join(project, "npm.js") });
 
-    assert.equal(readFileSync(join(project, "steps"), "utf8"), "npm ci npm run ");
+    assert.equal(readFileSync(join(project, "steps"), "utf8"), "npm ci generate bundle ");
   });
 
   function setUp(variables = {}) {
@@ -216,7 +216,7 @@ describe("run.mjs", () => {
     assert.equal(
       stderr,
       'There is no command "begin". There are: ' +
-        "setup, start, stop, status, test, fast, file, bench, docs, conformance, policies, authorization, model, simulate, fuzz, " +
+        "setup, start, stop, status, test, fast, file, screenshots, typecheck, bench, docs, conformance, policies, authorization, model, simulate, fuzz, " +
         "rotation, regions, import, nemesis, long, check-history.\n",
     );
   });

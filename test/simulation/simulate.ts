@@ -1,40 +1,39 @@
-// `npm run simulate -- [--seeds N] [--first-seed S] [--hours H] [--seed S] [--planted NAME|all]
-// [--workers N]`: hunts for bugs for as long as it is told to, and says what it has seen.
-import { parseArgs } from "node:util";
+// The program of `npm run simulate`.
+import { Command } from "commander";
+import { positiveNumber } from "../support/number-options.ts";
 import { plantAndHunt } from "./planted-hunt.ts";
 import { runFleet, shrinkInWorker, verdictOf, type FleetSummary } from "./simulation-fleet.ts";
 import type { SeedOutcome } from "./node-simulation.ts";
+
+interface Options extends Partial<Record<"seeds" | "hours" | "seed" | "workers", number>> {
+  readonly firstSeed: number;
+  readonly planted?: string;
+  readonly shrink: boolean;
+}
 
 const seedMs = 10 * 60_000;
 
 process.exitCode = await main();
 
 async function main(): Promise<number> {
-  const { values } = parseArgs({
-    options: {
-      seeds: { type: "string" },
-      hours: { type: "string" },
-      "first-seed": { type: "string", default: "1" },
-      seed: { type: "string" },
-      workers: { type: "string" },
-      planted: { type: "string" },
-      shrink: { type: "boolean", default: true },
-    },
-    allowNegative: true,
-  });
-  const { planted } = values;
-  if (planted !== undefined) return plantAndHunt(planted, numberOf(values.seeds, 400));
-  const isOne = values.seed !== undefined;
-  const budget = {
-    firstSeed: numberOf(values.seed ?? values["first-seed"], 1),
-    seeds: isOne ? 1 : numberOf(values.seeds, values.hours === undefined ? 100 : Infinity),
-    hours: numberOf(values.hours, Infinity),
-    seedMs,
-  };
+  const values = new Command("npm run simulate --")
+    .description("Simulates regions under faults, deterministically, until a seed fails.")
+    .option("--seeds <count>", "how many seeds (default: 100, or 400 for a mutant)", positiveNumber)
+    .option("--hours <hours>", "stop after this many cluster-hours", positiveNumber)
+    .option("--first-seed <seed>", "the seed to start from", positiveNumber, 1)
+    .option("--seed <seed>", "run only this seed", positiveNumber)
+    .option("--workers <count>", "how many seeds run concurrently", positiveNumber)
+    .option("--planted <name>", "search for this mutant instead, or for all")
+    .option("--shrink", "reduce a failure to the faults that it needs", true)
+    .option("--no-shrink", "do not shrink a failure")
+    .parse()
+    .opts<Options>();
+  const { planted, seeds, workers } = values;
+  if (planted !== undefined) return plantAndHunt(planted, seeds ?? 400);
   const begun = performance.now();
   const summary = await runFleet({
-    budget,
-    ...(values.workers !== undefined && { workers: numberOf(values.workers, 1) }),
+    budget: budgetOf(values),
+    ...(workers !== undefined && { workers }),
     stopAt: "first failure",
     onOutcome: (outcome, sofar) => {
       showProgress(outcome, sofar, performance.now() - begun);
@@ -46,11 +45,9 @@ async function main(): Promise<number> {
   return summary.failures.length === 0 ? 0 : 1;
 }
 
-function numberOf(text: string | undefined, otherwise: number): number {
-  if (text === undefined) return otherwise;
-  const number = Number(text);
-  if (Number.isFinite(number) && number > 0) return number;
-  throw new TypeError(`"${text}" is not a number above zero`);
+function budgetOf({ seed, seeds, firstSeed, hours = Infinity }: Options) {
+  if (seed !== undefined) return { firstSeed: seed, seeds: 1, hours, seedMs };
+  return { firstSeed, seeds: seeds ?? (hours === Infinity ? 100 : Infinity), hours, seedMs };
 }
 
 function showProgress(outcome: SeedOutcome, summary: FleetSummary, realMs: number): void {

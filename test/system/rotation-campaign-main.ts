@@ -1,14 +1,8 @@
-// `npm run test:rotation`: rotations of real databases by a real region, for long. Says what came
-// of them, and ends with 1 when a client was refused that should not have been.
-//
-//   --rotations 200          of each strategy, half on each database, while clients log in;
-//                            --strategy single-user or alternating-users for one of them
-//   --kill-rounds 25         instead, so many strikes for each point, victim, database and strategy
-//   --aws-functions FOLDER   AWS's own functions instead: FOLDER/NAME/lambda_function.py
-//   --simulated 10000        in this process instead, from --seed 1
+// The program of `npm run test:rotation`.
 import type { Context } from "mocha";
-import { parseArgs } from "node:util";
+import { Command, Option } from "commander";
 import { playRotations } from "../rotation/rotation-play.ts";
+import { wholeNumber } from "../support/number-options.ts";
 import { rotateByAwsFunctions } from "./aws-functions.ts";
 import { mariadbDatabase, postgresDatabase, type RotatedDatabase } from "./rotated-database.ts";
 import { maxRotations, strategies, type Strategy } from "./rotated-secrets.ts";
@@ -16,19 +10,35 @@ import { rotateUnderLoad, type CampaignReport } from "./rotation-campaign.ts";
 import { killRoundsMost, strikeEverywhere, type Strike } from "./rotation-kills.ts";
 import { TestRegion } from "./test-region.ts";
 
-const { values } = parseArgs({
-  options: {
-    rotations: { type: "string", default: "200" },
-    strategy: { type: "string" },
-    "rest-ms": { type: "string", default: "1000" },
-    "kill-leader-every": { type: "string", default: "0" },
-    "crash-database-every": { type: "string", default: "0" },
-    "kill-rounds": { type: "string" },
-    "aws-functions": { type: "string" },
-    simulated: { type: "string" },
-    seed: { type: "string", default: "1" },
-  },
-});
+const values = new Command("npm run test:rotation --")
+  .description(
+    "Rotates users of PostgreSQL and MariaDB while clients log in, and fails if a valid login is rejected.",
+  )
+  .option("--rotations <count>", "for each strategy, half on each database", wholeNumber, 200)
+  .addOption(new Option("--strategy <name>", "only this strategy").choices(strategies))
+  .option("--rest-ms <ms>", "the pause between rotations", wholeNumber, 1_000)
+  .option("--kill-leader-every <rotations>", "0 is never", wholeNumber, 0)
+  .option("--crash-database-every <rotations>", "0 is never", wholeNumber, 0)
+  .option(
+    "--kill-rounds <count>",
+    "instead, kill the leader and the database at each step",
+    wholeNumber,
+  )
+  .option("--aws-functions <folder>", "instead, run AWS's FOLDER/NAME/lambda_function.py")
+  .option("--simulated <count>", "instead, simulate this many rotations", wholeNumber)
+  .option("--seed <seed>", "the seed of the simulation", wholeNumber, 1)
+  .parse()
+  .opts<{
+    rotations: number;
+    strategy?: Strategy;
+    restMs: number;
+    killLeaderEvery: number;
+    crashDatabaseEvery: number;
+    killRounds?: number;
+    awsFunctions?: string;
+    simulated?: number;
+    seed: number;
+  }>();
 
 /** Where a test would be skipped there is nothing to run. */
 const noTest = {
@@ -38,8 +48,8 @@ const noTest = {
 const wantedStrategies = strategies.filter((each) => (values.strategy ?? each) === each);
 
 if (values.simulated !== undefined) {
-  await runSimulated(Number(values.simulated), Number(values.seed));
-} else if (values["kill-rounds"] !== undefined) await runKills(Number(values["kill-rounds"]));
+  await runSimulated(values.simulated, values.seed);
+} else if (values.killRounds !== undefined) await runKills(values.killRounds);
 else await runReal();
 
 async function runReal(): Promise<void> {
@@ -47,7 +57,7 @@ async function runReal(): Promise<void> {
   await using mariadb = await mariadbDatabase(noTest);
   await using region = await TestRegion.open();
   const databases = [postgres, mariadb];
-  const { "aws-functions": folder } = values;
+  const { awsFunctions: folder } = values;
   if (folder !== undefined) await runAwsFunctions(region, databases, folder);
   else for (const strategy of wantedStrategies) await runCampaign(region, databases, strategy);
 }
@@ -129,7 +139,7 @@ async function runCampaign(
   databases: readonly RotatedDatabase[],
   strategy: Strategy,
 ): Promise<void> {
-  const each = Math.ceil(Number(values.rotations) / databases.length);
+  const each = Math.ceil(values.rotations / databases.length);
   const reports = await Promise.all(
     databases.map(async (database) => {
       const ofThis: CampaignReport[] = [];
@@ -138,9 +148,9 @@ async function runCampaign(
           user: `${strategy.slice(0, 1)}${done}`,
           strategy,
           rotations: Math.min(maxRotations, each - done),
-          restMs: Number(values["rest-ms"]),
-          killLeaderEvery: Number(values["kill-leader-every"]),
-          crashDatabaseEvery: Number(values["crash-database-every"]),
+          restMs: values.restMs,
+          killLeaderEvery: values.killLeaderEvery,
+          crashDatabaseEvery: values.crashDatabaseEvery,
         };
         ofThis.push(await rotateUnderLoad(region, database, plan));
       }

@@ -1,19 +1,19 @@
-// `npm run test:policies -- --cases 1000000 [--seed S]`: more random policies and requests than
-// `npm test` has, each decided by the engine and by the naive evaluator.
-import { parseArgs } from "node:util";
+// The program of `npm run test:policies`.
+import { Command } from "commander";
+import { wholeNumber } from "../../support/number-options.ts";
 import { compareDecisions } from "./compare-decisions.ts";
 
-const { values } = parseArgs({
-  options: {
-    cases: { type: "string", default: "100000" },
-    seed: { type: "string", default: "1" },
-  },
-  strict: true,
-});
+const order = new Command("npm run test:policies --")
+  .description(
+    "Compares the policy engine with a naive evaluator, on random policies and requests.",
+  )
+  .option("--cases <count>", "how many decisions to compare", wholeNumber, 100_000)
+  .option("--seed <seed>", "the seed", wholeNumber, 1)
+  .parse()
+  .opts<{ cases: number; seed: number }>();
 
 const begun = performance.now();
 try {
-  const order = { cases: Number(values.cases), seed: Number(values.seed) };
   const allowed = await compareDecisions(order);
   const seconds = ((performance.now() - begun) / 1000).toFixed(1);
   console.log(
