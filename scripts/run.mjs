@@ -2,7 +2,7 @@
 // It runs before anything is installed, so it imports only Node's own modules.
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { runNode, setUp } from "./setup.mjs";
+import { isBuildInUse, runNode, setUp } from "./setup.mjs";
 
 const [command = "", ...args] = process.argv.slice(2);
 
@@ -112,9 +112,9 @@ function withHelp(run, usage, description) {
   };
 }
 
-/** A request for help does not wait for a build, if there is one already. */
+/** Help does not wait for a rebuild, and a test must not replace the build that others run. */
 function setUpFor(/** @type {string} */ program) {
-  return wantsHelp ? setUpIfMissing(program) : setUp();
+  return wantsHelp || isBuildInUse() ? setUpIfMissing(program) : setUp();
 }
 
 function setUpIfMissing(/** @type {string} */ program) {

@@ -7,8 +7,15 @@ import { resolve } from "node:path";
 /** Brings the project in the working directory up to date. Returns an exit code. */
 export function setUp() {
   const status = install() || build();
-  if (status === 0) linkCommand();
-  return status;
+  if (status !== 0) return status;
+  linkCommand();
+  process.env["BUILT_PROJECT"] = process.cwd();
+  return 0;
+}
+
+/** Whether a parent process, such as `npm test`, has set this project up and uses the build. */
+export function isBuildInUse() {
+  return process.env["BUILT_PROJECT"] === process.cwd();
 }
 
 export function install() {

@@ -141,6 +141,20 @@ describe("the build", function () {
     assert.equal(build(), "bundle ");
   });
 
+  it("is not replaced by a command that runs inside another", () => {
+    write("scripts/docs.ts", 'console.log("as built");');
+    write(
+      "test/long/main.ts",
+      `import { execSync } from "node:child_process";
+      execSync("echo > scripts/docs.ts; npm run --silent docs", { stdio: "inherit" });`,
+    );
+    const run = (script: string) =>
+      spawnSync("npm", ["run", "--silent", script], { cwd: project, encoding: "utf8" }).stdout;
+
+    assert.equal(run("test:long"), "as built\n");
+    assert.equal(run("docs"), "");
+  });
+
   it("installs when the lock file asks for another version", () => {
     const packages = { "": {}, "node_modules/one": { version: "1.0.1" } };
     write("package-lock.json", JSON.stringify({ packages }));
