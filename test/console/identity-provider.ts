@@ -7,16 +7,23 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { SignJWT } from "jose";
+import { sendRequest } from "../../src/base/outbound-http.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
 
 export const clientSecretFile = join(packageFolder(), "test/console/sso-client-secret.txt");
+export const clientSecret = readFileSync(clientSecretFile, "utf8").trim();
 
 export interface IdentityProvider extends AsyncDisposable {
   readonly issuer: string;
   readonly ca: string;
   /** The query of each authorization request. */
   readonly requests: readonly URLSearchParams[];
+  /** Signs in without a browser. Returns the URL that the provider sends the browser back to. */
+  authorize(url: string, account: string): Promise<URL>;
+  /** A JWT such as a CI platform issues, valid for an hour. */
+  workloadToken(subject: string, nowMs?: number): Promise<string>;
 }
 
 /** Its sign-in page has a link for each account, and one to cancel. The client is `holdfast`. */
@@ -34,11 +41,11 @@ export async function startIdentityProvider(
     clients: [
       {
         client_id: "holdfast",
-        client_secret: readFileSync(clientSecretFile, "utf8").trim(),
+        client_secret: clientSecret,
         redirect_uris: [...redirectUris],
       },
     ],
-    jwks: { keys: [privateKey.export({ format: "jwk" })] },
+    jwks: { keys: [{ ...privateKey.export({ format: "jwk" }), kid: "test" }] },
     cookies: { keys: ["test-only"] },
     claims: { email: ["email", "email_verified"], groups: ["groups"] },
     pkce: { required: () => true },
@@ -82,9 +89,31 @@ export async function startIdentityProvider(
     issuer,
     ca: certificate.cert,
     requests,
+    authorize: (url, account) => authorize(new URL(url), account, certificate.cert),
+    workloadToken: (sub, nowMs = Date.now()) =>
+      new SignJWT({ sub, iss: issuer, aud: "holdfast" })
+        .setProtectedHeader({ alg: "RS256", kid: "test" })
+        .setIssuedAt(new Date(nowMs))
+        .setExpirationTime(new Date(nowMs + 3_600_000))
+        .sign(privateKey),
     async [Symbol.asyncDispose]() {
       server.close().closeAllConnections();
       await once(server, "close");
     },
   };
+}
+
+async function authorize(start: URL, account: string, ca: string): Promise<URL> {
+  const limits = { signal: AbortSignal.timeout(60_000), maxBytes: 1 << 16 };
+  const cookies: string[] = [];
+  let url = start;
+  while (url.origin === start.origin) {
+    if (url.pathname.startsWith("/interaction/")) url.search = account;
+    const request = { ...limits, ca, headers: { cookie: cookies.join("; ") } };
+    const { headers, body } = await sendRequest(url, request);
+    if (headers.location === undefined) throw new Error(`The provider did not redirect: ${body}`);
+    cookies.push(...(headers["set-cookie"] ?? []).map((cookie) => cookie.replace(/;.*/, "")));
+    url = new URL(headers.location, url);
+  }
+  return url;
 }

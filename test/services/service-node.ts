@@ -36,7 +36,7 @@ import { leaseEngine, type LeaseDeps } from "../../src/leases/superuser.ts";
 import { nodeCaller } from "../../src/services/node-caller.ts";
 
 const identity = { region: "us-east-1", account: "000000000000" };
-const consoleSettings = {
+export const consoleSettings = {
   enabled: true,
   url: "",
   idleMs: 1e7,

@@ -1,5 +1,6 @@
 // ExplainDecision, TestAccess and CheckPermissions: why a request was denied, and whether one would
 // be allowed. A simulated request is evaluated by the function that the real one uses.
+import { policiesOf } from "../../access/decide.ts";
 import { explainDecision as explanationOf } from "../../access/explain-decision.ts";
 import { describeRefusal, refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import {
@@ -236,7 +237,9 @@ function isAllowedSomewhere({ deps, caller }: OperationCall, named: string): boo
     ({ statement: { effect, resources, conditions }, misses }) =>
       effect === "deny" && misses.length + conditions.length === 0 && resources.sense === "these",
   );
-  const limits = (["boundary", "session"] as const).filter((each) => policies[each] !== undefined);
+  const limits = (["boundary", "session"] as const).filter(
+    (each) => policiesOf(policies, each).length > 0,
+  );
   const allows = (source: string): boolean =>
     covering.some((each) => each.source === source && each.statement.effect === "allow");
   return !isDeniedEverywhere && ["identity", ...limits].every(allows);

@@ -3,6 +3,7 @@ import type { Principal } from "../../../../src/access/principal.ts";
 import { policyText } from "../../../access/example-policy.ts";
 import type { Chance } from "../../../fuzz/chance.ts";
 import { administrator } from "../../service-node.ts";
+import type { CredentialKind, Holder } from "./credentials.ts";
 import { tagSets, type RandomPolicies } from "./random-policies.ts";
 import { fullRegion, type Call, type Region } from "./region.ts";
 
@@ -23,19 +24,28 @@ export interface RandomRegion {
 export const randomTags = (chance: Chance) => () =>
   chance.once(3) ? undefined : chance.pick(tagSets);
 
-/** The caller is a user, a role with its own token, or a session. */
+type Credential = Omit<CredentialKind, "signIn"> & { signIn(holder: Holder): Promise<Principal> };
+
+/** A user's token, a role's own token, or a role session. */
+function tokenOrSession(chance: Chance): Credential {
+  return {
+    principals: ["user/caller", "role/own"],
+    signIn: ({ region, self, session }) =>
+      self === "role/own" && !chance.once(4) ? region.session(session()) : region.tokenOf(self),
+  };
+}
+
 export async function randomRegion(
   chance: Chance,
   policies: RandomPolicies,
+  credential = tokenOrSession(chance),
 ): Promise<RandomRegion> {
   const tags = randomTags(chance);
   const region = await fullRegion(tags);
-  const self = chance.pick(["user/caller", "role/own"]);
+  const self = chance.pick(credential.principals);
   const document = () => policyText(...policies.identity());
-  const isSession = self === "role/own" && !chance.once(4);
-  const caller = isSession
-    ? await region.session({ tags: tags(), policy: chance.once(3) ? document() : undefined })
-    : await region.tokenOf(self);
+  const session = () => ({ tags: tags(), policy: chance.once(3) ? document() : undefined });
+  const caller = await credential.signIn({ region, self, session });
   await region.putPolicy(self, policies.identity());
   if (chance.once(3)) await region.putPolicy("group/team", policies.identity());
   await region.must("CreatePolicy", { policyName: "limit", policyDocument: document() });
@@ -46,7 +56,7 @@ export async function randomRegion(
   if (chance.once(2)) {
     const level = chance.pick(["list", "write", "manage", "manage"]);
     await region.must("PutGrant", {
-      holder: chance.pick([self, "group/team"]),
+      holder: chance.pick([self, credential.grantee ?? "group/team"]),
       level,
       prefix: "team/",
     });

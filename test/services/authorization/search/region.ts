@@ -4,6 +4,7 @@ import type { Principal } from "../../../../src/access/principal.ts";
 import {
   administratorCredentials,
   regionCredentials,
+  type CredentialStore,
 } from "../../../../src/api/auth/credentials.ts";
 import { RefusedError, type Refusal } from "../../../../src/contract/errors/errors.ts";
 import {
@@ -33,6 +34,8 @@ export interface Call {
 export interface Outcome {
   readonly response?: Fields;
   readonly refusal?: Refusal;
+  /** With a response: the statements that allowed it, such as `identity inline 1`. */
+  readonly allowedBy?: readonly string[];
 }
 
 const denials: ReadonlySet<string> = new Set([
@@ -100,19 +103,24 @@ export class Region {
     return response ?? assert.fail(`${name} ${JSON.stringify([request, refusal])}`);
   }
 
-  /** Authenticates the token or access key in a response, if it has one. */
-  signIn({ token: bearer, accessKeyId }: Fields): Principal | undefined {
+  credentials(): CredentialStore {
     const { parts, keys, clock } = this.node;
-    const store = regionCredentials({
+    return regionCredentials({
       administrator: administratorCredentials(undefined),
       known: parts.access.known,
       keys,
       account,
       clock,
     });
+  }
+
+  /** Authenticates the token or access key in a response, if it has one. */
+  signIn({ token: bearer, accessKeyId, sessionToken }: Fields): Principal | undefined {
+    const store = this.credentials();
     if (typeof bearer === "string") return store.bearerToken(bearer);
+    if (typeof accessKeyId !== "string") return undefined;
     const scope = { time: "20260101T000000Z", region: "us-east-1", service: "sts" };
-    return typeof accessKeyId === "string" ? store.signer(accessKeyId, scope).principal : undefined;
+    return store.signer(accessKeyId, scope, sessionToken as string | undefined).principal;
   }
 
   async tokenOf(principal: string): Promise<Principal> {
@@ -137,12 +145,14 @@ export class Region {
   }
 
   async #dispatch(principal: Principal, { name, request }: Call): Promise<Outcome> {
+    const allowedBy: string[] = [];
+    const onAllowed = (_action: string, statement: string) => void allowedBy.push(statement);
     try {
-      const caller = callerOf(this.node.clock, principal);
-      return { response: await this.#dispatcher.call(name, caller, request) };
+      const caller = { ...callerOf(this.node.clock, principal), onAllowed };
+      return { response: await this.#dispatcher.call(name, caller, request), allowedBy };
     } catch (error) {
       if (error instanceof RefusedError) return { refusal: error.refusal };
-      if (error === notApplied) return { response: {} };
+      if (error === notApplied) return { response: {}, allowedBy };
       throw this.failure(String((error as Error).stack), callText(principal, { name, request }));
     }
   }

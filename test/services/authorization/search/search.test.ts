@@ -3,16 +3,26 @@ import { describe, it } from "mocha";
 import { compareDenials, guardedOperations } from "./compare-denials.ts";
 import { compareListings } from "./compare-listings.ts";
 import { comparePredictions } from "./compare-predictions.ts";
+import { credentialKinds } from "./credentials.ts";
 import { seekEscalation } from "./seek-escalation.ts";
 
 describe("authorization under random policies", function () {
   this.timeout(115_000);
 
-  it("is predicted by TestAccess and CheckPermissions", async () => {
-    const cases = 3_000;
-    const counts = await comparePredictions({ seed: 1, cases });
+  it("is predicted by TestAccess and CheckPermissions, for every kind of credential", async () => {
+    const kinds = Object.keys(credentialKinds);
+    const casesEach = 600;
+    const counts = await comparePredictions({ seed: 1, cases: casesEach * kinds.length });
 
-    assert.ok(Math.min(counts.denied, counts.succeeded) > cases / 5, JSON.stringify(counts));
+    assert.deepEqual(Object.keys(counts), kinds);
+    for (const outcome of ["denied", "succeeded"] as const) {
+      const byKind = Object.values(counts).map((each) => each[outcome]);
+      const mean = byKind.reduce((sum, count) => sum + count) / kinds.length;
+      assert.ok(
+        mean > casesEach / 5 && Math.min(...byKind) > casesEach / 10,
+        JSON.stringify(counts),
+      );
+    }
   });
 
   it("denies a caller without rights alike, whether or not the resource exists", async () => {
