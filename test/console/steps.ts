@@ -1,5 +1,5 @@
 // What a user does with the console's dialogs, selections and wizards.
-import type { Locator, Page } from "playwright-core";
+import type { Locator, Page, Request } from "playwright-core";
 import { button } from "./actions.ts";
 
 /** The one that is open. */
@@ -31,4 +31,24 @@ export async function choose(page: Page, label: string, option: string): Promise
 
 export function shown(within: Page | Locator, text: string | RegExp): Promise<void> {
   return within.getByText(text).filter({ visible: true }).first().waitFor();
+}
+
+/** Returns a function that waits until the page has stopped calling the API. */
+export function watchCalls(page: Page): () => Promise<void> {
+  const pending = new Set<Request>();
+  page.on("request", (request) => {
+    if (request.url().includes("/api/call/")) pending.add(request);
+  });
+  page.on("requestfinished", (request) => pending.delete(request));
+  page.on("requestfailed", (request) => pending.delete(request));
+  // A call of the previous document may never be reported as finished.
+  page.on("domcontentloaded", () => {
+    pending.clear();
+  });
+  return async () => {
+    await page.getByRole("heading", { level: 1 }).waitFor();
+    for (let quiet = 0; quiet < 3; quiet = pending.size > 0 ? 0 : quiet + 1) {
+      await page.waitForTimeout(60);
+    }
+  };
 }

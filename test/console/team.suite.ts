@@ -10,14 +10,15 @@ import { Background, holdfast } from "../cli/background.ts";
 import { requireCondaProgram } from "../support/private-server.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
 import { until } from "../system/test-region.ts";
-import { button, confirm, link } from "./actions.ts";
+import { button, confirm, link, storedValue } from "./actions.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
 import {
   clientSecretFile,
   startIdentityProvider,
   type IdentityProvider,
 } from "./identity-provider.ts";
-import { dialogOf, shown, submitDialog } from "./steps.ts";
+import { completeLogin, signOn as signOnAt } from "./sign-on.ts";
+import { dialogOf, shown, submitDialog, watchCalls } from "./steps.ts";
 
 const manual = readFileSync(join(packageFolder(), "docs/teams.md"), "utf8");
 const [setUp = ""] = [...manual.matchAll(/^```sh\n([^]*?)^```$/gm)].map(([, block]) => block);
@@ -101,33 +102,18 @@ describeConsole(
       return shell.stdout + shell.stderr;
     }
 
-    async function signOn(person: string, path = "/", origins: string[] = []): Promise<Page> {
-      const page = await harness.open(path, {
-        token: null,
-        origins: [provider.issuer, ...origins],
-      });
-      await page.getByRole("button", { name: /with company/ }).click();
-      await link(page, person).click();
-      await page.waitForURL((url) => url.origin !== provider.issuer);
-      return page;
-    }
+    const signOn = (person: string, path?: string) => signOnAt(harness, provider, person, path);
 
     async function logIn(person: string): Promise<void> {
       await using login = start(person, `holdfast login --sso ${await harness.url()}`);
-      await login.prints(/#cli=\S+\n/);
-      const [fragment = "", port = ""] = /#cli=(\d+)\S+/.exec(login.stderr) ?? [];
-      await signOn(person, `/${fragment}`, [`http://127.0.0.1:${port}`]);
-      assert.equal(await login.ending, 0, login.stderr);
+      await completeLogin(harness, provider, person, login);
     }
 
     /** Opens each screen, and presses each button that opens a dialog or reads. */
     async function visit(page: Page, paths: readonly string[]): Promise<void> {
       const failed: string[] = [];
-      let pending = 0;
+      const settle = watchCalls(page);
       const isCall = (url: string) => url.includes("/api/call/");
-      page.on("request", (request) => (pending += Number(isCall(request.url()))));
-      page.on("requestfinished", (request) => (pending -= Number(isCall(request.url()))));
-      page.on("requestfailed", (request) => (pending -= Number(isCall(request.url()))));
       page.on("response", (response) => {
         // Compare asks whether a secret has the name of a folder.
         const isProbe = response.status() === 404 && page.url().includes("/compare");
@@ -135,15 +121,8 @@ describeConsole(
           failed.push(`${page.url()} ${response.url()}`);
         }
       });
-      const settle = async () => {
-        await page.getByRole("heading", { level: 1 }).waitFor();
-        for (let quiet = 0; quiet < 3; quiet = pending > 0 ? 0 : quiet + 1) {
-          await page.waitForTimeout(60);
-        }
-      };
       for (const path of paths) {
         await page.goto(await harness.url(path));
-        pending = 0;
         await settle();
         const reads = page.getByRole("button", {
           name: /^(Reveal$|Show changed|Read and compare)/,
@@ -203,6 +182,59 @@ describeConsole(
       const traffic = (await trafficOf(page)).filter(({ url }) => url.includes("/console/api/"));
       assert.match(JSON.stringify(traffic), /shop\/dev\/STRIPE_TEST/);
       assert.doesNotMatch(JSON.stringify(traffic), /shop\/prod|STRIPE_LIVE|live-value/);
+    });
+
+    it("lets a developer create, import, edit, promote and undo", async () => {
+      await run("admin", "holdfast access grant company:group/developers write shop/staging/");
+      await harness.client.createSecret({ name: "shop/staging/API_KEY", secretString: "old" });
+      const page = await signOn("devi");
+      const openFolder = async (...names: string[]) => {
+        await link(page, "Secrets").first().click();
+        await page.getByRole("heading", { level: 1, name: "Secrets" }).waitFor();
+        for (const name of names) await page.getByRole("table").getByRole("link", { name }).click();
+        await page.getByRole("heading", { level: 1, name: names.join("") }).waitFor();
+      };
+
+      await openFolder("shop/", "dev/");
+      await link(page, "Create secret").click();
+      await page.getByLabel("Name", { exact: true }).fill("shop/dev/API_KEY");
+      await page.getByRole("radio", { name: "Text" }).check();
+      await page.locator("textarea").fill("created");
+      await button(page, "Create secret").click();
+      await button(page, "Reveal and edit").click();
+      assert.equal(await storedValue(harness, "shop/dev/API_KEY"), "created");
+
+      await page.locator("textarea").first().fill("edited");
+      await button(page, "Review changes").click();
+      await confirm(page, "Save");
+      assert.equal(await storedValue(harness, "shop/dev/API_KEY"), "edited");
+
+      await openFolder("shop/", "dev/");
+      await link(page, "Import").click();
+      await page.getByLabel("Variables").fill("MAIL_KEY=imported");
+      await button(page, "Show plan").click();
+      await confirm(page, "Import 1 secret");
+      assert.equal(await storedValue(harness, "shop/dev/MAIL_KEY"), "imported");
+
+      await openFolder("shop/");
+      await link(page, "Compare").last().click();
+      await button(page, "Read and compare values").click();
+      for (const key of ["API_KEY", "MAIL_KEY"]) {
+        await button(page, `Edit shop/staging/${key}`).click();
+        await confirm(page, "Copy from shop/dev");
+      }
+      await button(page, "Review 2 changes").click();
+      await confirm(page, "Save all");
+      assert.equal(await storedValue(harness, "shop/staging/API_KEY"), "edited");
+      assert.equal(await storedValue(harness, "shop/staging/MAIL_KEY"), "imported");
+
+      await openFolder("shop/", "staging/");
+      await page.getByRole("tab", { name: "Activity" }).click();
+      await button(page, "Undo 2 changes").click();
+      await button(dialogOf(page), "Preview").click();
+      await confirm(page, "Change 2 secrets");
+      assert.equal(await storedValue(harness, "shop/staging/API_KEY"), "old");
+      await assert.rejects(storedValue(harness, "shop/staging/MAIL_KEY"), /marked for deletion/);
     });
 
     it("works on every screen for CI", async () => {

@@ -8,7 +8,7 @@ import Modal from "@cloudscape-design/components/modal";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useEffect, useState, type ReactNode } from "react";
 import type { Operation, RequestOf, ResponseOf } from "../api.ts";
-import { useCan } from "./can.ts";
+import { useCan, type Check } from "./can.ts";
 import { useChange, type ChangeOptions } from "./change.ts";
 import { Dialog } from "./dialog.tsx";
 import { useForm, type Field, type Values } from "./form.tsx";
@@ -39,9 +39,9 @@ interface ChangeButtonProps<Op extends Operation, Key extends string> extends Om
 export function ChangeButton<Op extends Operation, Key extends string = never>(
   props: ChangeButtonProps<Op, Key>,
 ): ReactNode {
-  const { operation, resource, label, title = label, variant = "normal", result, resultMs } = props;
+  const { label, title = label, variant = "normal", result, resultMs } = props;
   const [stage, setStage] = useState<"closed" | "open" | { response: ResponseOf<Op> }>("closed");
-  const isAllowed = useCan(operation, resource) === true;
+  const isAllowed = useCan(...checkOf(props)) === true;
   const close = (): void => {
     setStage("closed");
   };
@@ -95,6 +95,15 @@ export function ChangeButton<Op extends Operation, Key extends string = never>(
       )}
     </>
   );
+}
+
+/** Without a resource or a form, the request is already known, and its fields may decide. */
+function checkOf<Op extends Operation, Key extends string>(
+  props: ChangeButtonProps<Op, Key>,
+): Check {
+  const { operation, resource, fields, request } = props;
+  const isKnown = resource === undefined && fields === undefined;
+  return [operation, resource, isKnown ? request({} as Values<Key>) : undefined];
 }
 
 function ChangeDialog<Op extends Operation, Key extends string>(
