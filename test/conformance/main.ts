@@ -1,5 +1,6 @@
 // The program of `npm run test:conformance`.
 import { Command } from "commander";
+import { wholeNumber } from "../support/number-options.ts";
 import { compareWithMoto } from "./against-moto.ts";
 import { allCases, ownName } from "./all-cases.ts";
 import type { Face } from "./aws-answer.ts";
@@ -10,8 +11,9 @@ import { mustEqual, runCase } from "./run-case.ts";
 const values = new Command("npm run test:conformance --")
   .description("Runs the conformance tables over both APIs of a node.")
   .option("--against-moto", "compare the tables with moto instead")
+  .option("--cases <count>", "run only the first cases of the tables", wholeNumber)
   .parse()
-  .opts<{ againstMoto?: true }>();
+  .opts<{ againstMoto?: true; cases?: number }>();
 
 process.exit(values.againstMoto ? await compareWithMoto() : await overBothFaces());
 
@@ -19,7 +21,9 @@ async function overBothFaces(): Promise<0 | 1> {
   let failures = 0;
   for (const name of ["https", "grpc"] satisfies readonly FaceName[]) {
     await using face = await openFace(name);
-    const cases = allCases.filter(({ only }) => only === undefined || only === name);
+    const cases = allCases
+      .filter(({ only }) => only === undefined || only === name)
+      .slice(0, values.cases);
     for (const one of cases) {
       const failure = await failureOf(one, face, name);
       if (failure === undefined) continue;

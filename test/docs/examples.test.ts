@@ -1,5 +1,5 @@
-// The `console` blocks of the README and the manual, typed into a shell as a reader would, against
-// the node that the README's own command starts.
+// The `console` blocks of the manual, typed into a shell as a reader would, against the node that
+// the README's quick start runs. ../front-door/readme.test.ts types the README itself.
 import assert from "node:assert/strict";
 import { spawn, type ChildProcessByStdio } from "node:child_process";
 import { once } from "node:events";
@@ -21,7 +21,6 @@ const decision = /[\w-]+\/[0-9a-f]{16}/g;
 
 /** With the least number of commands, so that a page cannot pass by having none. */
 const pages = {
-  "README.md": 3,
   "docs/getting-started.md": 6,
   "docs/secrets.md": 12,
   "docs/command-line.md": 15,

@@ -1,8 +1,16 @@
 // The campaigns of `npm run test:long`. A round takes minutes, so an interrupted run loses little.
+import { vaultProgram } from "../cli/transfer/stores.ts";
+import { mariadbProgram } from "../support/mariadb-server.ts";
+import { postgresProgram } from "../support/postgres-server.ts";
+import type { Program } from "../support/private-server.ts";
 
 export interface Campaign {
   /** A script of package.json and its arguments, for one round. */
   readonly command: string;
+  /** Appended to the command, these options make it as short as it can be, for `npm test`. */
+  readonly smallest: string;
+  /** What must be installed besides the npm packages. */
+  readonly programs?: readonly Program[];
   /** The option that takes the first seed, if the campaign has seeds. */
   readonly seedOption?: string;
   /** It does the same every time, so it gets one round. */
@@ -12,9 +20,13 @@ export interface Campaign {
 }
 
 const seedOption = "--seed";
+const oneSequence = "--sequences 1 --calls 20";
+const databases = [postgresProgram, mariadbProgram];
 const sequences = { sequences: /(\d+) sequences of/, "matching responses": /(\d+) answers like/ };
 const rotations = (strategy: string): Campaign => ({
   command: `test:rotation -- --rotations 20 --strategy ${strategy}`,
+  smallest: "--rotations 2",
+  programs: databases,
   figures: {
     "rotations on PostgreSQL": /PostgreSQL.*: (\d+) rotations/,
     "rotations on MariaDB": /MariaDB.*: (\d+) rotations/,
@@ -24,11 +36,13 @@ const rotations = (strategy: string): Campaign => ({
 export const campaigns: readonly Campaign[] = [
   {
     command: "simulate -- --hours 10",
+    smallest: "--seeds 1 --workers 1",
     seedOption: "--first-seed",
     figures: { seeds: /(\d+) seeds, /, "cluster-hours": /([\d.]+) cluster-hours/ },
   },
   {
     command: "test:nemesis -- --histories 18 --seconds 10",
+    smallest: "--histories 1 --seconds 1 --keep",
     seedOption,
     figures: {
       histories: /^(\d+) passed/m,
@@ -38,20 +52,43 @@ export const campaigns: readonly Campaign[] = [
   },
   {
     command: "test:nemesis -- --kills 100 --power-cuts 10 --flips 250",
+    smallest: "--kills 1 --power-cuts 1 --flips 1",
     seedOption,
     figures: { checks: /^(\d+) passed/m },
   },
-  { command: "test:conformance", once: true, figures: { cases: /(\d+) cases over https/ } },
-  { command: "test:model -- --sequences 10", seedOption, figures: sequences },
-  { command: "test:model -- --sequences 4 --nodes 3 --at-once 4", seedOption, figures: sequences },
-  { command: "test:model -- --sequences 10 --nodes simulated", seedOption, figures: sequences },
+  {
+    command: "test:conformance",
+    smallest: "-- --cases 1",
+    once: true,
+    figures: { cases: /(\d+) cases over https/ },
+  },
+  {
+    command: "test:model -- --sequences 10",
+    smallest: oneSequence,
+    seedOption,
+    figures: sequences,
+  },
+  {
+    command: "test:model -- --sequences 4 --nodes 3 --at-once 4",
+    smallest: oneSequence,
+    seedOption,
+    figures: sequences,
+  },
+  {
+    command: "test:model -- --sequences 10 --nodes simulated",
+    smallest: oneSequence,
+    seedOption,
+    figures: sequences,
+  },
   {
     command: "test:policies -- --cases 100000",
+    smallest: "--cases 1",
     seedOption,
     figures: { decisions: /(\d+) cases/, allows: /(\d+) of them allowed/ },
   },
   {
     command: "test:authorization -- --cases 15000",
+    smallest: "--cases 1",
     seedOption,
     figures: {
       predictions: /predictions: (\d+) cases/,
@@ -61,23 +98,49 @@ export const campaigns: readonly Campaign[] = [
   },
   {
     command: "fuzz -- --inputs 100000",
+    smallest: "--inputs 1",
     seedOption,
     figures: { "connections to each server": /wire: (\d+) connections/ },
   },
   rotations("single-user"),
   rotations("alternating-users"),
-  { command: "test:rotation -- --kill-rounds 1", figures: {} },
+  {
+    command: "test:rotation -- --kill-rounds 1",
+    smallest: "--strategy single-user --database postgresql",
+    programs: databases,
+    figures: {
+      "single-user rotations on PostgreSQL": /PostgreSQL, single-user: (\d+) rotations struck/,
+    },
+  },
   {
     command: "test:rotation -- --simulated 500",
+    smallest: "--simulated 1",
     seedOption,
     figures: { rotations: /(\d+) rotations from/ },
   },
-  { command: "test:regions -- drills --drills 5", figures: { failovers: /(\d+) drills;/ } },
-  { command: "test:regions -- plays --plays 25", seedOption, figures: { seeds: /(\d+) seeds/ } },
+  {
+    command: "test:regions -- drills --drills 5",
+    smallest: "--drills 1 --nodes 1",
+    figures: { failovers: /(\d+) drills;/ },
+  },
+  {
+    command: "test:regions -- plays --plays 25",
+    smallest: "--plays 1",
+    seedOption,
+    figures: { seeds: /(\d+) seeds/ },
+  },
   {
     command: "test:regions -- oracle --plays 25",
+    smallest: "--plays 1",
     seedOption,
     figures: { seeds: /(\d+) seeds/, "facts compared": /(\d+) facts compared/ },
   },
-  { command: "test:import", once: true, figures: {} },
+  {
+    command: "test:import",
+    // More than one batch of 500, so that there is a half way to kill it at.
+    smallest: "-- --secrets 700",
+    programs: [vaultProgram],
+    once: true,
+    figures: { secrets: /Wrote (\d+) secrets/ },
+  },
 ];

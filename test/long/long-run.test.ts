@@ -8,9 +8,9 @@ import { campaigns as real, type Campaign } from "./campaigns.ts";
 import { runLong, tableOf, type LongRun } from "./long-run.ts";
 
 const campaigns: Campaign[] = [
-  { command: "slow", seedOption: "--seed", figures: { calls: /(\d+) calls/ } },
-  { command: "quick", figures: {} },
-  { command: "fixed", once: true, figures: {} },
+  { command: "slow", smallest: "", seedOption: "--seed", figures: { calls: /(\d+) calls/ } },
+  { command: "quick", smallest: "", figures: {} },
+  { command: "fixed", smallest: "", once: true, figures: {} },
 ];
 
 describe("a long run", () => {

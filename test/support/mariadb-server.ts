@@ -27,9 +27,13 @@ export interface MariadbServer extends AsyncDisposable {
 
 const superuser = { username: "admin", password: "root" };
 
+export const mariadbProgram = {
+  places: ["/usr/sbin/mariadbd"],
+  install: "apt-get install mariadb-server",
+};
+
 export function mariadbServer(test: Context): Promise<MariadbServer> {
-  const install = "apt-get install mariadb-server";
-  return serverOf("mariadb", requireProgram(test, { places: ["/usr/sbin/mariadbd"], install }));
+  return serverOf("mariadb", requireProgram(test, mariadbProgram));
 }
 
 export function mysqlServer(test: Context): Promise<MariadbServer> {

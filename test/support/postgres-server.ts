@@ -35,17 +35,19 @@ export interface PostgresServer extends RunningServer {
 }
 
 const debianFolder = "/usr/lib/postgresql";
+const debianVersions = existsSync(debianFolder) ? readdirSync(debianFolder) : ["15"];
+
+export const postgresProgram = {
+  places: debianVersions.map((version) => join(debianFolder, version, "bin/postgres")),
+  install: "apt-get install postgresql",
+};
 
 /** Debian's is release 15. `.ci/run` installs the newest from conda-forge. */
 export type PostgresRelease = "Debian's" | "the newest";
 
 function programOf(test: Pick<Context, "skip">, release: PostgresRelease): string {
   if (release === "the newest") return requireCondaProgram(test, "postgresql", "postgres");
-  const versions = existsSync(debianFolder) ? readdirSync(debianFolder) : ["15"];
-  return requireProgram(test, {
-    places: versions.map((version) => join(debianFolder, version, "bin/postgres")),
-    install: "apt-get install postgresql",
-  });
+  return requireProgram(test, postgresProgram);
 }
 
 export async function postgresServer(

@@ -7,7 +7,7 @@ import { createServer, type AddressInfo } from "node:net";
 import { basename } from "node:path";
 import type { Context } from "mocha";
 
-interface Program {
+export interface Program {
   /** Where Debian and others put it; the first that exists is taken. */
   readonly places: readonly string[];
   /** How to get it. */

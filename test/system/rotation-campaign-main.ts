@@ -10,6 +10,8 @@ import { rotateUnderLoad, type CampaignReport } from "./rotation-campaign.ts";
 import { killRoundsMost, strikeEverywhere, type Strike } from "./rotation-kills.ts";
 import { TestRegion } from "./test-region.ts";
 
+const engines = { postgresql: postgresDatabase, mariadb: mariadbDatabase };
+
 const values = new Command("npm run test:rotation --")
   .description(
     "Rotates users of PostgreSQL and MariaDB while clients log in, and fails if a valid login is rejected.",
@@ -24,6 +26,11 @@ const values = new Command("npm run test:rotation --")
     "instead, kill the leader and the database at each step",
     wholeNumber,
   )
+  .addOption(
+    new Option("--database <name>", "with --kill-rounds: only this one").choices(
+      Object.keys(engines),
+    ),
+  )
   .option("--aws-functions <folder>", "instead, run AWS's FOLDER/NAME/lambda_function.py")
   .option("--simulated <count>", "instead, simulate this many rotations", wholeNumber)
   .option("--seed <seed>", "the seed of the simulation", wholeNumber, 1)
@@ -35,6 +42,7 @@ const values = new Command("npm run test:rotation --")
     killLeaderEvery: number;
     crashDatabaseEvery: number;
     killRounds?: number;
+    database?: keyof typeof engines;
     awsFunctions?: string;
     simulated?: number;
     seed: number;
@@ -83,7 +91,8 @@ async function runAwsFunctions(
 
 /** Side by side, each pair with a region and a server of its own: most of a strike is waiting. */
 async function runKills(rounds: number): Promise<void> {
-  const pairs = [postgresDatabase, mariadbDatabase].flatMap((open) =>
+  const wanted = values.database ? [engines[values.database]] : Object.values(engines);
+  const pairs = wanted.flatMap((open) =>
     wantedStrategies.map(async (strategy) => {
       await using database = await open(noTest);
       return await strikePair(database, strategy, rounds);

@@ -1,0 +1,50 @@
+// Each campaign once, at its smallest size, through npm.
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
+import { campaigns } from "../long/campaigns.ts";
+import { requireProgram } from "../support/private-server.ts";
+import { hangMs, Terminal } from "./terminal.ts";
+
+/** They measure durations, so `npm run test:long` does not have them. */
+const measurements = {
+  "lag --seconds 1": /[1-9]\d* writes, heard after/,
+  "cut --secrets 1 --changes 1 --minutes 0": /caught up \d+ ms after a cut/,
+  "protect --secrets 1": /Secrets moved to eu-west-1: 1/,
+};
+
+describe("npm run", function () {
+  this.timeout(hangMs);
+  const terminal = new Terminal(packageFolder());
+
+  afterEach(() => terminal.interrupt());
+
+  for (const { command, smallest, seedOption, programs = [], figures } of campaigns) {
+    const line = `${command} ${smallest}${seedOption === undefined ? "" : ` ${seedOption} 1`}`;
+    it(line, async function () {
+      for (const program of programs) requireProgram(this, program);
+
+      const printed = await terminal.type(`npm run --silent ${line}`);
+
+      for (const pattern of Object.values(figures)) assert.match(printed, pattern);
+    });
+  }
+
+  for (const [args, result] of Object.entries(measurements)) {
+    const line = `test:regions -- ${args} --nodes 1`;
+    it(line, async () => {
+      assert.match(await terminal.type(`npm run --silent ${line}`), result);
+    });
+  }
+
+  it("check-history, on the history that test:nemesis kept", async () => {
+    const history = ".holdfast/nemesis/1-kill_leader.ndjson";
+
+    const printed = await terminal.type(`npm run --silent check-history ${history}`);
+
+    assert.match(printed, /[1-9]\d* calls .* linearizable/);
+    rmSync(join(packageFolder(), history));
+  });
+});
