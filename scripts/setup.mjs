@@ -32,7 +32,8 @@ export function install() {
 
 function build() {
   if (!existsSync("dist")) console.log("Building");
-  return runQuietly([process.execPath, "node_modules/.bin/wireit"], "The build failed.", {
+  const wireit = "node_modules/wireit/bin/wireit.js";
+  return runQuietly([process.execPath, wireit], "The build failed.", {
     // Wireit takes its step and its project from the variables that `npm run` sets.
     npm_lifecycle_event: "all",
     npm_package_json: resolve("package.json"),

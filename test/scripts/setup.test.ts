@@ -44,7 +44,7 @@ describe("the build", function () {
     write("scripts/bundle.mjs", step("bundle", "dist/bundled/program.js"));
     write("node_modules/typescript-native/bin/tsc", "");
     write("node_modules/vite/bin/vite.js", "");
-    for (const name of ["esbuild", ".bin/wireit"]) {
+    for (const name of ["esbuild", "wireit"]) {
       mkdirSync(dirname(join(project, "node_modules", name)), { recursive: true });
       symlinkSync(join(packageFolder(), "node_modules", name), join(project, "node_modules", name));
     }
