@@ -16,6 +16,8 @@ process.exitCode = await main();
 
 async function main(): Promise<number> {
   const { target, ...order } = new Command("npm run fuzz --")
+    // Exit code 1 means a finding.
+    .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
     .description("Gives a node malformed inputs, and a hundredth as many malformed connections.")
     .option("--inputs <count>", "how many inputs to generate", wholeNumber, 100_000)
     .option("--seed <seed>", "the seed", wholeNumber, Date.now() % 1_000_000)

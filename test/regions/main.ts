@@ -13,6 +13,8 @@ const campaigns = ["lag", "cut", "protect", "drills", "plays", "oracle"] as cons
 type Name = (typeof campaigns)[number];
 
 const program = new Command("npm run test:regions --")
+  // Exit code 1 means a finding.
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .description("Tests replication and failover. Durations are printed, and never cause a failure.")
   .addArgument(new Argument("<campaign>", "what to run").choices(campaigns))
   .option("--regions <count>", "how many real regions", wholeNumber, 2)
