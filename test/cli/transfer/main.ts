@@ -59,7 +59,7 @@ async function measure(binary: string): Promise<void> {
     (await holdfast(["export", "-", "--format", "json", "--prefix", prefix])).stdout;
   assert.ok((await exported("killed/")) === (await exported("whole/")), "The results differ");
   console.log("The resumed import has the same result.");
-  // A smaller import says nothing about the bounds.
-  if (secrets < bounds.secrets) return;
-  assert.ok(seconds <= bounds.seconds && mebibytes <= bounds.mebibytes, JSON.stringify(bounds));
+  assert.ok(mebibytes <= bounds.mebibytes, JSON.stringify(bounds));
+  // `npm test` runs a smaller import, and asserts no duration.
+  if (secrets >= bounds.secrets) assert.ok(seconds <= bounds.seconds, JSON.stringify(bounds));
 }
