@@ -5,6 +5,7 @@ import { measureAgainst } from "./benchmark/against.ts";
 import { BenchRegion } from "./benchmark/bench-region.ts";
 import { measureCatchUps } from "./benchmark/catch-up.ts";
 import { chartOf } from "./benchmark/chart.ts";
+import { measureCommands } from "./benchmark/commands.ts";
 import { conditionsOf } from "./benchmark/conditions.ts";
 import { Contest, type RunResult } from "./benchmark/contest.ts";
 import { measureFailover } from "./benchmark/failover.ts";
@@ -38,6 +39,7 @@ const withGoals = {
 };
 
 const withExitCode = {
+  commands: measureCommands,
   console: async (count: number) => (await import("./benchmark/console.ts")).measureConsole(count),
   leases: async (count: number) => (await import("./benchmark/leases.ts")).measureLeases(count),
   questions: measureQuestions,
@@ -71,7 +73,9 @@ async function main(words: readonly string[]): Promise<number> {
   }
 
   if (flags.instead !== undefined) return await measureInstead(flags.instead, means);
-  return report(await measureAll(flags.length, means), flags);
+  const exitCode = report(await measureAll(flags.length, means), flags);
+  if (flags.length !== "quick") await measureCommands(15);
+  return exitCode;
 }
 
 /** Reports the result. The exit code is not 0 if no call succeeded or a run has regressed. */

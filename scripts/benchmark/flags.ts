@@ -24,6 +24,7 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
   --against C     the cost of a call in the working tree and in commit C instead, with:
     --only REGEX  only the loads whose names match, such as read or aws-role-read
     --minutes N   how long to measure, 5 by default
+  --commands N    N rounds of secret get and run instead: their CPU time, beside vault kv get
   --soak N        N minutes of reads and writes instead, ten at least: fails when memory grows
   --large N       one node with N secrets instead: its restart, its memory, its backup
   --new-keys N    a backup of N secrets instead: the time and memory of a restore with new keys
@@ -41,6 +42,7 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
 
 /** Flags that replace the standard runs with another measurement. Each takes a count. */
 const others = [
+  "commands",
   "large",
   "new-keys",
   "fill",
@@ -83,6 +85,7 @@ export function parseFlags(words: readonly string[]): Flags {
       against: { type: "string" },
       only: { type: "string", default: "" },
       minutes: { type: "string", default: "5" },
+      commands: { type: "string" },
       fill: { type: "string" },
       "new-keys": { type: "string" },
       large: { type: "string" },

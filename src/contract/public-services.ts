@@ -1,17 +1,8 @@
 // The public services in the form that grpc-js uses. A method's codecs are built at its first use:
 // building all of them would take a third of a command's run time.
-import { readdirSync } from "node:fs";
-import { join } from "node:path";
-import {
-  fromJSON,
-  loadSync,
-  type MethodDefinition,
-  type PackageDefinition,
-  type ServiceDefinition,
-} from "@grpc/proto-loader";
+import protobuf from "protobufjs/light.js";
 import { assert } from "../base/assert.ts";
 import { once } from "../base/once.ts";
-import { packageFolder } from "../base/package-folder.ts";
 import { publicDescriptor } from "../generated/public-descriptor.ts";
 import type { ServiceName } from "./operations.ts";
 
@@ -57,7 +48,7 @@ const { google, members } = JSON.parse(publicDescriptor) as {
 };
 
 /** The form of decoded messages that base/message-shape.ts expects. */
-const options = { longs: String, enums: String, bytes: Buffer, oneofs: true };
+export const decodingOptions = { longs: String, enums: String, bytes: Buffer, oneofs: true };
 
 const services = new Map<string, PublicService>();
 
@@ -75,23 +66,33 @@ export function publicService(name: ServiceName | "RotationFunction"): PublicSer
 }
 
 function lazyMethod(service: string, method: string, rpc: Rpc): PublicMethod {
-  const loaded = once(() => {
-    const root = descriptorOf([rpc.requestType, rpc.responseType], {
-      [service]: { methods: { [method]: rpc } },
-    });
-    const definition = fromJSON(root, options)[`holdfast.v1.${service}`] as ServiceDefinition;
-    return definition[method] as MethodDefinition<unknown, unknown, object, object>;
-  });
+  const [request, response] = [lazyCodec(rpc.requestType), lazyCodec(rpc.responseType)];
   return {
     path: `/holdfast.v1.${service}/${method}`,
     requestName: rpc.requestType,
     responseName: rpc.responseType,
     requestStream: false,
     responseStream: rpc.responseStream === true,
-    requestSerialize: (message) => loaded().requestSerialize(message),
-    requestDeserialize: (bytes) => loaded().requestDeserialize(bytes),
-    responseSerialize: (message) => loaded().responseSerialize(message),
-    responseDeserialize: (bytes) => loaded().responseDeserialize(bytes),
+    requestSerialize: request.serialize,
+    requestDeserialize: request.deserialize,
+    responseSerialize: response.serialize,
+    responseDeserialize: response.deserialize,
+  };
+}
+
+interface Codec {
+  readonly serialize: (message: unknown) => Buffer;
+  readonly deserialize: (bytes: Buffer) => object;
+}
+
+function lazyCodec(name: string): Codec {
+  const type = once(() => messageType(name));
+  return {
+    serialize: (message) =>
+      type()
+        .encode(type().fromObject(message as object))
+        .finish() as Buffer,
+    deserialize: (bytes) => type().toObject(type().decode(bytes), decodingOptions),
   };
 }
 
@@ -100,24 +101,13 @@ export function fieldsOfMessage(name: string): readonly FieldDescriptor[] {
   return Object.values(members[name]?.fields ?? {});
 }
 
-/** A protobufjs root, as JSON, with these messages and every message that they contain. */
-export function descriptorOf(messages: readonly string[], more: object = {}): object {
-  const names = new Set(messages);
+/** Builds a message's type, in a root that has only the messages that it contains. */
+export function messageType(message: string): protobuf.Type {
+  const names = new Set([message]);
   for (const name of names) {
     for (const { type } of fieldsOfMessage(name)) if (type in members) names.add(type);
   }
-  const nested = {
-    ...Object.fromEntries([...names].map((name) => [name, members[name]])),
-    ...more,
-  };
-  return { nested: { google, holdfast: { nested: { v1: { nested } } } } };
+  const nested = Object.fromEntries([...names].map((name) => [name, members[name]]));
+  const root = { nested: { google, holdfast: { nested: { v1: { nested } } } } };
+  return protobuf.Root.fromJSON(root as object).lookupType(`holdfast.v1.${message}`);
 }
-
-/** Every served service and message with its full descriptors, parsed from proto/. */
-export const publicPackage = once((): PackageDefinition => {
-  const folder = join(packageFolder(), "proto");
-  const files = readdirSync(join(folder, "holdfast/v1"))
-    .filter((file) => file.endsWith(".proto") && file !== "rotation_function.proto")
-    .map((file) => `holdfast/v1/${file}`);
-  return loadSync(files, { includeDirs: [folder], ...options });
-});

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { request as httpsRequest } from "node:https";
 import { join } from "node:path";
 import * as grpc from "@grpc/grpc-js";
-import { publicPackage } from "../../src/contract/public-services.ts";
+import { publicPackage } from "../../src/transport/grpc/reflection.ts";
 import { toWire } from "../../src/base/message-shape.ts";
 import { messageShapes } from "../../src/generated/public-contract.ts";
 import { encodeRequest } from "../../src/contract/codec.ts";

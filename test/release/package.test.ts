@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { after, before, describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
+import { nodeOptionsFor } from "../../src/contract/local/node-options.ts";
 import { enginesByName } from "../../src/rotation/engines/engines-by-name.ts";
 import type { TargetResponse } from "../../src/rotation/engines/target-process.ts";
 import {
@@ -14,6 +15,7 @@ import {
   installTimeoutMs,
   type InstalledPackage,
 } from "../support/installed-package.ts";
+import { requireCondaProgram } from "../support/private-server.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 
 const run = promisify(execFile);
@@ -105,10 +107,32 @@ describe("the package, installed from its tarball", function () {
 
   // `import { z }` defeats tree shaking, and every start of a node would parse all the locales.
   it("bundles only the parts of zod that it uses", () => {
-    const chunks = join(installed.folder, "dist/bundled/chunks");
-    const code = readdirSync(chunks).map((name) => readFileSync(join(chunks, name), "utf8"));
+    const chunks = join(packageFolder(), "dist/bundled/chunks");
+    const code = readdirSync(chunks, { recursive: true, encoding: "utf8" })
+      .filter((name) => name.endsWith(".cjs.map"))
+      .map((name) => readFileSync(join(chunks, name), "utf8"));
     const locales = new Set(code.join("").match(/(?<=zod\/v4\/locales\/)[\w-]+/g));
     assert.deepEqual([...locales], ["en"]);
+  });
+
+  for (const [group, options] of Object.entries({ cli: [], node: nodeOptionsFor("") })) {
+    it(`has a code cache that V8 accepts for each ${group} chunk`, async () => {
+      const bundled = join(installed.folder, "dist/bundled");
+      const program = `
+        const { compile, runtime } = require(process.argv[1]);
+        process.chdir(process.argv[2]);
+        const cacheOf = (name) => fs.readFileSync(path.join(runtime, name + ".cache"));
+        const names = fs.readdirSync(".").filter((name) => name.endsWith(".cjs"));
+        [...new Set(names.map((name) => compile(name, cacheOf(name)).cachedDataRejected))].join()`;
+      const args = [join(bundled, "load.cjs"), join(bundled, "chunks", group)];
+      assert.equal(await node(...options, "-p", program, ...args), "false");
+    });
+  }
+
+  it("runs without its code cache: with other V8 options, and on another Node.js", async function () {
+    const help = [installed.command, "secret", "get", "--help"];
+    assert.match(await node("--max-old-space-size=300", ...help), /^Usage: /);
+    assert.match((await run(requireCondaProgram(this, "nodejs", "node"), help)).stdout, /^Usage: /);
   });
 
   it("has libsodium for this platform", async () => {

@@ -12,7 +12,7 @@ import {
   type BackedUpSecret,
   type OfflineOrder,
 } from "../../contract/local/offline-order.ts";
-import { compiledProgram } from "../../base/package-folder.ts";
+import { compiledProgram, packageFolder } from "../../base/package-folder.ts";
 import { SilentExit } from "../core/errors.ts";
 import { formatOf } from "../core/output.ts";
 import { looseText, nodeOptionsFor } from "../../contract/local/node-options.ts";
@@ -60,7 +60,9 @@ function isOpen(descriptor: number): boolean {
 
 async function run(order: OfflineOrder, form: string, stdout: "inherit" | "pipe"): Promise<string> {
   const json = JSON.stringify(order);
-  const child = spawn(process.execPath, [program, json, form], { stdio: stdioFor(json, stdout) });
+  // The code cache of the tools is valid for the options of a node.
+  const args = [...nodeOptionsFor(""), program, json, form];
+  const child = spawn(process.execPath, args, { stdio: stdioFor(json, stdout) });
   const printed = child.stdout === null ? "" : text(child.stdout);
   // Ctrl-C reaches both: wait for the child to clean up.
   const wait = (): void => undefined;
@@ -95,7 +97,7 @@ export async function runServer(
   const config = settingsFileOf(order);
   const child = spawn(
     process.execPath,
-    [...nodeOptionsFor(config), compiledProgram("server/main"), "--launched"],
+    [...nodeOptionsFor(config), join(packageFolder(), "dist/src/server/main.js"), "--launched"],
     {
       stdio: ["inherit", "inherit", "inherit", "ipc"],
       env: nodeEnvironment(config),

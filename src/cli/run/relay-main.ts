@@ -7,10 +7,12 @@ import { relay, type Handover } from "./relay.ts";
 
 // SIGUSR1 would open the inspector of a process that holds secrets.
 process.on("SIGUSR1", () => undefined);
-const { masker, unread } = deserialize(await buffer(process.stdin)) as Handover;
-const source = new Socket({ fd: 3, writable: false });
-source.unshift(unread);
-await relay(
-  { source, target: 1, masker: new Masker(masker.patterns, masker) },
-  new Promise(() => undefined),
-);
+void buffer(process.stdin).then(async (handover) => {
+  const { masker, unread } = deserialize(handover) as Handover;
+  const source = new Socket({ fd: 3, writable: false });
+  source.unshift(unread);
+  await relay(
+    { source, target: 1, masker: new Masker(masker.patterns, masker) },
+    new Promise(() => undefined),
+  );
+});

@@ -41,4 +41,6 @@ async function diagnose(file: string): Promise<NodeDiagnosis> {
   }
 }
 
-process.stdout.write(JSON.stringify(await diagnose(resolve(process.argv[2] ?? ""))));
+void diagnose(resolve(process.argv[2] ?? "")).then((diagnosis) =>
+  process.stdout.write(JSON.stringify(diagnosis)),
+);

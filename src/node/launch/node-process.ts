@@ -125,7 +125,7 @@ async function launch(): Promise<void> {
   await bringUp({ order, directory, configuration, node, report });
 }
 
-try {
+async function main(): Promise<void> {
   const { execArgv, env } = process;
   requireSafeSettings({ execArgv, env, inspectorUrl: inspectorUrl() });
   const { config, help, launched } = parsedFlags();
@@ -138,6 +138,6 @@ try {
     nodeLog = log;
     await run(configuration, log);
   }
-} catch (error) {
-  endWith(error);
 }
+
+main().catch(endWith);

@@ -59,15 +59,22 @@ function isForPeople(error: unknown): error is Error {
   return isSystemError || (!(error instanceof InvariantViolation) && exitCodeFor(error) !== 70);
 }
 
-const [, , order = "", form = "table"] = process.argv;
-try {
-  const report = await carryOut(JSON.parse(order) as OfflineOrder, form);
-  if (report !== undefined) await printOut(reportIn(form, report));
-  if (report?.isFailure === true) process.exitCode = offlineExitCodes.refused;
-} catch (error) {
-  if (!isForPeople(error)) throw error;
-  const Message = error.message.replace(/\.$/, "");
-  const failure = { Code: "command_failed", Message, ExitCode: offlineExitCodes.refused };
-  printErr(`${form === "json" ? JSON.stringify({ Error: failure }) : Message}\n`);
-  process.exitCode = offlineExitCodes.refused;
+async function main(order = "", form = "table"): Promise<number> {
+  try {
+    const report = await carryOut(JSON.parse(order) as OfflineOrder, form);
+    if (report !== undefined) await printOut(reportIn(form, report));
+    return report?.isFailure === true ? offlineExitCodes.refused : 0;
+  } catch (error) {
+    if (!isForPeople(error)) throw error;
+    const Message = error.message.replace(/\.$/, "");
+    const failure = { Code: "command_failed", Message, ExitCode: offlineExitCodes.refused };
+    printErr(`${form === "json" ? JSON.stringify({ Error: failure }) : Message}\n`);
+    return offlineExitCodes.refused;
+  }
 }
+
+// A process that runs out of work before the tool has finished must not report success.
+process.exitCode = offlineExitCodes.refused;
+void main(...process.argv.slice(2)).then((exitCode) => {
+  process.exitCode = exitCode;
+});

@@ -6,8 +6,8 @@ import { isUtf8 } from "node:buffer";
 import protobuf from "protobufjs/light.js";
 import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import {
-  descriptorOf,
   fieldsOfMessage,
+  messageType,
   publicService,
   type FieldDescriptor,
   type PublicMethod,
@@ -244,18 +244,16 @@ function varint(bytes: Uint8Array, start: number): Varint {
   throw malformed("The message has an unterminated varint.");
 }
 
-// Encodes the responses of the busiest service directly. proto-loader first copies each one into a
+// Encodes the responses of the busiest service directly. `fromObject` first copies each one into a
 // message object, which takes longer than decrypting the secret value in it.
 
 /**
  * A faster encoder for `SecretsManager`, with the same output. It requires that all scalars of a
- * response are `optional` and none is an enum: others rely on proto-loader's conversion.
+ * response are `optional` and none is an enum: others rely on the conversion of `fromObject`.
  */
 export function encodingDirectly(service: PublicService): PublicService {
   const methods = Object.entries(service).map(([name, method]) => {
-    const reply = once(() =>
-      protobuf.Root.fromJSON(descriptorOf([method.responseName])).lookupType(method.responseName),
-    );
+    const reply = once(() => messageType(method.responseName));
     const responseSerialize = (message: unknown): Buffer => encodeAs(reply(), message as object);
     return [name, { ...method, responseSerialize }] as const;
   });

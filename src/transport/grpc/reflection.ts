@@ -1,11 +1,15 @@
 // gRPC server reflection over the public services and the health service.
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
 import type { Server, UntypedHandleCall, MethodDefinition } from "@grpc/grpc-js";
 import { loadSync, type PackageDefinition } from "@grpc/proto-loader";
 import { ReflectionService } from "@grpc/reflection";
 import { protoPath as healthProtoPath } from "grpc-health-check";
 import descriptor from "protobufjs/ext/descriptor.js";
 import { assert } from "../../base/assert.ts";
-import { publicPackage } from "../../contract/public-services.ts";
+import { once } from "../../base/once.ts";
+import { packageFolder } from "../../base/package-folder.ts";
+import { decodingOptions } from "../../contract/public-services.ts";
 
 interface FileDescriptor {
   readonly name: string;
@@ -25,6 +29,15 @@ const { FileDescriptorProto } = descriptor;
 
 type Codecs = MethodDefinition<unknown, unknown>;
 type Methods = ReadonlyMap<string, readonly [Codecs, UntypedHandleCall | undefined]>;
+
+/** Every served service and message with its full descriptors, parsed from proto/. */
+export const publicPackage = once((): PackageDefinition => {
+  const folder = join(packageFolder(), "proto");
+  const files = readdirSync(join(folder, "holdfast/v1"))
+    .filter((file) => file.endsWith(".proto") && file !== "rotation_function.proto")
+    .map((file) => `holdfast/v1/${file}`);
+  return loadSync(files, { includeDirs: [folder], ...decodingOptions });
+});
 
 /** The descriptors are built at the first call: they would add a quarter to the start-up time. */
 export function addReflection(server: Pick<Server, "addService">): void {

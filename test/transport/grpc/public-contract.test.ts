@@ -6,7 +6,8 @@ import {
   type FieldShape,
   type Message,
 } from "../../../src/base/message-shape.ts";
-import { publicPackage, publicService } from "../../../src/contract/public-services.ts";
+import { publicPackage } from "../../../src/transport/grpc/reflection.ts";
+import { publicService } from "../../../src/contract/public-services.ts";
 import { messageShapes } from "../../../src/generated/public-contract.ts";
 import type { RequestTo } from "../../../src/client/client.ts";
 import {

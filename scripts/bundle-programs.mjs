@@ -1,0 +1,217 @@
+// Bundles the programs into dist/bundled, in the form that starts fastest:
+//
+//   NAME.js                   the entry point, which only calls the loader
+//   load.cjs                  the loader (scripts/load-bundle.cjs)
+//   chunks/GROUP/*.cjs        the code; what `import()` names, such as a driver, loads on demand
+//   chunks/GROUP/RUNTIME/     V8's compiled form of each chunk
+//
+// The chunks are CommonJS, because Node.js 20 has no code cache for ES modules. So a program cannot
+// use top-level await. Rolldown builds them, because esbuild splits only ES modules.
+import { execFile } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join, relative, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { promisify } from "node:util";
+import { build } from "rolldown";
+import { transform } from "esbuild";
+
+const bundled = "dist/bundled";
+
+/** @type {typeof import("../src/contract/local/node-options.ts")} */
+const { nodeOptionsFor } = await import(
+  pathToFileURL("dist/src/contract/local/node-options.js").href
+);
+
+/** Returns the bundled files of the programs that are shipped. */
+export async function bundlePrograms() {
+  const all = findPrograms();
+  const commandLine = all.filter((program) => program.startsWith("cli/"));
+  const node = all.filter((program) => !commandLine.includes(program));
+  cpSync("scripts/load-bundle.cjs", `${bundled}/load.cjs`);
+  const inputs = await Promise.all([bundleGroup("cli", commandLine), bundleGroup("node", node)]);
+  await build({
+    ...inputOptions(),
+    input: "dist/cluster/local/supervisor-main.js",
+    output: { file: "dist/supervisor.js", sourcemap: true, codeSplitting: false },
+  });
+  return inputs.flat();
+}
+
+/**
+ * Programs of one group share their chunks.
+ *
+ * @param {"cli" | "node"} group
+ * @param {string[]} programs
+ */
+async function bundleGroup(group, programs) {
+  const dir = `${bundled}/chunks/${group}`;
+  const { output } = await build({
+    ...inputOptions(),
+    input: Object.fromEntries(
+      programs.map((program) => [program.replaceAll("/", "."), `dist/src/${program}.js`]),
+    ),
+    preserveEntrySignatures: "allow-extension",
+    output: {
+      dir,
+      format: "cjs",
+      strict: true,
+      dynamicImportInCjs: false,
+      entryFileNames: "[name].cjs",
+      chunkFileNames: "[name]-[hash].cjs",
+      comments: false,
+      // One other character would double the memory that a chunk's source takes.
+      charset: "ascii",
+      sourcemap: true,
+      sourcemapExcludeSources: true,
+    },
+  });
+  const chunks = output.filter((file) => file.type === "chunk");
+  for (const chunk of chunks.filter(({ isEntry }) => isEntry)) writeEntryPoint(group, chunk);
+  const compile = ["scripts/write-code-cache.mjs", dir];
+  // V8 rejects a cache that was made with other options.
+  const args =
+    group === "cli" ? [...compile, ...eagerChunks(chunks)] : [...nodeOptionsFor(""), ...compile];
+  await promisify(execFile)(process.execPath, args);
+  return chunks.flatMap(({ moduleIds }) => moduleIds.map((id) => relative(".", id)));
+}
+
+/**
+ * Compiling every function in advance makes a cache four times as large. That pays off for a
+ * command, but not for a node, nor for large libraries that few commands load.
+ *
+ * @param {import("rolldown").OutputChunk[]} chunks
+ */
+function eagerChunks(chunks) {
+  const isRare = (/** @type {string} */ id) =>
+    /node_modules.(@aws-sdk|@smithy|yaml|zod)\b/.test(id);
+  return chunks.filter(({ moduleIds }) => !moduleIds.some(isRare)).map(({ fileName }) => fileName);
+}
+
+/** @param {string} group @param {import("rolldown").OutputChunk} chunk */
+function writeEntryPoint(group, { name, fileName, exports }) {
+  const file = `${bundled}/${name.replaceAll(".", "/")}.js`;
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(
+    file,
+    `const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);
+const { load } = require("${relative(dirname(file), bundled)}/load.cjs");
+export const { ${exports.join(", ")} } = load("${group}", "./${fileName}");
+`,
+  );
+}
+
+/** @returns {import("rolldown").InputOptions} */
+function inputOptions() {
+  return {
+    platform: "node",
+    tsconfig: false,
+    // grpc-js needs proto-loader only for services that no program uses.
+    external: (name, importer = "") =>
+      ["level", "tweetnacl"].includes(name) ||
+      (name === "@grpc/proto-loader" && importer.includes("grpc-js")),
+    // The health and reflection packages would each load a copy of their own.
+    resolve: { alias: { "@grpc/proto-loader": resolve("node_modules/@grpc/proto-loader") } },
+    checks: { eval: false, pluginTimings: false },
+    plugins: [withSourceMaps(), withoutAzure(), withOwnProtoFiles(), withMinifiedLibraries()],
+  };
+}
+
+/** Every module that the source names as `#bundled/…` or `compiledProgram("…")`. */
+function findPrograms() {
+  /** @type {Set<string>} */
+  const programs = new Set();
+  for (const name of readdirSync("dist/src", { recursive: true, encoding: "utf8" })) {
+    if (!name.endsWith(".js") || name === join("base", "package-folder.js")) continue;
+    const code = readFileSync(join("dist/src", name), "utf8");
+    if (
+      /compiledProgram\((?!")|import\.meta\.(dirname|filename|resolve)|\.js", import\.meta/.test(
+        code,
+      )
+    ) {
+      throw new Error(
+        `src/${name} locates a file in a way that fails in the installed package. Use compiledProgram("folder/name") with a literal for a program, or packageFolder() for a data file.`,
+      );
+    }
+    for (const [, program = ""] of code.matchAll(/(?:"#bundled\/|compiledProgram\(")([^"]+)"/g)) {
+      if (existsSync(`src/${program}.ts`)) programs.add(program);
+    }
+  }
+  return [...programs];
+}
+
+/**
+ * Makes the bundles' source maps lead to the TypeScript files.
+ *
+ * @returns {import("rolldown").Plugin}
+ */
+function withSourceMaps() {
+  return {
+    name: "source-maps",
+    load: {
+      filter: { id: [`${resolve("dist")}/**`] },
+      handler: (path) => ({
+        code: readFileSync(path, "utf8"),
+        map: existsSync(`${path}.map`) ? readFileSync(`${path}.map`, "utf8") : null,
+      }),
+    },
+  };
+}
+
+/**
+ * Shrinks the chunks that have none of our code, such as drivers. Ours keep readable stack traces.
+ *
+ * @returns {import("rolldown").Plugin}
+ */
+function withMinifiedLibraries() {
+  return {
+    name: "minified-libraries",
+    async generateBundle(_options, files) {
+      for (const chunk of Object.values(files).filter((file) => file.type === "chunk")) {
+        if (chunk.moduleIds.some((id) => id.startsWith(resolve("dist")))) continue;
+        chunk.code = (
+          await transform(chunk.code, { minify: true, keepNames: true, target: "node20" })
+        ).code;
+      }
+    },
+  };
+}
+
+/**
+ * tedious imports the Azure SDK for Entra ID logins and Always Encrypted. Rotation uses neither.
+ *
+ * @returns {import("rolldown").Plugin}
+ */
+function withoutAzure() {
+  return {
+    name: "without-azure",
+    resolveId: {
+      filter: { id: /^@azure\// },
+      handler: (_name, importer = "") => (importer.includes("tedious") ? "empty:azure" : null),
+    },
+    load: { filter: { id: /^empty:/ }, handler: () => "module.exports = {};" },
+  };
+}
+
+/**
+ * The health and reflection services read their .proto files relative to `__dirname`.
+ *
+ * @returns {import("rolldown").Plugin}
+ */
+function withOwnProtoFiles() {
+  const assetOf = (/** @type {string} */ path) => join("assets", relative("node_modules", path));
+  for (const folder of ["grpc-health-check/proto", "@grpc/reflection/build/proto/grpc"]) {
+    const from = join("node_modules", folder);
+    cpSync(from, join(bundled, assetOf(from)), { recursive: true });
+  }
+  return {
+    name: "own-proto-files",
+    load: {
+      filter: { id: /(grpc-health-check|@grpc.reflection).build.+\.js$/ },
+      handler: (path) =>
+        readFileSync(path, "utf8").replaceAll(
+          "__dirname",
+          `(__dirname + ${JSON.stringify(`/../../${assetOf(dirname(path))}`)})`,
+        ),
+    },
+  };
+}
