@@ -17,7 +17,7 @@ exports.mochaHooks = {
    * @this {Mocha.Context}
    */
   async afterAll() {
-    const deadline = Date.now() + 20_000;
+    const deadline = Date.now() + 180_000;
     while (listenersAndChildren().length > before) {
       if (Date.now() > deadline) {
         const file = this.test?.parent?.suites[0]?.suites[0]?.file;

@@ -40,7 +40,7 @@ const rows: readonly Row[] = [
   },
 ];
 
-/** An ordinary one takes some microseconds. Other programs may use the machine as well. */
+/** Of CPU time, which a busy machine does not add to. An ordinary decision takes microseconds. */
 const mostMilliseconds = 25;
 
 describe("a decision on policies that are made to be slow", () => {
@@ -56,9 +56,10 @@ describe("a decision on policies that are made to be slow", () => {
       });
 
       const times = Array.from({ length: 20 }, () => {
-        const begun = performance.now();
+        const begun = process.cpuUsage();
         assert.equal(decide(request, { identity }).allowed, false);
-        return performance.now() - begun;
+        const { user, system } = process.cpuUsage(begun);
+        return (user + system) / 1_000;
       });
 
       assert.ok(Math.min(...times) < mostMilliseconds, `${Math.min(...times)} ms`);

@@ -10,16 +10,14 @@ import { after, before, describe, it } from "mocha";
 import { Background, holdfast } from "../cli/background.ts";
 import { startDevNode, type DevNode } from "../cli/dev-node.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
-import { until } from "../system/test-region.ts";
 import { RunningAgent, ssrfHeader } from "./running-agent.ts";
+import { until } from "../support/waiting.ts";
 
 function policy(statement: object): string {
   return JSON.stringify({ Version: "2012-10-17", Statement: { Effect: "Allow", ...statement } });
 }
 
-describe("holdfast agent", function () {
-  this.timeout(60_000);
-
+describe("holdfast agent", () => {
   let node: DevNode;
 
   before(async () => {

@@ -12,13 +12,11 @@ import { Background, holdfast } from "../cli/background.ts";
 import { startDevNode, type DevNode } from "../cli/dev-node.ts";
 import { nginxProgram, startNginx } from "../support/nginx-server.ts";
 import { freePort } from "../support/private-server.ts";
-import { eventually } from "../support/server-machine.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
 import { RunningAgent } from "./running-agent.ts";
+import { eventually } from "../support/waiting.ts";
 
-describe("the agent's templates", function () {
-  this.timeout(180_000);
-
+describe("the agent's templates", () => {
   let node: DevNode;
 
   before(async () => {
@@ -45,7 +43,6 @@ describe("the agent's templates", function () {
         eventually(
           () => read(file) === text,
           () => `${file}: ${read(file)}`,
-          20_000,
         ),
       configure: (cert: string, key = cert): void => {
         const entries = Object.entries({ cert, key }).map(
@@ -110,7 +107,6 @@ describe("the agent's templates", function () {
           eventually(
             () => served.has(fingerprint256),
             () => server.said(),
-            20_000,
           ),
         ]);
       }
@@ -134,7 +130,6 @@ describe("the agent's templates", function () {
     await eventually(
       () => read("seen").endsWith("40 40\n40 40\n"),
       () => read("seen"),
-      20_000,
     );
 
     assert.match(read("seen"), /^(?:(\d+) \1\n)+$/);
@@ -240,7 +235,6 @@ describe("the agent's templates", function () {
     await eventually(
       () => (fs.statSync(path("key")).mode & 0o777) === 0o640,
       () => last.stderr,
-      20_000,
     );
     await put("last");
     await has("seen", "last last\n");

@@ -3,12 +3,11 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
 import { Background, holdfast } from "../cli/background.ts";
-import { TestRegion, until } from "../system/test-region.ts";
+import { TestRegion } from "../system/test-region.ts";
 import { RunningAgent } from "./running-agent.ts";
+import { until } from "../support/waiting.ts";
 
-describe("the agent and run --watch, through failures", function () {
-  this.timeout(120_000);
-
+describe("the agent and run --watch, through failures", () => {
   let region: TestRegion;
   let client: HoldfastClient;
   let agent: RunningAgent;

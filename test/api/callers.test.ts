@@ -28,7 +28,6 @@ import { home, startWholeNode, type WholeNode } from "../conformance/one-node-re
 import { policyText } from "../access/example-policy.ts";
 import { askedActions, furtherActions, type AskedName } from "../services/access/asked-actions.ts";
 import { drafts } from "../services/access/asked-operations.ts";
-import { until } from "../system/test-region.ts";
 import { bearer, CallerMaker, everything, type SigningKey } from "./made-callers.ts";
 import { askedSecrets, mayDo, provenKinds, teamOfSecrets } from "./proven-callers.ts";
 import {
@@ -40,6 +39,7 @@ import {
   type HttpsCaller,
   type Verdict,
 } from "./public-callers.ts";
+import { until } from "../support/waiting.ts";
 
 type MethodName = keyof (AccessOperations &
   BackupOperations &
@@ -79,9 +79,7 @@ const alsoNeeded: Partial<Record<AskedName, readonly string[]>> = {
   CheckReadiness: ["secretsmanager:ListSecrets"],
 };
 
-describe("callers of a real node", function () {
-  this.timeout(120_000);
-
+describe("callers of a real node", () => {
   before(async () => {
     node = await startWholeNode();
     const { grpc, tls, credentials } = node;

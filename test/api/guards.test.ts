@@ -156,8 +156,7 @@ function itGuards(names: readonly CallName[], send: (name: CallName) => Promise<
   }
 }
 
-describe("the guards of the pipeline", function () {
-  this.timeout(60_000);
+describe("the guards of the pipeline", () => {
   let pipeline: Pipeline;
   let tls: TestCertificate;
   const closers: (() => unknown)[] = [];

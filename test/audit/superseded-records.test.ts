@@ -81,7 +81,7 @@ describe("a record that a later one of its request supersedes", () => {
       log?.activities.map(({ id }) => id),
       inForce,
     );
-  }).timeout(60_000);
+  });
 
   it("counts as no read, and as no hole in the log", async () => {
     await using folder = await logFolder();

@@ -34,9 +34,7 @@ const files = fc
       `K0=0\n${head}K1${sign}${quote}${value}${quote}${tail}\nK3=3\n`,
   );
 
-describe(".env files and their real readers", function () {
-  this.timeout(120_000);
-
+describe(".env files and their real readers", () => {
   let folder: string;
   before(() => (folder = mkdtempSync(join(tmpdir(), "holdfast-dotenv-"))));
   after(() => {

@@ -20,9 +20,7 @@ async function changes(...options: string[]): Promise<unknown> {
   return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout);
 }
 
-describe("the heap's headroom for a transfer", function () {
-  this.timeout(60_000);
-
+describe("the heap's headroom for a transfer", () => {
   it("is widened in a node, and then restored", async () => {
     assert.deepEqual(await changes("--heap-growing-percent=30"), [true, false]);
   });

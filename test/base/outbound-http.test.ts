@@ -23,9 +23,9 @@ import {
   startServer,
   type RunningServer,
 } from "../support/private-server.ts";
-import { eventually } from "../support/server-machine.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
+import { eventually, hangMs } from "../support/waiting.ts";
 
 describe("outbound requests behind a proxy", () => {
   const opened: AsyncDisposable[] = [];
@@ -79,7 +79,7 @@ describe("outbound requests behind a proxy", () => {
   const useProxy = (login = "me:hunter2"): string =>
     (process.env["HTTPS_PROXY"] = `http://${login}@${proxyHost}`);
   const get = (target: string, more = {}) =>
-    sendRequest(target, { ca, signal: AbortSignal.timeout(10_000), maxBytes: 1_024, ...more });
+    sendRequest(target, { ca, signal: AbortSignal.timeout(hangMs), maxBytes: 1_024, ...more });
   const tunnels = (): number => proxy.said().split("CONNECT 127.0.0.2:").length;
 
   const clients: Record<string, () => Promise<unknown>> = {
@@ -114,7 +114,6 @@ describe("outbound requests behind a proxy", () => {
       await eventually(
         () => tunnels() > before,
         () => proxy.said(),
-        10_000,
       );
     });
   }

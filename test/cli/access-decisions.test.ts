@@ -12,9 +12,7 @@ function decide(request: Asked): object {
   return { allowed, reasons: [allowed ? "It may." : "It may not."] };
 }
 
-describe("holdfast access", function () {
-  this.timeout(15_000);
-
+describe("holdfast access", () => {
   let bench: CommandBench;
   let folder: TemporaryFolder;
   before(async () => {

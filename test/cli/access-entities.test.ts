@@ -35,9 +35,7 @@ const requests: readonly (readonly [line: string, operation: string, request: ob
   ["policy version delete read v2", "DeletePolicyVersion", { policyName, versionId: "v2" }],
 ];
 
-describe("holdfast access: paths, settings and policy versions", function () {
-  this.timeout(15_000);
-
+describe("holdfast access: paths, settings and policy versions", () => {
   let bench: CommandBench;
   before(async () => {
     bench = await CommandBench.open(() => Promise.resolve({}));

@@ -2,9 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { CommandBench, policy } from "./command-bench.ts";
 
-describe("holdfast access provider", function () {
-  this.timeout(15_000);
-
+describe("holdfast access provider", () => {
   let bench: CommandBench;
   before(async () => {
     bench = await CommandBench.open(() => Promise.resolve({}));

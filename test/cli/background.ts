@@ -1,8 +1,8 @@
 // A long-running program without a controlling terminal, as a service manager starts it.
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
-import { eventually } from "../support/server-machine.ts";
 import { holdfastProgram } from "./run-holdfast.ts";
+import { eventually } from "../support/waiting.ts";
 
 export const holdfast = [process.execPath, holdfastProgram];
 
@@ -25,7 +25,6 @@ export class Background implements AsyncDisposable {
     await eventually(
       () => pattern.test(this.stdout) || pattern.test(this.stderr),
       () => `${pattern.source} in:\n${this.stdout}\n${this.stderr}`,
-      30_000,
     );
   }
 

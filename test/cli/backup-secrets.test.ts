@@ -49,9 +49,7 @@ const denyAlice = policyText({
 });
 const binary = Uint8Array.of(0, 255, 10);
 
-describe("the backup commands", function () {
-  this.timeout(120_000);
-
+describe("the backup commands", () => {
   let whole: WholeNode;
   let admin: HoldfastClient;
   let aliceClient: HoldfastClient;

@@ -10,6 +10,7 @@ import type { CreateBackupResponse } from "../../src/generated/public-contract.t
 import { HoldfastClient } from "../../src/client/client.ts";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
 import { runHoldfast, type Run } from "./run-holdfast.ts";
+import { until } from "../support/waiting.ts";
 
 const piece = new Uint8Array(64 * 1024).fill(7);
 const pieceCount = 40;
@@ -21,9 +22,7 @@ function summaryOf(pieces: number): CreateBackupResponse {
   return { summary: { index: 41, secretCount: 12, sizeBytes: pieces * piece.length, sha256 } };
 }
 
-describe("holdfast backup create", function () {
-  this.timeout(20_000);
-
+describe("holdfast backup create", () => {
   let region: GrpcRegion;
   let folder: string;
   let answer: () => AsyncGenerator<CreateBackupResponse>;
@@ -171,10 +170,7 @@ describe("holdfast backup create", function () {
     const madeUnread = made;
     await stream.return(undefined);
 
-    const deadline = performance.now() + 5_000;
-    while (ended === before && performance.now() < deadline) {
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
+    await until("the stream ends", () => ended > before);
     assert.equal(ended, before + 1, "the node goes on with nothing that nobody wants");
     // 128 MiB were asked for; what the connection holds is a few.
     assert.ok(madeUnread < 300, `${madeUnread} pieces were made for nobody`);

@@ -14,9 +14,7 @@ const creations = (prefix: string, length: number, secretString: string): Change
     versions: [{ secretString }],
   }));
 
-describe("batches on a whole node", function () {
-  this.timeout(120_000);
-
+describe("batches on a whole node", () => {
   let whole: WholeNode;
   let client: HoldfastClient;
 

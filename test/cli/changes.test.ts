@@ -30,9 +30,7 @@ async function serve(): Promise<Served> {
   return { whole, environment, client: new HoldfastClient({ endpoints: [whole.grpc], ...reach }) };
 }
 
-describe("the commands that change many secrets", function () {
-  this.timeout(120_000);
-
+describe("the commands that change many secrets", () => {
   let near: Served;
   let far: Served;
   let client: HoldfastClient;

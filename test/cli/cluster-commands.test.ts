@@ -27,9 +27,7 @@ const members = [
   { nodeId: "n2", standing: "learner", matchIndex: 2, active: false, mode: "probe" },
 ];
 
-describe("holdfast cluster", function () {
-  this.timeout(15_000);
-
+describe("holdfast cluster", () => {
   let region: GrpcRegion;
   let folder: string;
   const requests: [operation: string, request: object][] = [];

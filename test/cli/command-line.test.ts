@@ -3,9 +3,7 @@ import { after, before, describe, it } from "mocha";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { arn, CommandBench } from "./command-bench.ts";
 
-describe("holdfast, the command", function () {
-  this.timeout(15_000);
-
+describe("holdfast, the command", () => {
   let bench: CommandBench;
 
   before(async () => {

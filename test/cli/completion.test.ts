@@ -25,9 +25,7 @@ const lines = [
   ],
 ] as const;
 
-describe("completion", function () {
-  this.timeout(90_000);
-
+describe("completion", () => {
   let node: DevNode;
   let environment: Record<string, string>;
 

@@ -18,9 +18,7 @@ function argumentsOf(lines: readonly string[]): string[][] {
   return printed.split("\n", lines.length).map((line) => line.split("\t").slice(0, -1));
 }
 
-describe("--help", function () {
-  this.timeout(30_000);
-
+describe("--help", () => {
   it("has examples for every command, and each parses as that command", async () => {
     const program = await buildProgram(() => true);
     const examples: [line: string, path: string][] = [];

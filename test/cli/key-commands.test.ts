@@ -4,9 +4,7 @@ import { CommandBench, policy } from "./command-bench.ts";
 
 const metadata = { keyId: "k", aliases: ["alias/a"], keyState: "Enabled", versions: [], tags: [] };
 
-describe("holdfast key", function () {
-  this.timeout(15_000);
-
+describe("holdfast key", () => {
   let bench: CommandBench;
   before(async () => {
     bench = await CommandBench.open((operation) =>

@@ -6,8 +6,7 @@ import { leaseOf, leasingPostgres, type LeasingPostgres } from "../support/leasi
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { runHoldfast } from "./run-holdfast.ts";
 
-describe("the command line and leased secrets", function () {
-  this.timeout(120_000);
+describe("the command line and leased secrets", () => {
   let node: DevNode;
   let postgres: LeasingPostgres;
   let alice: HoldfastClient;

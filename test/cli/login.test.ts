@@ -8,9 +8,7 @@ import { CommandBench } from "./command-bench.ts";
 import { runHoldfast, type Run } from "./run-holdfast.ts";
 import { TerminalSession } from "./terminal-session.ts";
 
-describe("login and profiles", function () {
-  this.timeout(60_000);
-
+describe("login and profiles", () => {
   let prod: CommandBench;
   let staging: CommandBench;
   let home: TemporaryFolder;

@@ -23,9 +23,7 @@ const lists = {
   "region orphans list": ["orphans", "next"],
 } as const;
 
-describe("the command line, as people use it", function () {
-  this.timeout(60_000);
-
+describe("the command line, as people use it", () => {
   let bench: CommandBench;
   let folder: TemporaryFolder;
   before(async () => {

@@ -11,9 +11,7 @@ import { Background, holdfast } from "./background.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { runHoldfast } from "./run-holdfast.ts";
 
-describe("commands while the nearest region fails", function () {
-  this.timeout(90_000);
-
+describe("commands while the nearest region fails", () => {
   let near: DevNode;
   let other: DevNode;
   let environment: Record<string, string>;

@@ -19,9 +19,7 @@ const awkward = [
 const value = '{"id": 12345678901234567890, "password": "a\\"b\\n", "pool": {"max": 1.0}}';
 const escape = "\u001b";
 
-describe("output formats", function () {
-  this.timeout(60_000);
-
+describe("output formats", () => {
   const events = new EventEmitter();
   let bench: CommandBench;
   before(async () => {

@@ -14,9 +14,7 @@ interface Result {
   readonly findings: readonly { readonly file: string; readonly check: string }[];
 }
 
-describe("holdfast access policy lint", function () {
-  this.timeout(60_000);
-
+describe("holdfast access policy lint", () => {
   it("reports what is applied differently only with --since", async () => {
     const plain = await lint("-", { stdin: createsKeys });
     const since = await lint("- --since 0.2.0", { stdin: createsKeys });

@@ -26,9 +26,7 @@ environments:
     upcase: true
 `;
 
-describe("holdfast run in a project", function () {
-  this.timeout(60_000);
-
+describe("holdfast run in a project", () => {
   let node: DevNode;
   let root: string;
   let file: string;

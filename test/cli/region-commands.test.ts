@@ -6,9 +6,7 @@ import { after, before, beforeEach, describe, it } from "mocha";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
 import { runHoldfast, type Run } from "./run-holdfast.ts";
 
-describe("holdfast region", function () {
-  this.timeout(30_000);
-
+describe("holdfast region", () => {
   let region: GrpcRegion;
   let folder: string;
   const requests: [operation: string, request: object][] = [];

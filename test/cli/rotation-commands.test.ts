@@ -37,9 +37,7 @@ const incomplete = {
   findings: [{ verdict: "untried", sentence: "No." }],
 };
 
-describe("holdfast rotation", function () {
-  this.timeout(15_000);
-
+describe("holdfast rotation", () => {
   let region: GrpcRegion;
   let folder: string;
   const requests: [operation: string, request: object][] = [];

@@ -4,11 +4,11 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { requireCondaProgram } from "../support/private-server.ts";
-import { eventually } from "../support/server-machine.ts";
 import { Background } from "./background.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { holdfastProgram } from "./run-holdfast.ts";
 import { TerminalSession } from "./terminal-session.ts";
+import { eventually } from "../support/waiting.ts";
 
 /** Perl changes less of what it inherits than a shell, Python or Node.js does. */
 const probe = String.raw`
@@ -43,9 +43,7 @@ const settings = {
 };
 
 for (const release of ["this", "the newest"] as const) {
-  describe(`holdfast run beside env, on ${release} Node.js`, function () {
-    this.timeout(60_000);
-
+  describe(`holdfast run beside env, on ${release} Node.js`, () => {
     let node: DevNode;
     let program: string;
     const opened: AsyncDisposable[] = [];
@@ -128,7 +126,6 @@ for (const release of ["this", "the newest"] as const) {
         await eventually(
           () => run.read("log") === expected,
           () => run.read("log"),
-          20_000,
         );
       });
 
@@ -141,7 +138,6 @@ for (const release of ["this", "the newest"] as const) {
           eventually(
             () => run.read("log").includes(text),
             () => text,
-            20_000,
           );
         await run.prints(/started/);
         await logs("\n");
@@ -161,7 +157,6 @@ for (const release of ["this", "the newest"] as const) {
         await eventually(
           () => !existsSync(`/proc/${child}/exe`),
           () => "its end",
-          20_000,
         );
         assert.equal(run.read("log"), `${child}\nTERM\nUSR1\nUSR2\n`);
         assert.equal(pid === child, flags !== "" && (release !== "this" || "execve" in process));

@@ -11,9 +11,7 @@ import { TerminalSession } from "./terminal-session.ts";
 /** Waits without a child process, until its standard input closes. */
 const idle = "while read -r line; do :; done";
 
-describe("giving secrets to a program", function () {
-  this.timeout(60_000);
-
+describe("giving secrets to a program", () => {
   let node: DevNode;
   let arn: string;
 

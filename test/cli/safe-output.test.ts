@@ -9,9 +9,7 @@ import { holdfastProgram } from "./run-holdfast.ts";
 const token = `hft_${"s3cr".repeat(16)}`;
 const hostile = "a\u001b[2J\u009b\u202e\nforged";
 
-describe("what the command line prints", function () {
-  this.timeout(30_000);
-
+describe("what the command line prints", () => {
   let bench: CommandBench;
   before(async () => {
     bench = await CommandBench.open(async (operation) =>

@@ -9,8 +9,7 @@ import { TerminalSession } from "./terminal-session.ts";
 
 const values = { OLD: "old-k3y-0f-the-shop", KEY: "new-k3y-0f-the-shop", PW: "p@ss/w0rd+of&db" };
 
-describe("holdfast scan", function () {
-  this.timeout(120_000);
+describe("holdfast scan", () => {
   let node: DevNode;
   let cwd: string;
 

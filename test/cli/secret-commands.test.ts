@@ -4,9 +4,7 @@ import { after, before, describe, it } from "mocha";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { arn, CommandBench, policy, type Asked } from "./command-bench.ts";
 
-describe("holdfast, the commands for secrets", function () {
-  this.timeout(15_000);
-
+describe("holdfast, the commands for secrets", () => {
   let bench: CommandBench;
 
   before(async () => {

@@ -3,16 +3,14 @@ import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, beforeEach, describe, it } from "mocha";
-import { eventually } from "../support/server-machine.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { holdfastProgram, runHoldfast, type Run } from "./run-holdfast.ts";
 import { TerminalSession } from "./terminal-session.ts";
+import { eventually } from "../support/waiting.ts";
 
 const original = '{"user":"app","10":12345678901234567890,"2":1.0,"port":5432}';
 
-describe("secret set and secret edit", function () {
-  this.timeout(60_000);
-
+describe("secret set and secret edit", () => {
   let node: DevNode;
   let name: string;
   let scratch: string;

@@ -9,9 +9,7 @@ const given = {
   token: "hfs_1",
 };
 
-describe("holdfast access, on sessions", function () {
-  this.timeout(15_000);
-
+describe("holdfast access, on sessions", () => {
   let bench: CommandBench;
   before(async () => {
     bench = await CommandBench.open((operation) =>

@@ -3,8 +3,8 @@ import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { stripVTControlCharacters } from "node:util";
-import { eventually } from "../support/server-machine.ts";
 import { baseEnvironment, holdfastProgram, inTerminal } from "./run-holdfast.ts";
+import { eventually } from "../support/waiting.ts";
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -52,7 +52,7 @@ export class TerminalSession implements AsyncDisposable {
       if (match !== null) this.#seen += match.index + match[0].length;
       return match !== null;
     };
-    await eventually(find, () => `${pattern.source} in:\n${this.text.slice(this.#seen)}`, 20_000);
+    await eventually(find, () => `${pattern.source} in:\n${this.text.slice(this.#seen)}`);
   }
 
   /** Closing the terminal hangs up on the program. */

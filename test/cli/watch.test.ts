@@ -23,9 +23,7 @@ const told: readonly WatchResponse[] = [
   { event: { ...removed, position: "eu-west-1:c0ffee:13" } },
 ];
 
-describe("holdfast secret watch", function () {
-  this.timeout(15_000);
-
+describe("holdfast secret watch", () => {
   let region: GrpcRegion;
   let folder: string;
   let asked: WatchRequest | undefined;

@@ -6,11 +6,10 @@ import { HoldfastClient, type ClientOptions } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { SecretCache } from "../../src/client/secret-cache.ts";
 import type { CacheEvent } from "../../src/client/cache-settings.ts";
-import { TestRegion, until } from "../system/test-region.ts";
+import { TestRegion } from "../system/test-region.ts";
+import { until } from "../support/waiting.ts";
 
-describe("a client of a real region", function () {
-  this.timeout(60_000);
-
+describe("a client of a real region", () => {
   let region: TestRegion;
   let client: HoldfastClient;
 

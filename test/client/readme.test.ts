@@ -9,6 +9,7 @@ import { after, before, describe, it } from "mocha";
 import ts from "typescript";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { TestRegion } from "../system/test-region.ts";
+import { hangMs } from "../support/waiting.ts";
 
 interface Example {
   readonly heading: string;
@@ -22,9 +23,7 @@ const client = join(packageFolder(), "dist/client/client");
 const examples = examplesIn(readFileSync(join(packageFolder(), "docs/client.md"), "utf8"));
 const files = examples.map((_, at) => join(folder, `example-${at}.mts`));
 
-describe("the client's page of the manual", function () {
-  this.timeout(120_000);
-
+describe("the client's page of the manual", () => {
   let region: TestRegion;
 
   before(async () => {
@@ -75,7 +74,7 @@ describe("the client's page of the manual", function () {
 
       const { stdout, stderr } = await run(process.execPath, [file], {
         env: { PATH: process.env["PATH"], ...region.environment },
-        timeout: 60_000,
+        timeout: hangMs,
       });
 
       assert.equal(stdout, prints);

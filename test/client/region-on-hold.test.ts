@@ -14,8 +14,8 @@ import {
   type GrpcRegion,
 } from "../support/grpc-region.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
-import { until } from "../system/test-region.ts";
 import { failureOf } from "./scripted-region.ts";
+import { until } from "../support/waiting.ts";
 
 /** Serves one secret, whose value is the region's name until it is written. */
 class Region {
@@ -70,8 +70,7 @@ class Region {
   }
 }
 
-describeOverServers("a nearest region that is on hold", function () {
-  this.timeout(30_000);
+describeOverServers("a nearest region that is on hold", () => {
   const secretId = "db";
   let near: Region;
   let far: Region;

@@ -103,7 +103,7 @@ describe("HoldfastClient.watch", () => {
     assert.equal(streams, 2);
     await watching.return(undefined);
     assert.equal(again.port, port);
-  }).timeout(20_000);
+  });
 
   it("leaves a node that has fallen silent", async () => {
     await using silent = await serve(async function* (caller) {

@@ -10,8 +10,9 @@ import { after, before, describe, it } from "mocha";
 import { packageFolder, packageVersion } from "../../src/base/package-folder.ts";
 import { platformProgram } from "../support/kube-apiserver.ts";
 import { requireProgram } from "../support/private-server.ts";
-import { eventually, Server } from "../support/server-machine.ts";
+import { Server } from "../support/server-machine.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
+import { eventually } from "../support/waiting.ts";
 
 interface Service {
   readonly image: string;
@@ -107,7 +108,6 @@ async function finished(server: Server): Promise<string> {
 }
 
 describe("the container image", function () {
-  this.timeout(600_000);
   this.bail(true);
   const cleanUp: AsyncDisposable[] = [];
 

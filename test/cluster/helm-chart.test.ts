@@ -21,15 +21,15 @@ import { variablesIn } from "../../src/base/env-file.ts";
 import { packageFolder, packageVersion } from "../../src/base/package-folder.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
-import { installedFromTarball, installTimeoutMs } from "../support/installed-package.ts";
+import { installedFromTarball } from "../support/installed-package.ts";
 import {
   platformProgram,
   startKubeApiServer,
   type KubeApiServer,
 } from "../support/kube-apiserver.ts";
-import { eventually } from "../support/server-machine.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { passes, PodProcesses, type Pod, type Workload } from "./pod-processes.ts";
+import { eventually } from "../support/waiting.ts";
 
 const run = promisify(execFile);
 const chart = join(packageFolder(), "cluster/helm");
@@ -143,12 +143,10 @@ async function runJob(name: string): Promise<string> {
 }
 
 describe("the Helm chart", function () {
-  this.timeout(180_000);
   this.bail(true);
   const cleanUp: AsyncDisposable[] = [];
 
   before(async function () {
-    this.timeout(installTimeoutMs);
     // Other systems have only one loopback address.
     if (process.platform !== "linux") this.skip();
     process.env["AWS_EC2_METADATA_DISABLED"] = "true";

@@ -9,9 +9,7 @@ import { nodePlaces, placesOf } from "../../cluster/local/places.ts";
 import { readClusterFile } from "../../cluster/local/cluster-file.ts";
 import { TemporaryHome, until } from "./stub-fleet.ts";
 
-describe("the fleet's commands", function () {
-  this.timeout(120_000);
-
+describe("the fleet's commands", () => {
   it("start, show, refuse to empty, and stop a fleet that outlives them", async () => {
     await using project = new TemporaryProject();
 

@@ -17,6 +17,7 @@ import { jsonFace } from "./json-face.ts";
 import { prepareKeys } from "./prepared-keys.ts";
 import type { Face } from "./aws-answer.ts";
 import { createUnsealKeyFile } from "../support/key-file.ts";
+import { until } from "../support/waiting.ts";
 
 export type FaceName = "https" | "grpc";
 
@@ -172,11 +173,9 @@ export async function writeConfiguration(
 
 /** A node that was just started has no leader yet, no keys, and nobody who may read values. */
 export async function untilServing(face: Face): Promise<void> {
-  for (const end = performance.now() + 45_000; performance.now() < end;) {
+  await until("the node serves", async () => {
     const request = { SecretIdList: ["none"] };
     const answer = await face.call("BatchGetSecretValue", request).catch(() => undefined);
-    if (answer?.kind === "reply") return;
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-  throw new Error("the node does not serve");
+    return answer?.kind === "reply";
+  });
 }

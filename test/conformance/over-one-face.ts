@@ -6,9 +6,7 @@ import { home, openFace, type FaceName } from "./one-node-region.ts";
 import { mustEqual, runCase } from "./run-case.ts";
 
 export function describeConformance(title: string, faceName: FaceName): void {
-  describe(title, function () {
-    this.timeout(60_000);
-
+  describe(title, () => {
     let face: Face;
 
     before(async () => {

@@ -15,12 +15,12 @@ import { exitCodeFor } from "../../src/node/exit.ts";
 import { checkBackup } from "../../src/storage/backups/backup-reader.ts";
 import { summarizeData } from "../../src/storage/data-at-rest.ts";
 import { bytesAsFile, bytesOfBackup } from "../storage/backups/backup-bytes.ts";
-import { until } from "../system/test-region.ts";
 import { createNamed, RunningRegion, soon, identityOf } from "./running-region.ts";
 import { votersOnly } from "../../src/raft/configuration.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import { encodeEnvelope } from "../../src/storage/codecs/command-codec.ts";
 import { applyEntry } from "../../src/storage/state/apply-entry.ts";
+import { until } from "../support/waiting.ts";
 
 const n1 = nodeId("n1");
 const n2 = nodeId("n2");

@@ -25,5 +25,5 @@ describe("a node that stops without a quorum", () => {
         assert.rejects(each, (error: RefusedError) => error.refusal.code === "no_leader"),
       ),
     );
-  }).timeout(60_000);
+  });
 });

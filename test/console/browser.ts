@@ -25,6 +25,7 @@ import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import type { FleetShape } from "../../cluster/local/shape.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
 import { requireProgram } from "../support/private-server.ts";
+import { hangMs } from "../support/waiting.ts";
 
 export interface ClusterOptions {
   /** Default: us-east-1 with one node. Suites with equal options share a cluster. */
@@ -83,7 +84,6 @@ export function describeConsole(
     if (!sharedByFile.has(file)) file.afterAll(() => shared.close());
     sharedByFile.set(file, shared);
     const harness = new Harness(options);
-    this.timeout(120_000);
     before(function () {
       return harness.start(this, shared);
     });
@@ -171,7 +171,7 @@ export class Harness {
       permissions: ["clipboard-read", "clipboard-write"],
     });
     this.#contexts.push(context);
-    context.setDefaultTimeout(30_000);
+    context.setDefaultTimeout(hangMs);
     const nodes = await this.fleet.nodes();
     this.#observe(context, [...nodes.map(({ https }) => https), ...(options.origins ?? [])]);
     const { token = this.token(options.region) } = options;

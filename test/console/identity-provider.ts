@@ -11,6 +11,7 @@ import { SignJWT } from "jose";
 import { sendRequest } from "../../src/base/outbound-http.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
+import { hangMs } from "../support/waiting.ts";
 
 export const clientSecretFile = join(packageFolder(), "test/console/sso-client-secret.txt");
 export const clientSecret = readFileSync(clientSecretFile, "utf8").trim();
@@ -104,7 +105,7 @@ export async function startIdentityProvider(
 }
 
 async function authorize(start: URL, account: string, ca: string): Promise<URL> {
-  const limits = { signal: AbortSignal.timeout(60_000), maxBytes: 1 << 16 };
+  const limits = { signal: AbortSignal.timeout(hangMs), maxBytes: 1 << 16 };
   const cookies: string[] = [];
   let url = start;
   while (url.origin === start.origin) {

@@ -6,10 +6,10 @@ import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { policyText } from "../access/example-policy.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
-import { until } from "../system/test-region.ts";
 import { button } from "./actions.ts";
 import { checkAccessibility, describeConsole, screenshot } from "./browser.ts";
 import { shown, submitDialog } from "./steps.ts";
+import { until } from "../support/waiting.ts";
 
 const [primary, second] = ["ap-south-1", "ap-south-2"];
 const iam = "arn:aws:iam::000000000000:";

@@ -95,7 +95,7 @@ describeConsole(
       const client = harness.clientFor({});
       assert.equal((await client.describeSecret({ secretId })).primaryRegion, primary);
       assert.equal((await client.getSecretValue({ secretId })).secretString, "never-replicated");
-    }).timeout(300_000);
+    });
 
     it("switches one secret over, and adds a protection rule", async () => {
       const page = await harness.open("/regions/switchover");

@@ -7,13 +7,13 @@ import { nodePlaces } from "../../cluster/local/places.ts";
 import type { Profile } from "../../src/cli/core/profiles.ts";
 import { Background, holdfast } from "../cli/background.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
-import { until } from "../system/test-region.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
 import {
   clientSecretFile,
   startIdentityProvider,
   type IdentityProvider,
 } from "./identity-provider.ts";
+import { until } from "../support/waiting.ts";
 
 const sso = { provider: "company", label: "Example SSO", scopes: ["email", "groups"] };
 const cluster = {

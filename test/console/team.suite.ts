@@ -9,7 +9,6 @@ import { packageFolder } from "../../src/base/package-folder.ts";
 import { Background, holdfast } from "../cli/background.ts";
 import { requireCondaProgram } from "../support/private-server.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
-import { until } from "../system/test-region.ts";
 import { button, confirm, link, storedValue } from "./actions.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
 import {
@@ -19,6 +18,7 @@ import {
 } from "./identity-provider.ts";
 import { completeLogin, signOn as signOnAt } from "./sign-on.ts";
 import { dialogOf, shown, submitDialog, watchCalls } from "./steps.ts";
+import { until } from "../support/waiting.ts";
 
 const manual = readFileSync(join(packageFolder(), "docs/teams.md"), "utf8");
 const [setUp = ""] = [...manual.matchAll(/^```sh\n([^]*?)^```$/gm)].map(([, block]) => block);
@@ -74,7 +74,6 @@ describeConsole(
   "a team that was set up as the manual says",
   function (harness) {
     this.bail(true);
-    this.timeout(300_000);
     let provider: IdentityProvider;
     let folder: string;
     let ciToken: string;

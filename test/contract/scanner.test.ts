@@ -47,9 +47,7 @@ const forms: Record<string, (value: string) => string> = {
   "in URL-encoded base64": (value) => encodeURIComponent(base64(`a:${value}`)),
 };
 
-describe("the scanner", function () {
-  this.timeout(60_000);
-
+describe("the scanner", () => {
   for (const [name, encode] of Object.entries(forms)) {
     it(`finds a value ${name}, in UTF-8 and UTF-16, however it is cut`, () => {
       for (const value of [

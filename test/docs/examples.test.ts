@@ -32,9 +32,7 @@ const pages = {
   "docs/encryption.md": 7,
 };
 
-describe("the manual's examples", function () {
-  this.timeout(180_000);
-
+describe("the manual's examples", () => {
   let folder: string;
   let server: ChildProcessByStdio<null, Readable, null>;
   let aws: string | undefined;

@@ -12,14 +12,13 @@ import { HoldfastClient } from "../../src/client/client.ts";
 import { CallerMaker, everything } from "../api/made-callers.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
 import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
-import { until } from "../system/test-region.ts";
 import { startAwsNode, type AwsNode } from "../transport/https/aws-clients.ts";
+import { until } from "../support/waiting.ts";
 
 const docs = join(packageFolder(), "docs");
 const SecretId = "postgres!shop";
 
-describe("the manual's PostgreSQL provisioner", function () {
-  this.timeout(180_000);
+describe("the manual's PostgreSQL provisioner", () => {
   const started: AsyncDisposable[] = [];
   let postgres: PostgresServer;
   let node: AwsNode;

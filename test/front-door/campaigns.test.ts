@@ -6,7 +6,7 @@ import { afterEach, describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { campaigns } from "../long/campaigns.ts";
 import { requireProgram } from "../support/private-server.ts";
-import { hangMs, Terminal } from "./terminal.ts";
+import { Terminal } from "./terminal.ts";
 
 /** They measure durations, so `npm run test:long` does not have them. */
 const measurements = {
@@ -15,8 +15,7 @@ const measurements = {
   "protect --secrets 1": /Secrets moved to eu-west-1: 1/,
 };
 
-describe("npm run", function () {
-  this.timeout(hangMs);
+describe("npm run", () => {
   const terminal = new Terminal(packageFolder());
 
   afterEach(() => terminal.interrupt());

@@ -9,7 +9,7 @@ import { fourFreePorts } from "../cli/dev-node.ts";
 import { requireProgram } from "../support/private-server.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { isShown, stepsIn } from "../system/readme-walk.ts";
-import { hangMs, Terminal, usersPath } from "./terminal.ts";
+import { Terminal, usersPath } from "./terminal.ts";
 
 const checkout = packageFolder();
 const read = (path: string) => readFileSync(join(checkout, path), "utf8");
@@ -34,8 +34,7 @@ function cloneInto(clone: string): void {
   git(clone, "checkout-index", "--all");
 }
 
-describe("a fresh clone", function () {
-  this.timeout(hangMs);
+describe("a fresh clone", () => {
   let folder: TemporaryFolder;
   let terminal: Terminal;
   const at = (path: string) => join(folder.path, path);

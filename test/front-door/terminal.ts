@@ -4,9 +4,6 @@ import { homedir } from "node:os";
 import { delimiter } from "node:path";
 import { Background } from "../cli/background.ts";
 
-/** Only catches a hang: the first command in a clone installs and builds. */
-export const hangMs = 600_000;
-
 /** Without the folders that `npm test` adds, which would supply what a fresh clone lacks. */
 export const usersPath = (process.env["PATH"] ?? "")
   .split(delimiter)

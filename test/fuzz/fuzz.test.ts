@@ -23,7 +23,7 @@ describe("inputs that nobody should send", () => {
       const { failure } = summary;
       assert.ok(failure === undefined, failure && describeFailure(target.name, failure));
       assert.ok(summary.verdicts.size > 2, "the inputs are not all refused at the first look");
-    }).timeout(300_000);
+    });
   }
 });
 
@@ -90,7 +90,7 @@ describe("the fuzz harness", () => {
       if (!what.includes("prototype")) assert.equal(Buffer.from(failure.bytes).toString(), "x");
       assert.match(describeFailure("faulty", failure), /^FAILED faulty, seed 1, input \d+ /);
       assert.match(describeFailure("faulty", failure), /npm run fuzz -- --target faulty --seed 1/);
-    }).timeout(60_000);
+    });
   }
 
   it("says which inputs came before when one fails only after them", async () => {

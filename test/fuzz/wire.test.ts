@@ -24,7 +24,7 @@ describe("bytes that nobody should send, over the wires of a node", () => {
       assert.ok((answers.get("http/1.1 200") ?? 0) > 0, "some of them are as they should be");
       assert.ok((answers.get("http/1.1 400") ?? 0) > 0);
       assert.ok((answers.get("h2 frames") ?? 0) > 0);
-    }).timeout(300_000);
+    });
 
     it(`do not put a token into the log (${grpcServer})`, async () => {
       await using fleet = await fuzzedFleet(grpcServer);
@@ -43,6 +43,6 @@ describe("bytes that nobody should send, over the wires of a node", () => {
 
       assert.equal(headers["grpc-status"], "16");
       assert.deepEqual(fleet.troubles(), []);
-    }).timeout(120_000);
+    });
   }
 });

@@ -8,7 +8,7 @@ import type { ResponseOf } from "../../src/contract/operations.ts";
 import type { HealthFinding, ReadinessFinding } from "../../src/generated/public-contract.ts";
 import type { Run } from "../cli/run-holdfast.ts";
 import { from } from "../replication/protected-fleet.ts";
-import { eventually } from "../support/server-machine.ts";
+import { eventually } from "../support/waiting.ts";
 
 export type CheckId = { [Group in CheckGroup]: `${Group}/${CheckOf<Group>}` }[CheckGroup];
 
@@ -50,7 +50,6 @@ export function itRuns<Where extends Site>(
         eventually(
           async () => expected.test((printed = await site.problems(check))),
           () => `expected ${String(expected)}, and found "${printed}"`,
-          30_000,
         );
 
       await until(/^$/);

@@ -22,9 +22,7 @@ describe("the list of health checks", () => {
   });
 });
 
-describe("in regions in process", function () {
-  this.timeout(90_000);
-
+describe("in regions in process", () => {
   let site: SimulatedSite;
 
   beforeEach(async () => {
@@ -34,9 +32,7 @@ describe("in regions in process", function () {
   itRuns(simulatedDrills, () => site);
 });
 
-describe("on a node that is not running", function () {
-  this.timeout(90_000);
-
+describe("on a node that is not running", () => {
   let folder: TemporaryFolder;
   let site: NodeSite;
 

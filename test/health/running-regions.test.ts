@@ -5,9 +5,7 @@ import { findingsOf, itRuns, problemsIn } from "./drill.ts";
 import { copyKey, rekey, runningDrills } from "./running-drills.ts";
 import { RunningSite } from "./running-site.ts";
 
-describe("in two running regions", function () {
-  this.timeout(120_000);
-
+describe("in two running regions", () => {
   let site: RunningSite;
 
   before(async () => {

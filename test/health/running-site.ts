@@ -12,10 +12,10 @@ import type { ConfigurationFile } from "../../src/node/config/config.ts";
 import { holdfastProgram, runHoldfast, type Run } from "../cli/run-holdfast.ts";
 import { ownHost, startNode, type InitializedNode } from "../release/initialized-node.ts";
 import { from, to } from "../replication/protected-fleet.ts";
-import { eventually } from "../support/server-machine.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
 import { findingsOf, problemsIn, readinessProblemsIn, type CheckId, type Site } from "./drill.ts";
+import { eventually } from "../support/waiting.ts";
 
 export class RunningNode {
   readonly dataDir: string;

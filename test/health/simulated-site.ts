@@ -12,8 +12,8 @@ import { CommandBench } from "../cli/command-bench.ts";
 import type { Run } from "../cli/run-holdfast.ts";
 import { orRefused, type RegionInProcess } from "../replication/fleet-in-process.ts";
 import { from, ProtectedFleet, to } from "../replication/protected-fleet.ts";
-import { eventually } from "../support/server-machine.ts";
 import { nameOf, problemsIn, readinessProblemsIn, type CheckId, type Site } from "./drill.ts";
+import { eventually } from "../support/waiting.ts";
 
 export class SimulatedSite implements Site {
   readonly regions: ProtectedFleet;
@@ -65,14 +65,10 @@ export class SimulatedSite implements Site {
       onFatal: assert.ifError,
     });
     upkeep.poll();
-    await eventually(
-      async () => {
-        await this.regions.settle();
-        return group.view.secret("db")?.rotation?.run?.state !== "running";
-      },
-      undefined,
-      8_000,
-    ).finally(() => upkeep.close());
+    await eventually(async () => {
+      await this.regions.settle();
+      return group.view.secret("db")?.rotation?.run?.state !== "running";
+    }).finally(() => upkeep.close());
   }
 
   async problems(check: CheckId): Promise<string> {

@@ -7,8 +7,7 @@ import { assertRefused, token, type ServiceNode } from "../services/service-node
 import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
 import { connect, LeasedRegion, periodMs, query, secretId } from "./leased-region.ts";
 
-describe("a leased secret", function () {
-  this.timeout(60_000);
+describe("a leased secret", () => {
   const graceMs = 600_000;
   let server: PostgresServer;
   let region: LeasedRegion;

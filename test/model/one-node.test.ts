@@ -10,9 +10,7 @@ const comparison = {
   again: (seed: number) => `npm run test:model -- --sequences 1 --seed ${seed}`,
 } as const;
 
-describe("one node and a simple model of the semantics", function () {
-  this.timeout(120_000);
-
+describe("one node and a simple model of the semantics", () => {
   for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
     it(`answer 1,000 random calls alike, from seed ${seed}`, async () => {
       const { answered, refused } = await compare(seed, comparison);

@@ -3,9 +3,7 @@ import { describe, it } from "mocha";
 import { compare } from "./compare.ts";
 import { simulatedNodes } from "./simulated-nodes.ts";
 
-describe("three simulated nodes whose leaders are killed, and the model", function () {
-  this.timeout(120_000);
-
+describe("three simulated nodes whose leaders are killed, and the model", () => {
   for (const seed of [1, 2, 3, 4, 5]) {
     it(`answer 1,000 random calls alike, from seed ${seed}`, async () => {
       const { answered, refused } = await compare(seed, {

@@ -3,9 +3,7 @@ import { describe, it } from "mocha";
 import { compare } from "./compare.ts";
 import { threeNodes } from "./three-nodes.ts";
 
-describe("three nodes whose leader is killed on the way, and the model", function () {
-  this.timeout(180_000);
-
+describe("three nodes whose leader is killed on the way, and the model", () => {
   it("answer 600 random calls alike", async () => {
     const { answered, refused } = await compare(101, {
       open: threeNodes,

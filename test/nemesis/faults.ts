@@ -8,6 +8,7 @@ import { electionMs, type NemesisRegion } from "./nemesis-region.ts";
 import type { FaultKind, PlannedFault } from "./plan.ts";
 import { cutPower } from "./power-cut.ts";
 import type { Random } from "./random.ts";
+import { hangMs } from "../support/waiting.ts";
 
 /** What was done, added up over histories. */
 export interface Tally {
@@ -40,8 +41,6 @@ export function emptyTally(): Tally {
 
 /** How long a fault waits for what it broke to serve again, before it breaks the next. */
 const backWithinMs = 5_000;
-/** How long a start may take, all files checked, on a machine that does other things too. */
-const startsWithinMs = 30_000;
 
 export class Faults {
   readonly #region: NemesisRegion;
@@ -295,7 +294,7 @@ export class Faults {
    * neither for long is taken to be slow: the end of the history waits for it.
    */
   async #answersOrEnds(node: NemesisNode, endsBefore: number): Promise<boolean> {
-    const deadline = performance.now() + startsWithinMs;
+    const deadline = performance.now() + hangMs;
     while (performance.now() < deadline) {
       if (node.excusedEnds.length > endsBefore) return false;
       if ((await this.#region.statusOf(node)) !== undefined) return true;

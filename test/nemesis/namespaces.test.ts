@@ -13,7 +13,6 @@ const run = promisify(execFile);
 
 describe("the nemesis with --namespaces", () => {
   it("has the kernel cut a leader off, and finds the history right", async function () {
-    this.timeout(5 * 60_000);
     const lack = whyNoNamespaces();
     if (lack !== undefined) {
       console.log(`SKIPPED: cuts by the kernel, for ${lack}`);
@@ -25,9 +24,7 @@ describe("the nemesis with --namespaces", () => {
     assert.match(stdout, /The kernel's cut holds.*^1 passed, 0 failed$/ms);
   });
 
-  it("says so and fails where it cannot have them", async function () {
-    this.timeout(120_000);
-
+  it("says so and fails where it cannot have them", async () => {
     const withoutPrograms = run(process.execPath, words, { env: { PATH: "/nowhere" } });
 
     await assert.rejects(withoutPrograms, { code: 1, stdout: /No cuts by the kernel, for / });

@@ -17,9 +17,9 @@ import { NemesisNode } from "./nemesis-node.ts";
 import { NodeCaller, type Access, type NodeStatus } from "./node-caller.ts";
 import type { Shim } from "./shim.ts";
 import { SmallDisk } from "./small-disk.ts";
+import { hangMs, until } from "../support/waiting.ts";
 
 const regionName = "us-east-1";
-const foundedWithinMs = 40_000;
 
 /** Elections somewhat sooner than by default: more of them fit into a history. */
 const timing = { tickMs: 60, electionTicks: 10 };
@@ -89,8 +89,8 @@ export class NemesisRegion implements AsyncDisposable {
    * Resolves when every node answers, has applied the same entries and holds the same state.
    * Rejects with what is amiss when that does not come about.
    */
-  async untilConverged(withinMs: number): Promise<void> {
-    const deadline = performance.now() + withinMs;
+  async untilConverged(): Promise<void> {
+    const deadline = performance.now() + hangMs;
     for (;;) {
       const statuses = await this.statuses();
       const complaint = divergence(statuses);
@@ -100,7 +100,7 @@ export class NemesisRegion implements AsyncDisposable {
           const said = status === undefined ? "is silent" : JSON.stringify(status);
           return `${this.nodes[at]?.id ?? ""} ${said}`;
         });
-        throw new Error(`${complaint} after ${withinMs} ms: ${seen.join(", ")}`);
+        throw new Error(`${complaint} after ${hangMs} ms: ${seen.join(", ")}`);
       }
       await pause(60);
     }
@@ -154,7 +154,7 @@ export class NemesisRegion implements AsyncDisposable {
       `  The kernel's cut holds: another node leads, and ${alone.id} does not hear of it`,
     );
     namespaces.heal();
-    await this.untilConverged(foundedWithinMs);
+    await this.untilConverged();
   }
 
   /** The first node founds the region, and the others join it with a ticket each. */
@@ -175,7 +175,7 @@ export class NemesisRegion implements AsyncDisposable {
     });
     // Told once: a node that lost its data must not begin a second time.
     for (const node of this.nodes) writeStart(node.parts.configFile, undefined);
-    await this.untilConverged(foundedWithinMs);
+    await this.untilConverged();
   }
 
   /**
@@ -242,14 +242,6 @@ interface PreparedNode {
   readonly grpc: string;
   readonly peerPort: number;
   readonly routes: string;
-}
-
-async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + foundedWithinMs;
-  while (!(await holds())) {
-    if (performance.now() > deadline) throw new Error(`Within ${foundedWithinMs} ms: ${what}`);
-    await pause(50);
-  }
 }
 
 /** Why the nodes are not all in one state; nothing when they are. */

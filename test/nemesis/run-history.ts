@@ -11,6 +11,7 @@ import { isWeather, planHistory, type FaultKind, type Plan } from "./plan.ts";
 import { Random } from "./random.ts";
 import { judge, type Verdict } from "./verdict.ts";
 import { Workload } from "./workload.ts";
+import { hangMs } from "../support/waiting.ts";
 
 export interface HistoryChoices {
   readonly main: FaultKind;
@@ -33,7 +34,6 @@ export interface HistoryReport {
 const warmUpMs = 400;
 /** How many calls must be answered once all is put right, and how soon. */
 const callsAfterwards = 50;
-const servesWithinMs = 60_000;
 /** What is promised: whole again in this time, whatever was. */
 const convergeMs = 60_000;
 const clients = 9;
@@ -88,7 +88,7 @@ async function servesAgain(recorder: Recorder): Promise<boolean> {
   const answered = (): number =>
     recorder.calls.reduce((sum, { outcome }) => sum + (outcome.kind === "ok" ? 1 : 0), 0);
   const goal = answered() + callsAfterwards;
-  const deadline = performance.now() + servesWithinMs;
+  const deadline = performance.now() + hangMs;
   while (answered() < goal) {
     if (performance.now() > deadline) return false;
     await pause(50);

@@ -9,8 +9,7 @@ const histories = faultKinds.length;
 const seed = Number(process.env["SEED"] ?? 1);
 
 describe("real nodes under injected faults", () => {
-  it(`stay linearizable and lose nothing, with seed ${seed}`, function () {
-    this.timeout(15 * 60_000);
+  it(`stay linearizable and lose nothing, with seed ${seed}`, () => {
     const args = [
       "--kinds",
       faultKinds.join(),

@@ -102,9 +102,7 @@ describe("markOfLimits", () => {
   });
 });
 
-describe("limits.connections", function () {
-  this.timeout(30_000);
-
+describe("limits.connections", () => {
   for (const connections of [{ total: 2 }, { perAddress: 2 }]) {
     it(`closes the third connection to each port with ${JSON.stringify(connections)}`, async () => {
       await using whole = await startWholeNode(undefined, { connections });

@@ -59,9 +59,7 @@ describe("requireSafeSettings", () => {
   });
 });
 
-describe("the process of a node", function () {
-  this.timeout(60_000);
-
+describe("the process of a node", () => {
   let folder: TemporaryFolder;
   let config: string;
   let tls: TestCertificate;

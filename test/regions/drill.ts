@@ -10,10 +10,8 @@ import {
   writeUntilLost,
   type Written,
 } from "../system/region-recorder.ts";
-import { until } from "../system/test-region.ts";
 import { home, other, type FarRegions } from "./far-regions.ts";
-
-const patienceMs = 180_000;
+import { hangMs, until } from "../support/waiting.ts";
 
 export interface DrillReport {
   readonly acknowledged: number;
@@ -31,7 +29,7 @@ export async function drill(far: FarRegions, number: number): Promise<DrillRepor
     const addReplicaRegions = far.replicas.map((region) => ({ region }));
     await first.createSecret({ name, secretString: "first", addReplicaRegions });
   }
-  await until("every secret is copied", () => isHeard(first), patienceMs);
+  await until("every secret is copied", () => isHeard(first));
 
   const acknowledged: Written[] = [];
   const writing = writeUntilLost(first, secretIds, acknowledged);
@@ -45,8 +43,8 @@ export async function drill(far: FarRegions, number: number): Promise<DrillRepor
     if (!(await holdsVersion(second, written))) missing.push(written);
   }
   await far.fleet.start({ kind: "region", region: home });
-  await far.fleet.waitReady({ part: { kind: "region", region: home }, withinMs: patienceMs });
-  await until("the old home has heard", () => isHeard(second), patienceMs);
+  await far.fleet.waitReady({ part: { kind: "region", region: home }, withinMs: hangMs });
+  await until("the old home has heard", () => isHeard(second));
   const kept = await orphanValues(first, `drill-${number}/`);
   const listed = acknowledged.filter(({ versionId, value }) => kept.get(versionId) === value);
   assert.deepEqual(listed, missing, "what is kept aside is what had not arrived");
@@ -74,7 +72,7 @@ async function comeHome(far: FarRegions, secretId: string): Promise<void> {
   assert.equal(exitCode, 0, stderr);
   await untilWritten(far, home, secretId);
   for (const region of [home, other]) {
-    await until(`${region} was heard`, () => isHeard(far.client(region)), patienceMs);
+    await until(`${region} was heard`, () => isHeard(far.client(region)));
   }
   for (const region of far.replicas) {
     const compared = await far.client(home).regions("CompareRegion", { region });
@@ -92,5 +90,5 @@ async function untilWritten(far: FarRegions, region: string, secretId: string): 
       return false;
     }
   };
-  await until(`${region} takes writes`, isWritten, patienceMs);
+  await until(`${region} takes writes`, isWritten);
 }

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { loadavg } from "node:os";
 import { runHoldfast, type Run } from "../cli/run-holdfast.ts";
-import { until } from "../system/test-region.ts";
 import { home, other, type FarRegions } from "./far-regions.ts";
 import { inLanes } from "./measure-link.ts";
+import { until } from "../support/waiting.ts";
 
 export async function measureProtect(far: FarRegions, secrets: number): Promise<void> {
   const nameOf = (number: number): string => `app/${number}`;
@@ -15,7 +15,7 @@ export async function measureProtect(far: FarRegions, secrets: number): Promise<
   const create = (number: number): Promise<void> => {
     const request = { name: nameOf(number), secretString, clientRequestToken: randomUUID() };
     const isCreated = () => succeeds(far.client(home).createSecret(request));
-    return until(`${request.name} is created`, isCreated, 120_000);
+    return until(`${request.name} is created`, isCreated);
   };
   await inLanes(secrets, create, 64);
   console.log(`Created ${secrets} secrets.`);
@@ -48,7 +48,7 @@ async function timed(far: FarRegions, region: string, words: readonly string[]):
 
 async function killLeaderOnceThere(far: FarRegions, secretId: string): Promise<void> {
   const isThere = () => succeeds(far.client(other).describeSecret({ secretId }));
-  await until(`${secretId} is replicated`, isThere, 300_000);
+  await until(`${secretId} is replicated`, isThere);
   const { id } = await far.fleet.waitLeader(home);
   await far.fleet.kill(id, "SIGKILL");
   console.log(`Killed the leader ${id} once ${secretId} had arrived.`);

@@ -15,10 +15,9 @@ import { packageFolder } from "../../src/base/package-folder.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { loadConfiguration } from "../../src/node/config/config.ts";
-import { installedFromTarball, installTimeoutMs } from "../support/installed-package.ts";
+import { installedFromTarball } from "../support/installed-package.ts";
 import { redisServer } from "../support/redis-server.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
-import { until } from "../system/test-region.ts";
 import { ownHost, startNode, type InitializedNode } from "./initialized-node.ts";
 import {
   assertIncludes,
@@ -33,6 +32,7 @@ import {
   type Credentials,
 } from "./observations.ts";
 import type { Version } from "./released-build.ts";
+import { until } from "../support/waiting.ts";
 
 interface Trail {
   readonly chainId: string;
@@ -46,15 +46,12 @@ let cli: string;
 let program: string;
 
 async function install(this: Context): Promise<void> {
-  this.timeout(installTimeoutMs);
   process.env["AWS_EC2_METADATA_DISABLED"] = "true";
   const { command, folder } = await installedFromTarball();
   [cli, program] = [command, join(folder, "dist/src/server/main.js")];
 }
 
-describe("what release 0.1.0 stored", function () {
-  this.timeout(120_000);
-
+describe("what release 0.1.0 stored", () => {
   before(install);
 
   it("is reported the same by the offline commands: data, audit files and backup", async () => {
@@ -91,7 +88,6 @@ describe("what release 0.1.0 stored", function () {
     await until(
       "the replica has the new value",
       async () => (await replica.getSecretValue({ secretId })).secretString === "newer",
-      60_000,
     );
 
     await fleet.stop();
@@ -126,9 +122,7 @@ describe("what release 0.1.0 stored", function () {
   });
 });
 
-describe("what release 0.2.0 stored", function () {
-  this.timeout(120_000);
-
+describe("what release 0.2.0 stored", () => {
   const host = ownHost();
   let home: TemporaryFolder;
   let observed: Readonly<{ credentials: Credentials; files: unknown; served: unknown }>;

@@ -5,18 +5,16 @@ import { after, before, describe, it } from "mocha";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
-import { installTimeoutMs } from "../support/installed-package.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
-import { until } from "../system/test-region.ts";
 import { ownHost, startNode, type InitializedNode } from "./initialized-node.ts";
 import { primaryRegion, replicaRegion, runCli } from "./observations.ts";
 import { hasReleasedCommit, releasedBuild } from "./released-build.ts";
+import { until } from "../support/waiting.ts";
 
 type Region = typeof primaryRegion | typeof replicaRegion;
 
 for (const older of [primaryRegion, replicaRegion]) {
   describe(`two regions, of which ${older} runs 0.2.0`, function () {
-    this.timeout(120_000);
     this.bail(true);
     const nodes = new Map<Region, InitializedNode>();
     let folder: TemporaryFolder | undefined;
@@ -52,11 +50,7 @@ for (const older of [primaryRegion, replicaRegion]) {
       const has = async (secretId: string) =>
         (await client.getSecretValue({ secretId }).catch(() => undefined))?.secretString ===
         expected;
-      await until(
-        `${region} has ${expected}`,
-        async () => (await has("app/a")) && has("app/b"),
-        60_000,
-      );
+      await until(`${region} has ${expected}`, async () => (await has("app/a")) && has("app/b"));
     }
 
     before(async function () {
@@ -64,7 +58,6 @@ for (const older of [primaryRegion, replicaRegion]) {
         console.warn("      not run: the commit of 0.2.0 is missing: git fetch --unshallow");
         this.skip();
       }
-      this.timeout(installTimeoutMs);
       ({ cli: released } = await releasedBuild("0.2.0"));
       folder = await temporaryFolder();
       await Promise.all([start(primaryRegion), start(replicaRegion)]);
@@ -84,10 +77,8 @@ for (const older of [primaryRegion, replicaRegion]) {
       await own(`region identities follow ${primaryRegion} --yes`);
       await holdfast(primaryRegion, `region identities share ${replicaRegion}`);
       await put(primaryRegion, "first");
-      await until(
-        "it follows",
-        () => holdfast(replicaRegion, "secret list").then(Boolean, () => false),
-        60_000,
+      await until("it follows", () =>
+        holdfast(replicaRegion, "secret list").then(Boolean, () => false),
       );
       await holdfast(primaryRegion, `region protect --to ${replicaRegion}`);
       await untilHas(replicaRegion, "first");

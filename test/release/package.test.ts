@@ -10,25 +10,18 @@ import { packageFolder } from "../../src/base/package-folder.ts";
 import { nodeOptionsFor } from "../../src/contract/local/node-options.ts";
 import { enginesByName } from "../../src/rotation/engines/engines-by-name.ts";
 import type { TargetResponse } from "../../src/rotation/engines/target-process.ts";
-import {
-  installedFromTarball,
-  installTimeoutMs,
-  type InstalledPackage,
-} from "../support/installed-package.ts";
+import { installedFromTarball, type InstalledPackage } from "../support/installed-package.ts";
 import { requireCondaProgram } from "../support/private-server.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 
 const run = promisify(execFile);
 
-describe("the package, installed from its tarball", function () {
-  this.timeout(120_000);
-
+describe("the package, installed from its tarball", () => {
   let installed: InstalledPackage;
   /** A project of these tests, with the installation's node_modules. */
   let project: TemporaryFolder;
 
-  before(async function () {
-    this.timeout(installTimeoutMs);
+  before(async () => {
     installed = await installedFromTarball();
     project = await temporaryFolder();
     symlinkSync(join(installed.project, "node_modules"), join(project.path, "node_modules"));

@@ -15,9 +15,8 @@ import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { since, ownFeatureLevel } from "../../src/machine/feature-level.ts";
 import { policyText } from "../access/example-policy.ts";
-import { installedFromTarball, installTimeoutMs } from "../support/installed-package.ts";
+import { installedFromTarball } from "../support/installed-package.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
-import { until } from "../system/test-region.ts";
 import { ownHost, startNode } from "./initialized-node.ts";
 import { assertIncludes, primaryRegion, replicaRegion, runCli } from "./observations.ts";
 import {
@@ -27,10 +26,10 @@ import {
   type ReleasedBuild,
   type Version,
 } from "./released-build.ts";
+import { until } from "../support/waiting.ts";
 
 for (const version of Object.keys(releases) as Version[]) {
-  describe(`a rolling upgrade from release ${version}`, function () {
-    this.timeout(360_000);
+  describe(`a rolling upgrade from release ${version}`, () => {
     upgradeFrom(version);
   });
 }
@@ -48,7 +47,6 @@ function upgradeFrom(version: Version): void {
       console.warn(`      not run: commit ${commit} is missing: git fetch --unshallow`);
       this.skip();
     }
-    this.timeout(installTimeoutMs);
     released = await releasedBuild(version);
     const { folder, command } = await installedFromTarball();
     current = { server: join(folder, "dist/src/server/main.js"), cli: command };
@@ -135,14 +133,10 @@ function upgradeFrom(version: Version): void {
     assert.deepEqual(load.failures, []);
     for (const [secretId, value] of load.written) {
       assert.equal((await own.getSecretValue({ secretId })).secretString, value);
-      await until(
-        `${other} has ${secretId}`,
-        async () => {
-          const copy = await replica.getSecretValue({ secretId }).catch(() => undefined);
-          return copy?.secretString === value;
-        },
-        60_000,
-      );
+      await until(`${other} has ${secretId}`, async () => {
+        const copy = await replica.getSecretValue({ secretId }).catch(() => undefined);
+        return copy?.secretString === value;
+      });
     }
     for (const { id, lastExit } of await fleet.nodes()) {
       assert.equal(lastExit, null, `${id} crashed`);
@@ -214,7 +208,7 @@ function upgradeFrom(version: Version): void {
         ? [nodeId, `supports only up to level ${featureLevel}`]
         : [leader.id, "upgrade that node"];
     const { log } = nodePlaces(home.path, primaryRegion, reporter);
-    await until("it is rejected", () => readFileSync(log, "utf8").includes(message), 60_000);
+    await until("it is rejected", () => readFileSync(log, "utf8").includes(message));
     await assert.rejects(fleet.waitReady({ part, withinMs: 1_000 }), { name: "FleetNotReady" });
 
     install(current.server);
@@ -268,11 +262,7 @@ class Load {
 
   async untilProgress(): Promise<void> {
     const goal = this.written.size + 8;
-    await until(
-      "the load progresses",
-      () => this.written.size >= goal || this.failures.length > 0,
-      60_000,
-    );
+    await until("the load progresses", () => this.written.size >= goal || this.failures.length > 0);
   }
 
   async stop(): Promise<void> {

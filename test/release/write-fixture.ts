@@ -14,7 +14,6 @@ import type { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import type { loadConfiguration } from "../../src/node/config/config.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
-import { until } from "../system/test-region.ts";
 import { writeAccessContents } from "./access-contents.ts";
 import { startNode } from "./initialized-node.ts";
 import {
@@ -29,6 +28,7 @@ import {
   type Credentials,
 } from "./observations.ts";
 import { releasedBuild, type Version } from "./released-build.ts";
+import { until } from "../support/waiting.ts";
 
 const [target = ""] = process.argv.slice(2);
 const version = basename(target) as Version;

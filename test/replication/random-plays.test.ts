@@ -10,9 +10,7 @@ const seeds =
     ? [...Array.from({ length: Number(SEEDS) }, (_, seed) => seed + 1), ...pastFailures]
     : [Number(SEED)];
 
-describe("regions that write, rotate, revoke, split, take over and are restored", function () {
-  this.timeout(120_000);
-
+describe("regions that write, rotate, revoke, split, take over and are restored", () => {
   for (const regions of [
     ["us-east-1", "eu-west-1"],
     ["us-east-1", "eu-west-1", "ap-south-1"],

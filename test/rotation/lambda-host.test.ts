@@ -16,7 +16,6 @@ def lambda_handler(event, context):
 
 describe("the host of functions written for AWS Lambda", () => {
   it("hands events on, and answers as Lambda does when a function fails", async function () {
-    this.timeout(20_000);
     await using folder = await temporaryFolder();
     mkdirSync(join(folder.path, "picky"));
     writeFileSync(join(folder.path, "picky/lambda_function.py"), pickyFunction);

@@ -3,9 +3,7 @@ import { describe, it } from "mocha";
 import { playRotations } from "./rotation-play.ts";
 
 describe("rotations under whatever can go wrong", () => {
-  it("never leave target and secret apart", async function () {
-    this.timeout(30_000);
-
+  it("never leave target and secret apart", async () => {
     const { rotations, failed, faults } = await playRotations({ rotations: 60, seed: 2 });
 
     assert.ok(failed < rotations / 20, `${failed} failed`);

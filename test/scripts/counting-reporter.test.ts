@@ -6,8 +6,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
 
-describe("the counting reporter", function () {
-  this.timeout(60_000);
+describe("the counting reporter", () => {
   let folder: string;
 
   before(() => {

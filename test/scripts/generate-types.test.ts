@@ -20,9 +20,7 @@ interface Codec {
   readonly decode: (bytes: Uint8Array) => { readonly body: Uint8Array };
 }
 
-describe("generate-types", function () {
-  this.timeout(30_000);
-
+describe("generate-types", () => {
   it("makes types and codecs that load", async () => {
     await using folder = await packageCopy();
     const contract = join(folder.path, "src/generated/public-contract.ts");

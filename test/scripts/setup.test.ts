@@ -26,8 +26,7 @@ function step(name: string, output: string): string {
     fs.writeFileSync("${output}", "");`;
 }
 
-describe("the build", function () {
-  this.timeout(60_000);
+describe("the build", () => {
   let project: string;
 
   before(() => {

@@ -85,8 +85,7 @@ function keysOf(group: RaftNode): KeyringService {
   });
 }
 
-describe("a call that is sent again to a region of three", function () {
-  this.timeout(60_000);
+describe("a call that is sent again to a region of three", () => {
   let running: RunningRegion;
   afterEach(async () => {
     await running[Symbol.asyncDispose]();

@@ -26,9 +26,7 @@ const firstSeed = 50;
 const knownSeeds = [178, 1064, 241465, 410224, 420087, 504992, 810001631, 930000200, 1291, 200161];
 
 describe("a region of nodes", () => {
-  it("stays right through every fault, and recovers when they end", async function () {
-    this.timeout(25 * 60_000);
-
+  it("stays right through every fault, and recovers when they end", async () => {
     const summary = await runFleet({
       budget: { knownSeeds, firstSeed, seeds: Infinity, hours, seedMs: 10 * 60_000 },
       stopAt: "first failure",

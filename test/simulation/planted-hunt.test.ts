@@ -16,9 +16,7 @@ describe("the planted bugs", () => {
   });
 
   for (const bug of plantedBugs.filter(({ name }) => quick.includes(name))) {
-    it(`are found: ${bug.name}`, async function () {
-      this.timeout(5 * 60_000);
-
+    it(`are found: ${bug.name}`, async () => {
       const { seed } = await hunt(bug, 5);
 
       assert.ok(seed !== undefined, "no seed has failed");

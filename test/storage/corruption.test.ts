@@ -37,9 +37,7 @@ const randomFlips: Readonly<Record<FileKind, number>> = {
   floor: 10,
 };
 
-describe("a damaged data directory", function () {
-  this.timeout(120_000);
-
+describe("a damaged data directory", () => {
   let folder: TemporaryFolder;
   let whole: string;
   let contents: unknown;

@@ -184,9 +184,7 @@ describe("DiskSpace", () => {
 
 const isRoot = process.geteuid?.() === 0;
 
-describe("a disk that fills up", function () {
-  this.timeout(60_000);
-
+describe("a disk that fills up", () => {
   before(function () {
     if (isRoot) return;
     assert.ok(process.env["CI"] === undefined, "a small disk is mounted as root: CI must be root");

@@ -78,9 +78,7 @@ function secretsIn({ state }: NodeStore): unknown {
   return [state.counters(), names.map((name) => state.secret(name))];
 }
 
-describe("data restored from a backup", function () {
-  this.timeout(20_000);
-
+describe("data restored from a backup", () => {
   it("is the state that was backed up, in a new cluster of one, far ahead of the old one", async () => {
     await using folder = await folderInMemory();
     const [old, fresh] = [join(folder.path, "old"), join(folder.path, "fresh")];
@@ -289,9 +287,7 @@ async function emptyBackup(folder: string): Promise<Uint8Array> {
   return concat(pieces);
 }
 
-describe("a survivor's data forced into a new cluster", function () {
-  this.timeout(20_000);
-
+describe("a survivor's data forced into a new cluster", () => {
   /** A node of three, whose last three entries were never known to be committed. */
   async function survivor(directory: string): Promise<void> {
     await using store = await openStore(directory);

@@ -19,9 +19,6 @@ export interface InstalledPackage {
   readonly command: string;
 }
 
-/** A timeout for the hook that installs. An installation from git builds the project. */
-export const installTimeoutMs = 600_000;
-
 const checkout = packageFolder();
 
 /** `npm pack` of the current build, then `npm install` of the tarball. */

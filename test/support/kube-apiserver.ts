@@ -12,6 +12,7 @@ import type { Context } from "mocha";
 import { freePort, requireProgram, startServer, type RunningServer } from "./private-server.ts";
 import { folderInMemory } from "./temporary-folder.ts";
 import { loopbackCertificate } from "./test-certificates.ts";
+import { hangMs } from "./waiting.ts";
 
 export interface KubeResponse {
   readonly status: number;
@@ -205,7 +206,7 @@ async function send(
 }
 
 async function untilReady(call: KubeApiServer["call"], server: RunningServer): Promise<void> {
-  const deadline = Date.now() + 120_000;
+  const deadline = Date.now() + hangMs;
   // The server creates this namespace once it has started.
   while ((await call("GET", "/api/v1/namespaces/default")).status !== 200) {
     if (Date.now() > deadline) throw new Error(`kube-apiserver is not ready: ${server.said()}`);

@@ -8,6 +8,7 @@ import type { Context } from "mocha";
 import { platformProgram } from "./kube-apiserver.ts";
 import { requireProgram, startServer } from "./private-server.ts";
 import { folderInMemory } from "./temporary-folder.ts";
+import { hangMs } from "./waiting.ts";
 
 export interface TofuRun {
   /** Each planned change as `ACTION ADDRESS`, sorted. Reads of data sources are left out. */
@@ -84,7 +85,7 @@ export async function startOpenTofu(
           execFile(
             tofu,
             words,
-            { ...options, timeout: 240_000, killSignal: "SIGKILL" },
+            { ...options, timeout: hangMs, killSignal: "SIGKILL" },
             (failure, text) => {
               resolve({ error: failure, stdout: text });
             },

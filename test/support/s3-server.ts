@@ -5,9 +5,9 @@ import { join } from "node:path";
 import type { Context } from "mocha";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import { sendToS3, xmlOf, type S3Access } from "../../src/node/backups/s3-store.ts";
-import { until } from "../system/test-region.ts";
 import { requireProgram, startServer } from "./private-server.ts";
 import { temporaryFolder } from "./temporary-folder.ts";
+import { until } from "./waiting.ts";
 
 export const bucket = "backups";
 
@@ -60,7 +60,7 @@ export async function startS3Server(test: Context): Promise<S3Server> {
         () => true,
         () => false,
       );
-  await until("the bucket is created", create, 60_000);
+  await until("the bucket is created", create);
   return {
     access,
     environment: {

@@ -3,9 +3,9 @@ import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { chownSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 import { variablesIn } from "../../src/base/env-file.ts";
 import { accountFor } from "./private-server.ts";
+import { eventually, hangMs } from "./waiting.ts";
 
 export interface Finished {
   readonly code: number;
@@ -85,7 +85,7 @@ export class Machine implements AsyncDisposable {
       execFile(
         "sh",
         ["-c", line],
-        { ...this.#options, timeout: 90_000 },
+        { ...this.#options, timeout: hangMs },
         (error, stdout, stderr) => {
           resolve({ code: error === null ? 0 : Number(error.code ?? -1), stdout, stderr });
         },
@@ -115,17 +115,5 @@ export class Machine implements AsyncDisposable {
 
   get #options() {
     return { ...this.#account, cwd: this.home, env: this.environment };
-  }
-}
-
-export async function eventually(
-  condition: () => boolean | Promise<boolean>,
-  detail: () => string = () => "",
-  withinMs = 60_000,
-): Promise<void> {
-  const end = performance.now() + withinMs;
-  while (!(await condition())) {
-    if (performance.now() > end) throw new Error(`Not within ${withinMs} ms: ${detail()}`);
-    await pause(25);
   }
 }

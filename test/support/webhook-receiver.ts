@@ -12,7 +12,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { until } from "../system/test-region.ts";
+import { until } from "./waiting.ts";
 
 export interface Delivery {
   readonly path: string;
@@ -58,10 +58,10 @@ export class WebhookReceiver implements AsyncDisposable {
   }
 
   /** Waits for the oldest delivery of a type, or of any, that no earlier call returned. */
-  async next(type?: string, withinMs?: number): Promise<Delivery> {
+  async next(type?: string): Promise<Delivery> {
     const isWanted = (each: Delivery): boolean =>
       !this.#taken.has(each) && (type === undefined || each.event.detail?.["type"] === type);
-    await until(`${type ?? "an event"} arrives`, () => this.deliveries.some(isWanted), withinMs);
+    await until(`${type ?? "an event"} arrives`, () => this.deliveries.some(isWanted));
     const [delivery] = this.deliveries.filter(isWanted) as [Delivery];
     this.#taken.add(delivery);
     return delivery;

@@ -112,9 +112,7 @@ const walk: readonly (readonly [step: Step, expected: Expected])[] = [
   [["DescribeSecret", S], refused("ResourceNotFoundException")],
 ];
 
-describe("all 23 operations by clients of AWS as they are", function () {
-  this.timeout(300_000);
-
+describe("all 23 operations by clients of AWS as they are", () => {
   let region: TestRegion;
 
   before(async () => {

@@ -5,11 +5,10 @@ import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.
 import { forGrpc, token, type AwsRequest } from "./aws-names.ts";
 import { awsTypeOf, type PlainClient } from "./plain-client.ts";
 import { sdkFor, type Sdk } from "./sdk-client.ts";
-import { TestRegion, until } from "./test-region.ts";
+import { TestRegion } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
-describe("any node of a region", function () {
-  this.timeout(60_000);
-
+describe("any node of a region", () => {
   let region: TestRegion;
   let clients: readonly PlainClient[];
   let sdks: readonly Sdk[];
@@ -130,8 +129,7 @@ describe("any node of a region", function () {
     }
   });
 
-  it("takes a batch of full size, of which one of three concurrent ones wins", async function () {
-    this.timeout(180_000);
+  it("takes a batch of full size, of which one of three concurrent ones wins", async () => {
     // An attempt gets a third of the deadline, and a node allows it 30 s.
     const options = { ...optionsFromEnvironment(region.environment), deadlineMs: 90_000 };
     const each = region

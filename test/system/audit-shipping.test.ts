@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { describe, it } from "mocha";
 import { startCollector } from "../node/audit/test-collector.ts";
 import { startS3Server } from "../support/s3-server.ts";
-import { eventually, type Machine } from "../support/server-machine.ts";
+import { type Machine } from "../support/server-machine.ts";
 import { init, store, useMachines } from "./server-machines.ts";
+import { eventually } from "../support/waiting.ts";
 
 const logOf = (on: Machine) => on.read("audit/audit-eu-west-1-n1-00000001.jsonl");
 
@@ -24,9 +25,7 @@ async function untilPrinted(on: Machine, line: string, pattern: RegExp): Promise
   );
 }
 
-describe("audit shipping", function () {
-  this.timeout(180_000);
-
+describe("audit shipping", () => {
   const { machine, region } = useMachines();
 
   it("delivers every record after the collector was down and the node was killed", async () => {

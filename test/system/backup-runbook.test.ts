@@ -10,16 +10,16 @@ import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { parseBackupName } from "../../src/node/backups/backup-store.ts";
 import { S3Store } from "../../src/node/backups/s3-store.ts";
-import { installedFromTarball, installTimeoutMs } from "../support/installed-package.ts";
+import { installedFromTarball } from "../support/installed-package.ts";
 import { bucket, startS3Server, type S3Server } from "../support/s3-server.ts";
-import { eventually, Machine, type Server } from "../support/server-machine.ts";
+import { Machine, type Server } from "../support/server-machine.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
+import { eventually } from "../support/waiting.ts";
 
 const network = "127.0.9.";
 const randomValue = "arn:aws:lambda:eu-west-1:000000000000:function:random-value";
 
 describe("docs/backup-restore.md", function () {
-  this.timeout(180_000);
   this.bail(true);
 
   let s3: S3Server;
@@ -30,7 +30,6 @@ describe("docs/backup-restore.md", function () {
   const disposables: AsyncDisposable[] = [];
 
   before(async function () {
-    this.timeout(installTimeoutMs);
     s3 = await startS3Server(this);
     const folder = await temporaryFolder();
     disposables.push(s3, folder);

@@ -17,9 +17,7 @@ import { TestRegion } from "./test-region.ts";
 const getPlain = Buffer.concat([Buffer.of(0x0a, 5), Buffer.from("plain")]);
 const good = { operation: "GetSecretValue", body: '{"SecretId":"plain"}' };
 
-describe("a region that is sent what it cannot take", function () {
-  this.timeout(60_000);
-
+describe("a region that is sent what it cannot take", () => {
   let region: TestRegion;
   let pids: readonly (number | null)[];
 

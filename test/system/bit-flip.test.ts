@@ -3,8 +3,9 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { nodePlaces } from "../../cluster/local/places.ts";
-import { regionName, TestRegion, until, untilCaughtUp } from "./test-region.ts";
+import { regionName, TestRegion, untilCaughtUp } from "./test-region.ts";
 import { differences, WriteLoad } from "./write-load.ts";
+import { until } from "../support/waiting.ts";
 
 interface FileKind {
   readonly pattern: RegExp;
@@ -23,9 +24,7 @@ const kinds: Readonly<Record<string, FileKind>> = {
 /** What LevelDB tells people, the file it locks, and what is kept only to be given up. */
 const notData = /^(?:LOG|LOG\.old|LOCK|reserve)$/;
 
-describe("a node whose data has a flipped bit", function () {
-  this.timeout(60_000);
-
+describe("a node whose data has a flipped bit", () => {
   let region: TestRegion;
   let load: WriteLoad;
   let victim: string;

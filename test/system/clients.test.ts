@@ -29,9 +29,7 @@ type ClientName = (typeof names)[number];
 const byUrl: ClientName = "the AWS CLI with --endpoint-url";
 const kinds = ["text", "bytes"] as const;
 
-describe("clients with nothing but the env file of the fleet", function () {
-  this.timeout(180_000);
-
+describe("clients with nothing but the env file of the fleet", () => {
   let region: TestRegion;
   let clients: ReadonlyMap<ClientName, SecretClient>;
 

@@ -7,17 +7,13 @@ import { after, before, describe, it } from "mocha";
 import { nodeOptionsFor } from "../../src/contract/local/node-options.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
-import {
-  installedFromTarball,
-  installTimeoutMs,
-  type InstalledPackage,
-} from "../support/installed-package.ts";
-import { eventually, Machine, type Server } from "../support/server-machine.ts";
+import { installedFromTarball, type InstalledPackage } from "../support/installed-package.ts";
+import { Machine, type Server } from "../support/server-machine.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { sdkFor } from "./sdk-client.ts";
+import { eventually } from "../support/waiting.ts";
 
 describe("docs/deployment.md", function () {
-  this.timeout(120_000);
   this.bail(true);
 
   let installed: InstalledPackage;
@@ -26,8 +22,7 @@ describe("docs/deployment.md", function () {
   const machines = new Map<string, Machine>();
   const running = new Map<string, { readonly line: string; readonly server: Server }>();
 
-  before(async function () {
-    this.timeout(installTimeoutMs);
+  before(async () => {
     installed = await installedFromTarball();
     folder = await temporaryFolder();
     chmodSync(folder.path, 0o755);

@@ -16,17 +16,16 @@ import { nodePlaces, regionPlaces } from "../../cluster/local/places.ts";
 import { isRefusedRevival, reviveRegion } from "../../cluster/local/revive.ts";
 import { runHoldfast, type Run } from "../cli/run-holdfast.ts";
 import { PlainClient } from "./plain-client.ts";
-import { regionName, TestRegion, until } from "./test-region.ts";
+import { regionName, TestRegion } from "./test-region.ts";
 import { differences, WriteLoad, type AcknowledgedVersion } from "./write-load.ts";
+import { until } from "../support/waiting.ts";
 
 interface Inspected {
   readonly clusterId: string;
   readonly lastIndex: number;
 }
 
-describe("a region that is lost", function () {
-  this.timeout(120_000);
-
+describe("a region that is lost", () => {
   let lost: TestRegion;
   let reborn: TestRegion;
   let folder: string;

@@ -3,7 +3,8 @@ import { describe, it } from "mocha";
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { recordedReads } from "../nemesis/audit-check.ts";
 import { clientOf } from "./rotated-secrets.ts";
-import { regionName, TestRegion, until } from "./test-region.ts";
+import { regionName, TestRegion } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 const secretId = "early/db";
 
@@ -36,19 +37,13 @@ async function createSecret(region: TestRegion): Promise<void> {
   });
 }
 
-describe("a read whose quorum round fails", function () {
-  this.timeout(180_000);
-
+describe("a read whose quorum round fails", () => {
   it("supersedes its early audit record", async () => {
     await using region = await TestRegion.open();
     await createSecret(region);
 
     // A leader that has unapplied entries, or has stepped down already, writes no early record.
-    await until(
-      "a record is superseded",
-      async () => (await readWithoutQuorum(region)) > 0,
-      90_000,
-    );
+    await until("a record is superseded", async () => (await readWithoutQuorum(region)) > 0);
   });
 
   it("has only one record if audit.earlyRecords is false", async () => {

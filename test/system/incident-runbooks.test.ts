@@ -4,8 +4,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { eventually, type Machine } from "../support/server-machine.ts";
+import { type Machine } from "../support/server-machine.ts";
 import { clientOf, useMachines } from "./server-machines.ts";
+import { eventually } from "../support/waiting.ts";
 
 const [leaver = [], value = [], credential = [], theft = [], ...others] = readFileSync(
   join(packageFolder(), "docs/incidents.md"),
@@ -27,8 +28,7 @@ async function follow(machine: Machine, lines: readonly string[], before = ":") 
   return outputs.join("");
 }
 
-describe("the incident runbooks", function () {
-  this.timeout(240_000);
+describe("the incident runbooks", () => {
   const { region } = useMachines();
 
   it("work as written", async () => {

@@ -11,10 +11,10 @@ import { runHoldfast } from "../cli/run-holdfast.ts";
 import { connect, query, usersOf, type LeasedLogin } from "../leases/leased-region.ts";
 import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
 import { clientOf, killLeader } from "./rotated-secrets.ts";
-import { regionName, TestRegion, until, untilCaughtUp } from "./test-region.ts";
+import { regionName, TestRegion, untilCaughtUp } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 describe("leased logins on a bad day", function () {
-  this.timeout(180_000);
   this.bail(true);
 
   const cleanups: (() => unknown)[] = [];

@@ -16,7 +16,8 @@ import { LoadBalancer } from "./load-balancer.ts";
 import { projectFolder } from "./plain-client.ts";
 import { clientOfRegion, isHeard } from "./region-recorder.ts";
 import { clientOf, killLeader, untilRotated } from "./rotated-secrets.ts";
-import { regionName as primary, TestRegion, until } from "./test-region.ts";
+import { regionName as primary, TestRegion } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 const standby = "eu-west-1";
 const periodMs = 60_000;
@@ -27,7 +28,6 @@ const visit = `${psql} 'INSERT INTO visits VALUES (session_user) RETURNING name'
 const linesOf = ({ stdout }: Background): string[] => stdout.split("\n").slice(0, -1);
 
 describe("holders of leased logins", function () {
-  this.timeout(180_000);
   this.bail(true);
 
   const cleanups: (() => unknown)[] = [];
@@ -211,7 +211,7 @@ describe("holders of leased logins", function () {
         }
         return holders.every((holder) => linesOf(holder).slice(-1).some(isNew));
       };
-      await until("every holder has a new login", haveMoved, 2 * periodMs);
+      await until("every holder has a new login", haveMoved);
     }
 
     async function databaseUsers(): Promise<string[]> {
@@ -275,7 +275,7 @@ describe("holders of leased logins", function () {
       await until("the standby has the new password", () => isHeard(client));
       const periodEnd = Math.ceil(Date.now() / periodMs) * periodMs;
       await region.fleet.stop({ kind: "region", region: primary }, "at_once");
-      await until("the period ends", () => Date.now() > periodEnd, 2 * periodMs);
+      await until("the period ends", () => Date.now() > periodEnd);
       pointTo(standby);
       await Promise.all([
         untilNewLogins(),

@@ -8,14 +8,13 @@ import { startOf } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { runHoldfast, type Run } from "../cli/run-holdfast.ts";
 import { PlainClient } from "./plain-client.ts";
-import { regionName, TestRegion, until } from "./test-region.ts";
+import { regionName, TestRegion } from "./test-region.ts";
 import { differences, WriteLoad } from "./write-load.ts";
+import { until } from "../support/waiting.ts";
 
 const nodeProgram = join(import.meta.dirname, "../../src/server/main.js");
 
-describe("a region whose members change", function () {
-  this.timeout(180_000);
-
+describe("a region whose members change", () => {
   let region: TestRegion;
   let load: WriteLoad;
   /** The follower that loses its disk, and the copy of its data that somebody kept. */

@@ -13,7 +13,8 @@ import { errorTable } from "../../src/contract/errors/errors.ts";
 import { platformProgram } from "../support/kube-apiserver.ts";
 import { freePort, startServer, type RunningServer } from "../support/private-server.ts";
 import { webhookTests } from "./region-webhooks.ts";
-import { TestRegion, until } from "./test-region.ts";
+import { TestRegion } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 interface Rule {
   readonly alert: string;
@@ -49,9 +50,7 @@ const timed = "HoldfastSlow";
 
 let deployment: TestRegion;
 
-describe("a region with backups and a second region", function () {
-  this.timeout(180_000);
-
+describe("a region with backups and a second region", () => {
   before(async () => {
     deployment = new TestRegion();
     await deployment.launch({ backup: { to: deployment.home, every: "1d" } }, [other]);
@@ -101,7 +100,7 @@ function prometheusTests(): void {
       if (found.length > 0) await nextScrape();
       return found.length === 0;
     };
-    await until("none is left", isNone, 45_000).catch((error: unknown) => {
+    await until("none is left", isNone).catch((error: unknown) => {
       assert.deepEqual(found, []);
       throw error;
     });

@@ -21,12 +21,11 @@ import { LoadBalancer } from "./load-balancer.ts";
 import type { Round } from "./login-program.ts";
 import { clientOfRegion, isHeard } from "./region-recorder.ts";
 import { postgresDatabase, type RotatedDatabase } from "./rotated-database.ts";
-import { until } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 const [lost, survivor] = ["us-east-1", "eu-west-1"] as const;
 
 describe("the multi-region runbook, under an unchanged AWS SDK application", function () {
-  this.timeout(150_000);
   this.bail(true);
 
   const home = mkdtempSync(join(tmpdir(), "holdfast-runbook-"));
@@ -83,7 +82,7 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
 
   async function untilRounds(what: string, holds: (round: Round) => boolean): Promise<void> {
     const from = rounds.length + 1;
-    await until(what, () => rounds.slice(from).filter(holds).length >= 2, 60_000);
+    await until(what, () => rounds.slice(from).filter(holds).length >= 2);
   }
 
   const untilReading = () => untilRounds("the application reads", ({ read }) => read === "ok");
@@ -238,7 +237,7 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
     await europe.deleteSecret({ secretId: "taken", forceDeleteWithoutRecovery: true });
     await fleet.start({ kind: "region", region: lost });
     await fleet.waitReady({ part: { kind: "region", region: lost } });
-    await until("the region has caught up", () => isHeard(europe), 60_000);
+    await until("the region has caught up", () => isHeard(europe));
     await america.regions("CompareRegion", { region: survivor });
 
     await follow("Fail back", "failback");

@@ -16,8 +16,9 @@ import { keyText, rowKindOf } from "../../src/storage/codecs/keys.ts";
 import { decodeValue } from "../../src/storage/codecs/row-codec.ts";
 import type { SnapshotRow } from "../../src/storage/snapshots/snapshot-rows.ts";
 import { policyText } from "../access/example-policy.ts";
-import { eventually, type Machine } from "../support/server-machine.ts";
+import { type Machine } from "../support/server-machine.ts";
 import { clientOf, fails, useMachines } from "./server-machines.ts";
+import { eventually } from "../support/waiting.ts";
 
 /** The first bytes that a port sends to a caller with the node's peer certificate, if any. */
 function responseTo(caller: Machine, server: Machine, port: number, request = ""): Promise<string> {
@@ -96,9 +97,7 @@ async function hasValue(machine: Machine, value: string): Promise<void> {
   await eventually(isRead);
 }
 
-describe("server restore --new-keys", function () {
-  this.timeout(240_000);
-
+describe("server restore --new-keys", () => {
   const { machine, region } = useMachines();
 
   it("makes every file of a removed node useless, and changes no secret", async () => {

@@ -14,13 +14,12 @@ import { sendRaw, signedCall } from "./https-call.ts";
 import { formsOf, searchFiles, searchText, type Hit, type Sought } from "./leak-search.ts";
 import { PlainClient } from "./plain-client.ts";
 import { keysOf } from "./stored-keys.ts";
-import { regionName, TestRegion, until, untilCaughtUp } from "./test-region.ts";
+import { regionName, TestRegion, untilCaughtUp } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 const holdfastProgram = join(import.meta.dirname, "../../src/cli/main.js");
 
-describe("a value in the clear", function () {
-  this.timeout(120_000);
-
+describe("a value in the clear", () => {
   let region: TestRegion;
   let outside: string;
   const canaries: Sought[] = [];

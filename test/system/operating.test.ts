@@ -5,13 +5,12 @@ import { nodePlaces } from "../../cluster/local/places.ts";
 import { packageVersion } from "../../src/base/package-folder.ts";
 import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
 import { runHoldfast, type Run } from "../cli/run-holdfast.ts";
-import { regionName, TestRegion, until } from "./test-region.ts";
+import { regionName, TestRegion } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 type Row = Readonly<Record<string, unknown>>;
 
-describe("the operator's view of a region", function () {
-  this.timeout(120_000);
-
+describe("the operator's view of a region", () => {
   let region: TestRegion;
   /** The endpoint is the first node. */
   const [second, third] = ["us-east-1-n2", "us-east-1-n3"];

@@ -19,7 +19,7 @@ import { Server } from "../support/server-machine.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
 import { runbookCommands } from "./runbook-commands.ts";
 import { LoadBalancer } from "./load-balancer.ts";
-import { until } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 const [lost, survivor] = ["us-east-1", "eu-west-1"] as const;
 type Region = typeof lost | typeof survivor;
@@ -39,7 +39,6 @@ while True:
 `;
 
 describe("a boto3 program with only a service account token", function () {
-  this.timeout(120_000);
   this.bail(true);
 
   const servers = new Map<Region, Server>();
@@ -96,7 +95,6 @@ describe("a boto3 program with only a service account token", function () {
     await until(
       "the identities arrive",
       async () => (await attempt(fresh, "secret list")).exitCode === 0,
-      60_000,
     );
   }
 
@@ -127,7 +125,7 @@ describe("a boto3 program with only a service account token", function () {
   async function untilReading(value: string): Promise<void> {
     for (const lines of pods) {
       const from = lines.length + 1;
-      await until(`it reads ${value}`, () => lines.includes(value, from), 30_000).catch(() => {
+      await until(`it reads ${value}`, () => lines.includes(value, from)).catch(() => {
         assert.fail(`It does not read "${value}", but: ${lines.at(-1)}`);
       });
     }

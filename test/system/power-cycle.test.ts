@@ -1,15 +1,14 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
-import { TestRegion, until } from "./test-region.ts";
+import { TestRegion } from "./test-region.ts";
 import { differences, WriteLoad, type AcknowledgedVersion } from "./write-load.ts";
+import { until } from "../support/waiting.ts";
 
 /** Besides the nodes, which are all killed in one turn. */
 const cycles = ["the nodes", "the nodes and their supervisor", "the nodes"] as const;
 
-describe("a region that loses all power", function () {
-  this.timeout(60_000);
-
+describe("a region that loses all power", () => {
   let region: TestRegion;
   const acknowledged: AcknowledgedVersion[] = [];
 

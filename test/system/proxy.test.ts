@@ -21,7 +21,8 @@ import { freePort, type RunningServer } from "../support/private-server.ts";
 import { signedCall } from "./https-call.ts";
 import { projectFolder } from "./plain-client.ts";
 import { sdkFor } from "./sdk-client.ts";
-import { regionName, TestRegion, until } from "./test-region.ts";
+import { regionName, TestRegion } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 interface Call {
   /** The address that the client calls from. */
@@ -33,9 +34,7 @@ interface Call {
   readonly credential?: "wrong";
 }
 
-describe("a region behind nginx", function () {
-  this.timeout(120_000);
-
+describe("a region behind nginx", () => {
   let region: TestRegion;
   let nginx: RunningServer | undefined;
   const proxy = { grpc: "", https: "" };

@@ -17,15 +17,13 @@ import {
   writeUntilLost,
   type Written,
 } from "./region-recorder.ts";
-import { until } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 const [lost, survivor, bystander] = ["us-east-1", "eu-west-1", "ap-south-1"];
 const regionNames = [lost, survivor, bystander];
 const secretIds = Array.from({ length: 12 }, (_, number) => `app/${number}`);
 
-describe("a region that is lost while it is written to", function () {
-  this.timeout(150_000);
-
+describe("a region that is lost while it is written to", () => {
   const home = mkdtempSync(join(tmpdir(), "holdfast-regions-"));
   const acknowledged: Written[] = [];
   let fleet: LocalFleet;

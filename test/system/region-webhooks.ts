@@ -11,7 +11,8 @@ import { HoldfastClient } from "../../src/client/client.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
 import { isSigned, WebhookReceiver } from "../support/webhook-receiver.ts";
-import { regionName, until, type TestRegion } from "./test-region.ts";
+import { regionName, type TestRegion } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 /** Call it inside a `describe`. It leaves one node with a certificate that no client trusts. */
 export function webhookTests(regionOf: () => TestRegion): void {
@@ -75,7 +76,7 @@ export function webhookTests(regionOf: () => TestRegion): void {
     await region.fleet.kill((await region.fleet.waitLeader(regionName)).id, "SIGKILL");
     receiver.respond = () => 200;
 
-    const first = await receiver.next("secret.changed", 60_000);
+    const first = await receiver.next("secret.changed");
     const second = await receiver.next("secret.changed");
     assert.equal(first.body, interrupted?.body);
     assert.deepEqual(
@@ -106,7 +107,7 @@ export function webhookTests(regionOf: () => TestRegion): void {
 
     await region.fleet.kill(follower, "SIGHUP");
 
-    const { detail = {} } = (await receiver.next("certificate.expiring", 60_000)).event;
+    const { detail = {} } = (await receiver.next("certificate.expiring")).event;
     assert.deepEqual([detail["nodeId"], detail["certificate"]], [follower, "server"]);
   });
 

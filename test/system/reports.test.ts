@@ -5,8 +5,7 @@ import { HoldfastClient } from "../../src/client/client.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
 import { regionName, TestRegion } from "./test-region.ts";
 
-describe("reports of a region", function () {
-  this.timeout(180_000);
+describe("reports of a region", () => {
   let region: TestRegion;
   let clients: readonly HoldfastClient[] = [];
   const holdfast = (...args: string[]) => {

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { HoldfastClient } from "../../src/client/client.ts";
 import type { Credential, RotatedDatabase } from "./rotated-database.ts";
-import { regionName, until, type TestRegion } from "./test-region.ts";
+import { regionName, type TestRegion } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 export const strategies = ["single-user", "alternating-users"] as const;
 export type Strategy = (typeof strategies)[number];
@@ -14,8 +15,6 @@ export interface RotatedSecret {
   readonly client: HoldfastClient;
   readonly arn: string;
 }
-
-const patienceMs = 90_000;
 
 export function clientOf(region: TestRegion): HoldfastClient {
   return new HoldfastClient({
@@ -77,7 +76,7 @@ export async function untilRotated(
     assert.notEqual(rotation?.state, "failed", rotation?.problem);
     return timelines[0]?.versionId === versionId && rotation?.state === "succeeded";
   };
-  await until("the rotation succeeds", isRotated, patienceMs);
+  await until("the rotation succeeds", isRotated);
 }
 
 export async function currentOf({ client, arn }: RotatedSecret): Promise<Credential> {

@@ -19,7 +19,8 @@ import {
   type RotatedSecret,
   type Strategy,
 } from "./rotated-secrets.ts";
-import { until, type TestRegion } from "./test-region.ts";
+import { type TestRegion } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 const victims = ["the leader", "the database", "both"] as const;
 type Victim = (typeof victims)[number];
@@ -78,7 +79,7 @@ export async function* strikeEverywhere(
     for (const victim of victims) {
       functions.standAt(new Map(struck.map((point, place) => [standing[place]?.arn ?? "", point])));
       await Promise.all(standing.map((secret) => begin(secret)));
-      await until("each rotation stands at its point", () => functions.areAllStanding, 120_000);
+      await until("each rotation stands at its point", () => functions.areAllStanding);
       const begunAt = performance.now();
       if (victim !== "the database") await killLeader(region);
       const recovered = victim === "the leader" ? undefined : database.crash();
@@ -123,7 +124,7 @@ async function outcomeOf(secret: StruckSecret, victim: Victim): Promise<string |
     problem = rotation?.state === "failed" ? (rotation.problem ?? "") : undefined;
     return rotation?.state !== "running";
   };
-  await until(`a rotation by ${what} is over after the end of ${victim}`, isOver, 120_000);
+  await until(`a rotation by ${what} is over after the end of ${victim}`, isOver);
   assert.notEqual(problem, "", "a rotation that failed says why");
   const current = await currentOf(secret);
   const canLogIn = async (): Promise<boolean> => {

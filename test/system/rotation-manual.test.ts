@@ -11,13 +11,12 @@ import { oauthProvider } from "../support/oauth-provider.ts";
 import { isShown, stepsBelow } from "./readme-walk.ts";
 import { postgresDatabase } from "./rotated-database.ts";
 import { clientOf, killLeader, untilRotated } from "./rotated-secrets.ts";
-import { TestRegion, until } from "./test-region.ts";
+import { TestRegion } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 const manual = readFileSync(join(packageFolder(), "docs/rotation.md"), "utf8");
 
-describe("the rotation manual", function () {
-  this.timeout(180_000);
-
+describe("the rotation manual", () => {
   let region: TestRegion;
   before(async () => {
     region = await TestRegion.open();
@@ -59,14 +58,10 @@ describe("the rotation manual", function () {
     const rotationLambdaArn = "oauth-refresh-token";
 
     const { versionId } = await client.rotateSecret({ secretId, rotationLambdaArn });
-    await until(
-      "the new token is stored",
-      async () => {
-        const stored = await client.getSecretValue({ secretId, versionId }).catch(() => undefined);
-        return stored !== undefined;
-      },
-      60_000,
-    );
+    await until("the new token is stored", async () => {
+      const stored = await client.getSecretValue({ secretId, versionId }).catch(() => undefined);
+      return stored !== undefined;
+    });
     await killLeader(region);
 
     await untilRotated({ client, arn: secretId }, versionId);

@@ -4,9 +4,7 @@ import { postgresDatabase, type RotatedDatabase } from "./rotated-database.ts";
 import { rotateUnderLoad } from "./rotation-campaign.ts";
 import { TestRegion } from "./test-region.ts";
 
-describe("a region that rotates the users of a real PostgreSQL", function () {
-  this.timeout(120_000);
-
+describe("a region that rotates the users of a real PostgreSQL", () => {
   let database: RotatedDatabase;
   let region: TestRegion;
   before(async function () {

@@ -17,7 +17,7 @@ import { folderInMemory, type TemporaryFolder } from "../support/temporary-folde
 import { loopbackCertificate } from "../support/test-certificates.ts";
 import { httpsCall } from "./https-status.ts";
 import { PlainClient, type Reply } from "./plain-client.ts";
-import { until } from "./test-region.ts";
+import { until } from "../support/waiting.ts";
 
 /** Everything in the files of a folder. */
 function textIn(directory: string): string {
@@ -29,9 +29,7 @@ const program = join(import.meta.dirname, "../../src/server/main.js");
 const secretId = "db";
 const secretString = "hunter2-hunter2";
 
-describe("a region whose keys people open", function () {
-  this.timeout(60_000);
-
+describe("a region whose keys people open", () => {
   let folder: TemporaryFolder;
   let config: string;
   let node: ChildProcess | undefined;

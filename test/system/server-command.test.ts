@@ -6,15 +6,14 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, it } from "mocha";
-import { installedFromGit, installTimeoutMs } from "../support/installed-package.ts";
-import { eventually, type Machine, type Server } from "../support/server-machine.ts";
+import { installedFromGit } from "../support/installed-package.ts";
+import { type Machine, type Server } from "../support/server-machine.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
 import { sdkFor } from "./sdk-client.ts";
 import { clientOf, fails, init, store, useMachines } from "./server-machines.ts";
+import { eventually } from "../support/waiting.ts";
 
-describe("holdfast server", function () {
-  this.timeout(240_000);
-
+describe("holdfast server", () => {
   const { machine, newHost, region, pathOf } = useMachines();
   const read = (on: Machine) =>
     on.output(`holdfast --endpoint "$HOLDFAST_ADVERTISE:7400" secret get kept --value-only`);
@@ -45,8 +44,7 @@ describe("holdfast server", function () {
     writeFileSync(join(on.dataDir, "config.json"), JSON.stringify(file));
   }
 
-  it("dev, installed from git, prints things to try that work, and keeps its data", async function () {
-    this.timeout(installTimeoutMs);
+  it("dev, installed from git, prints things to try that work, and keeps its data", async () => {
     const dev = machine((await installedFromGit()).bin);
     const server = await dev.start("holdfast server dev").ready();
     const source = /^ {2}(\. \S+admin\.env)$/m.exec(server.output)?.[1] ?? "";

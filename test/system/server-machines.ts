@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, afterEach, before } from "mocha";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
-import { installedFromTarball, installTimeoutMs } from "../support/installed-package.ts";
+import { installedFromTarball } from "../support/installed-package.ts";
 import { Machine, type Server } from "../support/server-machine.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 
@@ -32,8 +32,7 @@ export function useMachines() {
   let machines: Machine[] = [];
   let hosts = 0;
 
-  before(async function () {
-    this.timeout(installTimeoutMs);
+  before(async () => {
     ({ bin } = await installedFromTarball());
     folder = await temporaryFolder();
     chmodSync(folder.path, 0o755);

@@ -3,12 +3,10 @@ import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { describe, it } from "mocha";
 import { policyText } from "../access/example-policy.ts";
-import { eventually } from "../support/server-machine.ts";
 import { clientOf, fails, useMachines } from "./server-machines.ts";
+import { eventually } from "../support/waiting.ts";
 
-describe("the backup of a lost region", function () {
-  this.timeout(120_000);
-
+describe("the backup of a lost region", () => {
   const { machine, region } = useMachines();
 
   it("brings back its settings, and names those that it leaves out", async () => {

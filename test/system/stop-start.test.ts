@@ -12,9 +12,7 @@ import { packageFolder } from "../../src/base/package-folder.ts";
 import { PlainClient } from "./plain-client.ts";
 import { regionName } from "./test-region.ts";
 
-describe("npm start, npm stop and npm run status", function () {
-  this.timeout(60_000);
-
+describe("npm start, npm stop and npm run status", () => {
   let home: string;
   const last = `${regionName}-n3`;
 

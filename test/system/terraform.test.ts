@@ -168,9 +168,7 @@ function forgetResources(): number {
   return blocks.length;
 }
 
-describe("a platform team's day", function () {
-  this.timeout(300_000);
-
+describe("a platform team's day", () => {
   let pod: Awaited<ReturnType<typeof startPod>>;
   let rotatedVersion: unknown;
 
@@ -202,7 +200,7 @@ describe("a platform team's day", function () {
   });
 
   it("a signed webhook announces the rotation", async () => {
-    const delivery = await receiver.next("rotation.succeeded", 60_000);
+    const delivery = await receiver.next("rotation.succeeded");
 
     assert.ok(isSigned(delivery, signingKey));
     assert.equal(delivery.event.detail?.["name"], "shop/db");

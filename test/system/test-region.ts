@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 import { giveAmpleLimits, type NodeSettings } from "../../cluster/local/ample-limits.ts";
 import { readClusterFile, type ClusterNode } from "../../cluster/local/cluster-file.ts";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { placesOf, regionPlaces } from "../../cluster/local/places.ts";
 import { PlainClient } from "./plain-client.ts";
+import { until } from "../support/waiting.ts";
 
 export const regionName = "us-east-1";
 
@@ -90,19 +90,6 @@ export class TestRegion implements AsyncDisposable {
     for (const client of this.#clients) client[Symbol.dispose]();
     await this.#fleet?.[Symbol.asyncDispose]();
     rmSync(this.home, { recursive: true, force: true });
-  }
-}
-
-/** Waits for a condition; fails with its name when it has not come true in time. */
-export async function until(
-  what: string,
-  holds: () => boolean | Promise<boolean>,
-  withinMs = 20_000,
-): Promise<void> {
-  const deadline = performance.now() + withinMs;
-  while (!(await holds())) {
-    assert.ok(performance.now() < deadline, `within ${withinMs} ms: ${what}`);
-    await pause(40);
   }
 }
 

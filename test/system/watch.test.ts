@@ -9,15 +9,14 @@ import { after, before, describe, it } from "mocha";
 import { HoldfastClient, type WatchEvent, type WatchResponse } from "../../src/client/client.ts";
 import { asLocalhost } from "../support/as-localhost.ts";
 import { projectFolder } from "./plain-client.ts";
-import { regionName, TestRegion, until, untilCaughtUp } from "./test-region.ts";
+import { regionName, TestRegion, untilCaughtUp } from "./test-region.ts";
 import { WriteLoad } from "./write-load.ts";
+import { until } from "../support/waiting.ts";
 
 const cli = join(import.meta.dirname, "../../src/cli/main.js");
 const kills = 3;
 
-describe("watching a region of three nodes", function () {
-  this.timeout(120_000);
-
+describe("watching a region of three nodes", () => {
   let region: TestRegion;
 
   before(async () => {
@@ -162,11 +161,7 @@ describe("watching a region of three nodes", function () {
     }
     const tookMs = performance.now() - begun;
 
-    await until(
-      "everybody was told of everything",
-      () => crowd.told === 1_000 * names.length,
-      60_000,
-    );
+    await until("everybody was told of everything", () => crowd.told === 1_000 * names.length);
     assert.equal(crowd.broken, 0);
     console.log(`      20 writes on the node that 1,000 watch: ${Math.round(tookMs)} ms`);
     crowd.leave();

@@ -5,7 +5,7 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 import { status, type ServiceError } from "@grpc/grpc-js";
 import type { PlainClient } from "./plain-client.ts";
-import { until } from "./test-region.ts";
+import { hangMs, until } from "../support/waiting.ts";
 
 export interface AcknowledgedVersion {
   readonly secretId: string;
@@ -15,8 +15,6 @@ export interface AcknowledgedVersion {
   readonly at: number;
 }
 
-/** A write that is not acknowledged in this time will not be. */
-const giveUpMs = 20_000;
 /** Long enough for a healthy node, short enough to try another within the bound. */
 const attemptMs = 1_500;
 const betweenAttemptsMs = 40;
@@ -65,13 +63,6 @@ export class WriteLoad {
     return [...new Map(this.acknowledged.map((version) => [version.secretId, version])).values()];
   }
 
-  /** The longest time without an acknowledgement after `start`; never shorter than the last one. */
-  longestGapSince(start: number): number {
-    const times = this.acknowledged.map(({ at }) => at).filter((at) => at >= start);
-    const gaps = [...times, performance.now()].map((at, index) => at - (times[index - 1] ?? start));
-    return Math.max(...gaps);
-  }
-
   async #write(writer: number): Promise<void> {
     let secrets = 0;
     for (let count = 0; !this.#isStopping; count += 1) {
@@ -96,7 +87,7 @@ export class WriteLoad {
     method: string,
     request: object,
   ): Promise<Readonly<Record<string, unknown>>> {
-    const deadline = performance.now() + giveUpMs;
+    const deadline = performance.now() + hangMs;
     for (let attempt = this.acknowledged.length; ; attempt += 1) {
       const client = this.#clients[attempt % this.#clients.length];
       assert.ok(client !== undefined);

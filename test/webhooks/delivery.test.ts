@@ -27,7 +27,7 @@ import {
   type ServiceNode,
 } from "../services/service-node.ts";
 import { isSigned, WebhookReceiver } from "../support/webhook-receiver.ts";
-import { until } from "../system/test-region.ts";
+import { until } from "../support/waiting.ts";
 
 let node: ServiceNode;
 let receiver: WebhookReceiver;
@@ -100,9 +100,7 @@ async function untilScanned(): Promise<void> {
 const seen = (type: string) =>
   receiver.seen().filter((each) => each.startsWith(type) && !each.includes("marker"));
 
-describe("webhooks", function () {
-  this.timeout(30_000);
-
+describe("webhooks", () => {
   beforeEach(async () => {
     [node, receiver] = [await serviceNode(), await WebhookReceiver.start()];
     [deliveries, logged, certificates] = [[], [], {}];

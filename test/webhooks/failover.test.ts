@@ -13,7 +13,7 @@ import { versionToken, type RegionInProcess } from "../replication/fleet-in-proc
 import { allow, deny, from, ProtectedFleet } from "../replication/protected-fleet.ts";
 import { administrator, callerOf } from "../services/service-node.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
-import { until } from "../system/test-region.ts";
+import { until } from "../support/waiting.ts";
 
 let regions: ProtectedFleet;
 let america: RegionInProcess;
@@ -84,9 +84,7 @@ async function failBack(): Promise<void> {
   await regions.settle();
 }
 
-describe("the same webhook in two regions", function () {
-  this.timeout(30_000);
-
+describe("the same webhook in two regions", () => {
   beforeEach(async () => {
     [regions, receiver] = [await ProtectedFleet.open(), await WebhookReceiver.start()];
     ({ america, europe } = regions);

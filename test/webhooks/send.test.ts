@@ -14,8 +14,7 @@ import { callOn } from "../services/access/known-user.ts";
 import { serviceNode, type ServiceNode } from "../services/service-node.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
 
-describe("a webhook's requests", function () {
-  this.timeout(30_000);
+describe("a webhook's requests", () => {
   let node: ServiceNode;
   let receiver: WebhookReceiver;
 

@@ -20,9 +20,7 @@ import { issueNamedLeaf } from "../../support/named-leaf.ts";
 
 const issuer = "https://token.actions.githubusercontent.com";
 
-describe("callers whom others vouch for", function () {
-  this.timeout(60_000);
-
+describe("callers whom others vouch for", () => {
   let whole: WholeNode;
   let privateKey: Awaited<ReturnType<typeof generateKeyPair>>["privateKey"];
   let authority: Authority;

@@ -14,9 +14,7 @@ import { searchAudit } from "../../../src/node/offline/audit-tools.ts";
 import { startWholeNode, type WholeNode } from "../../conformance/one-node-region.ts";
 import { signedRequest } from "../../transport/https/signed-request.ts";
 
-describe("a sign-in that is refused", function () {
-  this.timeout(60_000);
-
+describe("a sign-in that is refused", () => {
   let whole: WholeNode;
   let client: HoldfastClient;
 

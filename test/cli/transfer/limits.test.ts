@@ -37,9 +37,7 @@ const cases: readonly (readonly [file: string, content: () => string, outcome: R
   ],
 ];
 
-describe("a file at its limit", function () {
-  this.timeout(240_000);
-
+describe("a file at its limit", () => {
   let node: DevNode;
   before(async () => (node = await startDevNode()));
   after(() => node[Symbol.asyncDispose]());

@@ -17,9 +17,7 @@ import { transfer } from "../../../src/cli/transfer/plan.ts";
 import { Contents, secretOf } from "../../../src/cli/transfer/secrets.ts";
 import { twoEnds } from "./two-ends.ts";
 
-describe("import and export", function () {
-  this.timeout(120_000);
-
+describe("import and export", () => {
   const { ends, holdfast, file, valueOf, followManual } = twoEnds();
 
   describe("with files", () => {

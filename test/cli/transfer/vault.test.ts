@@ -9,9 +9,7 @@ import { requireProgram } from "../../support/private-server.ts";
 import { startVault, vaultProgram, type TestVault } from "./stores.ts";
 import { twoEnds } from "./two-ends.ts";
 
-describe("import and export", function () {
-  this.timeout(240_000);
-
+describe("import and export", () => {
   const { ends, holdfast, valueOf, followManual } = twoEnds();
 
   describe("with Vault", () => {

@@ -6,9 +6,7 @@ import { nodeUri } from "../../../src/consensus/peers/peer-identity.ts";
 import { n1, n2, n3, n4, refusedWith, regionOfThree, write } from "./membership-steps.ts";
 import { identityOf, RunningRegion, soon } from "../running-region.ts";
 
-describe("a newcomer to a region", function () {
-  this.timeout(60_000);
-
+describe("a newcomer to a region", () => {
   let region: RunningRegion;
 
   afterEach(async () => {

@@ -19,9 +19,7 @@ import {
 } from "./membership-steps.ts";
 import { createNamed, RunningRegion, soon } from "../running-region.ts";
 
-describe("the membership of a region", function () {
-  this.timeout(60_000);
-
+describe("the membership of a region", () => {
   let region: RunningRegion;
 
   afterEach(async () => {

@@ -68,9 +68,7 @@ interface Exchanged {
   readonly replies: number;
 }
 
-describe("the peer port", function () {
-  this.timeout(20_000);
-
+describe("the peer port", () => {
   let region: RunningRegion;
   let target: string;
   let termBefore: number;

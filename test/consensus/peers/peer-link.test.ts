@@ -58,9 +58,7 @@ class Happenings<Item> {
   }
 }
 
-describe("PeerLink", function () {
-  this.timeout(20_000);
-
+describe("PeerLink", () => {
   let authority: PeerAuthority;
   let own: PeerCertificates;
   let theirs: PeerCertificates;

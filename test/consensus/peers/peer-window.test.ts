@@ -7,8 +7,7 @@ import { peerService, peerLimits } from "../../../src/consensus/peers/peer-servi
 import { RunningRegion } from "../running-region.ts";
 
 describe("a peer's connection", () => {
-  it("takes a mebibyte without an answer, once a call has begun on it", async function () {
-    this.timeout(60_000);
+  it("takes a mebibyte without an answer, once a call has begun on it", async () => {
     await using region = await RunningRegion.start();
     const { ca, cert, key } = await region.certificatesOf(nodeId("n2"));
     const tls = { ca, cert, key, checkServerIdentity: () => undefined };

@@ -95,9 +95,7 @@ class Attack {
   }
 }
 
-describe("the snapshot method", function () {
-  this.timeout(5_000);
-
+describe("the snapshot method", () => {
   let region: RunningRegion;
   let target: NodeId;
   let leader: NodeId;

@@ -372,8 +372,7 @@ describe("RaftDriver", () => {
     assert.deepEqual(node.reads, [{ readId: 77, index: 1 }]);
   });
 
-  it("never promises what is not on its disk, whatever comes in whatever order", async function () {
-    this.timeout(60_000);
+  it("never promises what is not on its disk, whatever comes in whatever order", async () => {
     const first = Number(process.env["SEED"] ?? 1);
     let promises = 0;
     for (let seed = first; seed < first + 60; seed += 1) {

@@ -10,6 +10,7 @@ import type { RaftNode } from "../../../src/consensus/runtime/raft-node.ts";
 import { commandAt, nameOf } from "../../storage/example-data.ts";
 import { plain } from "../../storage/plain.ts";
 import { RunningRegion, soon } from "../running-region.ts";
+import { hangMs } from "../../support/waiting.ts";
 
 function refusedWith(code: string): (error: unknown) => boolean {
   return (error) => error instanceof RefusedError && error.refusal.code === code;
@@ -20,9 +21,7 @@ async function names(node: RaftNode): Promise<readonly string[]> {
   return (await node.view.namesByOrder(page)).map(({ name }) => name);
 }
 
-describe("RaftNode", function () {
-  this.timeout(30_000);
-
+describe("RaftNode", () => {
   let region: RunningRegion;
   let place = 1;
 
@@ -288,7 +287,7 @@ describe("RaftNode", function () {
   it("lets its process end once it has stopped", async () => {
     const child = spawn(process.execPath, [join(import.meta.dirname, "short-life.js")], {
       stdio: "inherit",
-      timeout: 15_000,
+      timeout: hangMs,
     });
 
     const [code, signal] = (await once(child, "exit")) as [number | null, string | null];

@@ -82,8 +82,7 @@ describe("RegionClock", () => {
 });
 
 describe("a leader whose clock is 20 days ahead", () => {
-  it("does not move the region's time, and every member warns of it", async function () {
-    this.timeout(60_000);
+  it("does not move the region's time, and every member warns of it", async () => {
     const fast = nodeId("n3");
     await using region = await RunningRegion.start(undefined, undefined, (arranged) => {
       arranged.watch = { ...usualWatch, everyMs: 100 };

@@ -120,9 +120,7 @@ function assertDiverged(error: unknown, says: RegExp): void {
   assert.match(error.message, says);
 }
 
-describe("a region whose nodes compare their states", function () {
-  this.timeout(180_000);
-
+describe("a region whose nodes compare their states", () => {
   it("stops nobody while the states are the same", async () => {
     await using region = await regionThatWatches();
     await createUpTo(region, 2_100);
@@ -163,9 +161,7 @@ describe("a region whose nodes compare their states", function () {
   });
 });
 
-describe("a node that lost what it had told its leader that it has", function () {
-  this.timeout(60_000);
-
+describe("a node that lost what it had told its leader that it has", () => {
   it("stops when it hears of it, and never votes with that data again", async () => {
     await using region = await RunningRegion.start();
     const { id } = await region.leader();
@@ -199,9 +195,7 @@ describe("a node that lost what it had told its leader that it has", function ()
   });
 });
 
-describe("a region that runs out of room", function () {
-  this.timeout(60_000);
-
+describe("a region that runs out of room", () => {
   const plenty: DiskSize = { totalBytes: 1e12, freeBytes: 1e12 };
   const little: DiskSize = { totalBytes: 1e12, freeBytes: 1e6 };
 
@@ -310,9 +304,7 @@ describe("a region that runs out of room", function () {
   });
 });
 
-describe("a region in which a node is without the keys", function () {
-  this.timeout(60_000);
-
+describe("a region in which a node is without the keys", () => {
   it("is led by another that has them, and by nobody else", async () => {
     await using region = await regionThatWatches();
     const { id } = await region.leader();
@@ -329,9 +321,7 @@ describe("a region in which a node is without the keys", function () {
   });
 });
 
-describe("a node that scrubs", function () {
-  this.timeout(60_000);
-
+describe("a node that scrubs", () => {
   it("stops at a damaged table that nobody reads, and names it", async () => {
     await using region = await RunningRegion.start(["n1"]);
     await createSome(region, 50);

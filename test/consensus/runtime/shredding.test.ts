@@ -73,9 +73,7 @@ function withShredding(
   });
 }
 
-describe("Shredding", function () {
-  this.timeout(60_000);
-
+describe("Shredding", () => {
   it("takes a purged value and its data key out of every file of every node", async () => {
     await using region = await withShredding(300);
     const purged = await create(region, "purged");

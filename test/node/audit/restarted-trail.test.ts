@@ -50,9 +50,7 @@ async function verifyAfter(change: Change): Promise<unknown> {
   return await verifyAudit({ kind: "verify_audit", paths: [folder], ...known });
 }
 
-describe("the trail of a node that was stopped, and runs again", function () {
-  this.timeout(60_000);
-
+describe("the trail of a node that was stopped, and runs again", () => {
   it("is whole if nobody touched it", async () => {
     await verifyAfter((lines) => lines);
   });

@@ -14,11 +14,11 @@ import { Shipper, type Destination } from "../../../src/node/audit-shipping/ship
 import { searchAudit, verifyAudit } from "../../../src/node/offline/audit-tools.ts";
 import { reportText } from "../../../src/node/offline/report.ts";
 import { anEvent, home, openTrail, signer } from "../../audit/example-trail.ts";
-import { eventually } from "../../support/server-machine.ts";
 import { SetClock } from "../../support/set-clock.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
 import { startCollector } from "./test-collector.ts";
+import { eventually } from "../../support/waiting.ts";
 
 let folder: TemporaryFolder;
 let directory: string;
@@ -73,8 +73,7 @@ function start(destination: Destination) {
   return { round, clock };
 }
 
-describe("shipping to a collector", function () {
-  this.timeout(60_000);
+describe("shipping to a collector", () => {
   useTrail();
   let server: Awaited<ReturnType<typeof startCollector>>;
   beforeEach(async () => {
@@ -158,8 +157,7 @@ describe("shipping to a collector", function () {
   });
 });
 
-describe("the audit archive", function () {
-  this.timeout(60_000);
+describe("the audit archive", () => {
   useTrail();
   const to = () => join(folder.path, "backups");
   const destination = (region = "us-east-1") =>

@@ -8,13 +8,11 @@ import { originOf } from "../../../src/api/auth/client-address.ts";
 import { openRequest } from "../../../src/base/outbound-http.ts";
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { startWholeNode, untilServing } from "../../conformance/one-node-region.ts";
-import { eventually } from "../../support/server-machine.ts";
+import { eventually, hangMs } from "../../support/waiting.ts";
 
 const trace = (digit: string) => `00-${digit.repeat(32)}-00f067aa0ba902b7-01`;
 
-describe("traceparent", function () {
-  this.timeout(90_000);
-
+describe("traceparent", () => {
   it("is kept only if it is well-formed", () => {
     const kept = (header: string) => originOf("", "", header).traceparent;
     const rest = trace("a").slice(2);
@@ -66,7 +64,7 @@ describe("traceparent", function () {
           headers,
           body: Buffer.from("{}"),
           ca,
-          signal: AbortSignal.timeout(30_000),
+          signal: AbortSignal.timeout(hangMs),
         })
       ).resume();
     }
@@ -78,7 +76,6 @@ describe("traceparent", function () {
     await eventually(
       () => missing().length === 0,
       () => missing().join(),
-      20_000,
     );
     assert.match(log(), /"allowedBy".*"traceparent":"00-2/);
   });

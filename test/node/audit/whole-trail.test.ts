@@ -14,9 +14,7 @@ import { loopbackCertificate } from "../../support/test-certificates.ts";
 
 const canary = "canary-7c1f0b9e";
 
-describe("the trail of a whole node", function () {
-  this.timeout(60_000);
-
+describe("the trail of a whole node", () => {
   let whole: WholeNode;
   let face: Face;
   let folder: string;

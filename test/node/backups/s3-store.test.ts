@@ -24,9 +24,7 @@ import { sessionKey, startLoopbackAws } from "../key-programs/loopback-aws.ts";
 
 const mebibyte = 1024 * 1024;
 
-describe("backups in a real S3-compatible bucket", function () {
-  this.timeout(120_000);
-
+describe("backups in a real S3-compatible bucket", () => {
   let s3: S3Server;
   let stop = (): PromiseLike<void> => Promise.resolve();
   before(async function () {
@@ -138,9 +136,7 @@ describe("backups in a real S3-compatible bucket", function () {
   });
 });
 
-describe("a request to S3", function () {
-  this.timeout(20_000);
-
+describe("a request to S3", () => {
   type Reply = readonly [status: number, body: string];
   const failure = (status: number, code: string): Reply => [
     status,

@@ -23,15 +23,13 @@ import {
 } from "../../storage/backups/backup-bytes.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
-import { until } from "../../system/test-region.ts";
 import { nodeCaller } from "../../../src/services/node-caller.ts";
 import type { BackgroundJob } from "../../../src/services/background-job.ts";
+import { until } from "../../support/waiting.ts";
 
 const hour = 3_600_000;
 
-describe("scheduled backups", function () {
-  this.timeout(30_000);
-
+describe("scheduled backups", () => {
   let folder: TemporaryFolder;
   let first: ServiceNode;
   let fatal: unknown[];

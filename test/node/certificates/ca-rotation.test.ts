@@ -11,8 +11,8 @@ import { certificatesIn, isFromBundle } from "../../../src/crypto/certificate-te
 import { post, trustingNodesOf } from "../../../src/node/discovery/region-port.ts";
 import { runHoldfast } from "../../cli/run-holdfast.ts";
 import { RunningNode } from "../../health/running-site.ts";
-import { eventually } from "../../support/server-machine.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
+import { eventually } from "../../support/waiting.ts";
 
 const tlsFile = ({ dataDir }: RunningNode, name: string) =>
   readFileSync(join(dataDir, "tls", `${name}.pem`), "utf8");
@@ -27,9 +27,7 @@ function assertOnlyCa(ca: string, ...nodes: readonly RunningNode[]): void {
   }
 }
 
-describe("a rotation of the region's CA", function () {
-  this.timeout(180_000);
-
+describe("a rotation of the region's CA", () => {
   let folder: TemporaryFolder;
   let first: RunningNode, second: RunningNode, third: RunningNode, europe: RunningNode;
   const nodes: RunningNode[] = [];
@@ -162,7 +160,6 @@ describe("a rotation of the region's CA", function () {
     await eventually(
       () => open.destroyed && late.destroyed,
       () => "still connected",
-      30_000,
     );
     await Promise.all(loads.map((stop) => stop()));
     await assert.rejects(callEurope(), /region_unknown/);

@@ -51,9 +51,7 @@ function peerLeaf({ authority }: Issuer, node: string): Promise<PemPair> {
   return issuePeerLeaf(authority, { clusterId, region, nodeId: node });
 }
 
-describe("certificates that are replaced while the node runs", function () {
-  this.timeout(20_000);
-
+describe("certificates that are replaced while the node runs", () => {
   let old: Issuer;
   let next: Issuer;
   let folders: readonly TemporaryFolder[];

@@ -16,9 +16,7 @@ import { writeConfiguration } from "../../conformance/one-node-region.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
 import { loopbackCertificate, type TestCertificate } from "../../support/test-certificates.ts";
 
-describe("the doctor's checks of a node", function () {
-  this.timeout(120_000);
-
+describe("the doctor's checks of a node", () => {
   let folder: TemporaryFolder;
   let file: string;
   let tls: TestCertificate;

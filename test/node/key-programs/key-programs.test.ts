@@ -17,7 +17,7 @@ import { loadConfiguration } from "../../../src/node/config/config.ts";
 
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { untilServing, writeConfiguration } from "../../conformance/one-node-region.ts";
-import { installedFromTarball, installTimeoutMs } from "../../support/installed-package.ts";
+import { installedFromTarball } from "../../support/installed-package.ts";
 import { freePort, requireProgram, startServer } from "../../support/private-server.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
 import { loopbackCertificate } from "../../support/test-certificates.ts";
@@ -26,16 +26,13 @@ import { awsKey, keyArn, startLoopbackAws, type LoopbackAws } from "./loopback-a
 type Environment = Readonly<Record<string, string>>;
 type Program = readonly [string, ...string[]];
 
-describe("the key programs of the installed package", function () {
-  this.timeout(120_000);
-
+describe("the key programs of the installed package", () => {
   const key = randomBytes(32);
   const opened: AsyncDisposable[] = [];
   let bin: string;
   let folder: string;
 
-  before(async function () {
-    this.timeout(installTimeoutMs);
+  before(async () => {
     ({ bin } = await installedFromTarball());
     const temporary = await temporaryFolder();
     opened.push(temporary);

@@ -1,7 +1,7 @@
 import { describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { eventLoopDelay } from "../../../src/node/metrics.ts";
-import { until } from "../../system/test-region.ts";
+import { until } from "../../support/waiting.ts";
 
 describe("the delay of the event loop", () => {
   it("is as long as something held it up, for every reader, until its window ends", async () => {
@@ -18,5 +18,5 @@ describe("the delay of the event loop", () => {
     assert.equal(second, first);
     await until("the delay has left the window", async () => (await worst()) < 1.9);
     figure.stop();
-  }).timeout(30_000);
+  });
 });

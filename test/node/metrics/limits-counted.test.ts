@@ -383,9 +383,7 @@ const causes: Readonly<Record<Exclude<LimitName, OfPeers>, Cause>> = {
   webhooks: refused("too_many_webhooks", { limit: 20 }),
 };
 
-describeOverServers("the counters of limits", function () {
-  this.timeout(20_000);
-
+describeOverServers("the counters of limits", () => {
   for (const limit of limitNames) {
     if (limit === "peer_message_bytes") continue;
     it(`counts ${limit}`, async () => {

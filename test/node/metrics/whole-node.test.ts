@@ -7,12 +7,10 @@ import { after, before, describe, it } from "mocha";
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { startWholeNode, untilServing, type WholeNode } from "../../conformance/one-node-region.ts";
 import { HoldfastClient } from "../../../src/client/client.ts";
-import { eventually } from "../../support/server-machine.ts";
 import type { Face } from "../../conformance/aws-answer.ts";
+import { eventually } from "../../support/waiting.ts";
 
-describe("the metrics of a whole node", function () {
-  this.timeout(60_000);
-
+describe("the metrics of a whole node", () => {
   let whole: WholeNode;
   let face: Face;
   let page: string;

@@ -45,9 +45,7 @@ function sessionKeyOf({ group }: RegionInProcess): string | undefined {
   return readRecord(group.view, recordTables.sessionKey, "shared")?.id;
 }
 
-describe("a region under new keys", function () {
-  this.timeout(60_000);
-
+describe("a region under new keys", () => {
   let regions: ProtectedFleet;
   const restore = (kept = regions.america.keep()) =>
     underNewKeys(regions.fleet, regions.america, kept);

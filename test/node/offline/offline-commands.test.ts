@@ -105,9 +105,7 @@ function forceCluster(order: ForceNewClusterOrder): ReturnType<typeof forceAloud
   return forceAloud(order, () => undefined);
 }
 
-describe("verifying a backup", function () {
-  this.timeout(20_000);
-
+describe("verifying a backup", () => {
   it("tells what is in it, but no names, and leaves nothing behind", async () => {
     await using place = await someNode();
     mkdirSync(place.path("scratch"));
@@ -173,9 +171,7 @@ describe("verifying a backup", function () {
   });
 });
 
-describe("restoring a backup", function () {
-  this.timeout(20_000);
-
+describe("restoring a backup", () => {
   it("makes a new cluster of one node, which opens every value with the old root key", async () => {
     await using place = await someNode();
     const dataDir = place.path("new");
@@ -264,9 +260,7 @@ describe("restoring a backup", function () {
   }
 });
 
-describe("forcing a new cluster", function () {
-  this.timeout(20_000);
-
+describe("forcing a new cluster", () => {
   it("compares the survivors, and takes none that holds less than another", async () => {
     await using place = await someNode();
     await writeNode(place.path("behind"), place.rootKey);
@@ -331,9 +325,7 @@ describe("forcing a new cluster", function () {
   });
 });
 
-describe("the command line for what is at rest", function () {
-  this.timeout(60_000);
-
+describe("the command line for what is at rest", () => {
   it("verifies, restores, inspects and forces, with exit codes for scripts", async () => {
     await using place = await someNode();
     const { backup, path } = place;

@@ -8,9 +8,7 @@ import { scriptOf } from "./script.ts";
 
 const seeds = new Set([5, 7, 11, 14, 15, 104, ...mutants.map(({ seed }) => seed)]);
 
-describe("a workload with disasters, and the same one without", function () {
-  this.timeout(120_000);
-
+describe("a workload with disasters, and the same one without", () => {
   it("differ only by listed losses, and use every kind of stored state", async () => {
     const used = new Set<string>();
     for (const seed of seeds) {

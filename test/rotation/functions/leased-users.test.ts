@@ -9,10 +9,10 @@ import { postgres } from "../../../src/rotation/engines/postgres.ts";
 import { inOwnProcess } from "../../../src/rotation/engines/target-process.ts";
 import type { Login } from "../../../src/rotation/functions/login.ts";
 import type { LeasedUser, LeasedUsers } from "../../../src/rotation/strategies/leased-users.ts";
-import { eventually } from "../../support/server-machine.ts";
 import { mariadbServer, mysqlServer, type MariadbServer } from "../../support/mariadb-server.ts";
 import { pgbouncerServer } from "../../support/pgbouncer-server.ts";
 import { postgresServer, type PostgresServer } from "../../support/postgres-server.ts";
+import { eventually } from "../../support/waiting.ts";
 
 type Sql = (...statements: readonly string[]) => Promise<readonly string[]>;
 
@@ -148,8 +148,7 @@ for (const [release, attribute] of [
   ["Debian's", "CREATEROLE"],
   ["the newest", "CREATEROLE"],
 ] as const) {
-  describe(`leased users of ${release} PostgreSQL, managed with ${attribute}`, function () {
-    this.timeout(60_000);
+  describe(`leased users of ${release} PostgreSQL, managed with ${attribute}`, () => {
     let direct: PostgresServer;
     before(async function () {
       server = direct = await postgresServer(this, release);
@@ -269,8 +268,7 @@ for (const [title, start] of [
   ["MariaDB", mariadbServer],
   ["MySQL", mysqlServer],
 ] as const) {
-  describe(`leased users of ${title}`, function () {
-    this.timeout(120_000);
+  describe(`leased users of ${title}`, () => {
     before(async function () {
       server = await start(this);
     });

@@ -7,7 +7,6 @@ import { RotatedSecret, type Credential } from "./rotated-secret.ts";
 
 let server: MariadbServer;
 before(async function () {
-  this.timeout(30_000);
   server = await mariadbServer(this);
   await as(server.superuser, "CREATE DATABASE shop", "CREATE TABLE shop.orders (id int)");
 });

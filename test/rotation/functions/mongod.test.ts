@@ -6,7 +6,6 @@ import { RotatedSecret, type Credential } from "./rotated-secret.ts";
 
 let server: MongodServer;
 before(async function () {
-  this.timeout(60_000);
   server = await mongodServer(this);
 });
 // There is none where the tests were skipped.
@@ -144,7 +143,6 @@ describe("a user of a real MongoDB", () => {
   });
 
   it("of a replica set is changed at the primary when the secret names a secondary", async function () {
-    this.timeout(120_000);
     await using set = await mongodReplicaSet(this);
     await set.as(set.superuser, {
       createUser: "app",

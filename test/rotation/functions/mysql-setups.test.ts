@@ -78,9 +78,7 @@ async function assertAlike(): Promise<void> {
 }
 
 for (const engine of ["mariadb", "mysql"] as const) {
-  describe(`a real ${engine} server`, function () {
-    this.timeout(120_000);
-
+  describe(`a real ${engine} server`, () => {
     before(async function () {
       server = await (engine === "mysql" ? mysqlServer : mariadbServer)(this);
       await admin(

@@ -6,15 +6,13 @@ import type { HostRules } from "../../../src/services/outbound-hosts.ts";
 import { serviceNode, token } from "../../services/service-node.ts";
 import { MemorySecrets } from "../../support/memory-secrets.ts";
 import { oauthProvider, type OAuthProvider } from "../../support/oauth-provider.ts";
-import { until } from "../../system/test-region.ts";
 import { points, RotatingNode, ScriptedTarget, watched, type Point } from "../scripted-rotation.ts";
+import { until } from "../../support/waiting.ts";
 
 const onLoopback: HostRules = { plainOnLoopback: false, hosts: ["127.0.0.1"] };
 const rotationLambdaArn = "oauth-refresh-token";
 
-describe("an OAuth refresh token", function () {
-  this.timeout(60_000);
-
+describe("an OAuth refresh token", () => {
   let provider: OAuthProvider;
   before(async () => {
     provider = await oauthProvider();

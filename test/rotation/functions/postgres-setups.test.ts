@@ -47,8 +47,7 @@ async function logInThrough(
 }
 
 for (const release of ["Debian's", "the newest"] as const) {
-  describe(`${release} PostgreSQL`, function () {
-    this.timeout(60_000);
+  describe(`${release} PostgreSQL`, () => {
     servePostgres(release);
 
     for (const setting of ["default_transaction_read_only = on", "role = pg_monitor"]) {

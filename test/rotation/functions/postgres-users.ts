@@ -14,7 +14,6 @@ export let server: PostgresServer;
 /** Gives the tests of the file that calls it a server of their own. */
 export function servePostgres(release?: PostgresRelease): void {
   before(async function () {
-    this.timeout(60_000);
     server = await postgresServer(this, release);
   });
   // There is none where the tests were skipped.

@@ -5,8 +5,8 @@ import { afterEach, describe, it, type Context } from "mocha";
 import { createClient } from "redis";
 import { freePort } from "../../support/private-server.ts";
 import { redisServer, type RedisServer } from "../../support/redis-server.ts";
-import { until } from "../../system/test-region.ts";
 import { RotatedSecret, type Credential } from "./rotated-secret.ts";
+import { until } from "../../support/waiting.ts";
 
 const app = { username: "app", password: "first" };
 const superuser = { username: "default", password: "root" };
@@ -67,9 +67,7 @@ function secretAt(
   return secret;
 }
 
-describe("a Redis deployment", function () {
-  this.timeout(60_000);
-
+describe("a Redis deployment", () => {
   afterEach(async () => {
     for (const server of started.splice(0)) await server[Symbol.asyncDispose]();
   });

@@ -30,5 +30,5 @@ describe("the process of a rotation target", () => {
     } finally {
       child.kill("SIGKILL");
     }
-  }).timeout(120_000);
+  });
 });

@@ -54,9 +54,7 @@ async function isAllowed(region: Region, callers: readonly Principal[], call: Ca
   return false;
 }
 
-describe("ListSecretAccess", function () {
-  this.timeout(115_000);
-
+describe("ListSecretAccess", () => {
   it("agrees with the real calls under generated policies", async () => {
     const chance = new Chance(1, 0);
     const counts = { outright: 0, conditional: 0, unlisted: 0, onlyThroughRoles: 0 };

@@ -10,7 +10,6 @@ import type { ServiceDeps } from "../../../src/services/deps.ts";
 import { startCensus } from "../../../src/services/usage/count-secrets.ts";
 import { MemberQueries } from "../../../src/services/reports/member-queries.ts";
 import { readRecord, recordTables } from "../../../src/storage/codecs/record-table.ts";
-import { until } from "../../system/test-region.ts";
 import { announceAll } from "../announced-members.ts";
 import { actingAs, addRole } from "../access/known-role.ts";
 import { addUser } from "../access/known-user.ts";
@@ -23,6 +22,7 @@ import {
   type ServiceNode,
 } from "../service-node.ts";
 import { type CallBatch, UsageTally } from "../../../src/services/usage/call-counts.ts";
+import { until } from "../../support/waiting.ts";
 
 const n1 = nodeId("n1");
 const allow = (Action: string) => ({ statements: [{ Effect: "Allow", Action, Resource: "*" }] });

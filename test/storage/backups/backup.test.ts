@@ -110,7 +110,7 @@ describe("a backup file", () => {
       }
     }
     assert.ok(flips > 2_500, `${flips} flips`);
-  }).timeout(20_000);
+  });
 
   it("is refused wherever it is cut off, and with anything behind it", async () => {
     const bytes = await bytesOfBackup(sourceOf(fewRows));
@@ -138,7 +138,7 @@ describe("a backup file", () => {
       fc.asyncProperty(altered, (other) => refuses(other)),
       { seed: 1, numRuns: 3_000 },
     );
-  }).timeout(20_000);
+  });
 
   it("is not what any bytes are", async () => {
     await fc.assert(

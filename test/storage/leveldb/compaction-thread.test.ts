@@ -15,8 +15,7 @@ async function prioritiesAfterWrites(ownThreads = 0): Promise<readonly number[]>
   return JSON.parse(stdout) as number[];
 }
 
-describe("the thread of LevelDB's compactions", function () {
-  this.timeout(60_000);
+describe("the thread of LevelDB's compactions", () => {
   const usual = getPriority();
 
   before(function () {

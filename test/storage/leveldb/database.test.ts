@@ -50,8 +50,7 @@ async function newDatabase(): Promise<{ readonly database: Database } & AsyncDis
 }
 
 describe("openDatabase", () => {
-  it("reads what was written last, whatever views were open meanwhile", async function () {
-    this.timeout(180_000);
+  it("reads what was written last, whatever views were open meanwhile", async () => {
     await using opened = await newDatabase();
     const { database } = opened;
     // Large rows, so that files end between versions of one, and enough of them for three levels.

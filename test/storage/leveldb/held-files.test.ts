@@ -10,8 +10,7 @@ import { folderInMemory, type TemporaryFolder } from "../../support/temporary-fo
 
 const descriptors = "/proc/self/fd";
 
-describe("HeldFiles", function () {
-  this.timeout(60_000);
+describe("HeldFiles", () => {
   let folder: TemporaryFolder;
   let files: HeldFiles;
 

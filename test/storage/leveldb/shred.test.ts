@@ -39,9 +39,7 @@ async function fill(
   return values;
 }
 
-describe("Database.shred", function () {
-  this.timeout(60_000);
-
+describe("Database.shred", () => {
   for (const [where, before, after] of [
     ["are in the write buffer yet", 0, 0],
     ["went deeper than what came later", 0, 10_000],

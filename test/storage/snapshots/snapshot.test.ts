@@ -104,9 +104,7 @@ describe("packRows", () => {
   });
 });
 
-describe("a snapshot in storage", function () {
-  this.timeout(20_000);
-
+describe("a snapshot in storage", () => {
   it("is the same state on the other side, and the log goes on after it", async () => {
     await using folder = await folderInMemory();
     const [one, other] = [join(folder.path, "one"), join(folder.path, "other")];

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { HoldfastClient } from "../../../src/client/client.ts";
 import { startWholeNode, type WholeNode } from "../../conformance/one-node-region.ts";
-import { until } from "../../system/test-region.ts";
 import { requestConsole, type ConsoleRequest } from "./console-request.ts";
+import { until } from "../../support/waiting.ts";
 
 describe("the console's transport", () => {
   let node: WholeNode;

@@ -269,10 +269,12 @@ describeOverServers("unary", (server) => {
       });
       using client = plainClient(region);
 
+      const sentAt = systemClock.monotonicMs();
       await client.get({ secretId: "db" }, bearer, asked);
+      const tookMs = systemClock.monotonicMs() - sentAt;
 
       const [leftMs = 0] = left;
-      assert.ok(leftMs > most - 2_000 && leftMs <= most, `${leftMs} ms were left`);
+      assert.ok(leftMs >= most - tookMs && leftMs <= most, `${leftMs} ms were left`);
     });
   }
 
@@ -288,7 +290,7 @@ describeOverServers("unary", (server) => {
 
     assert.equal(exitCode, 1);
     assert.match(Buffer.concat(written).toString(), /InvariantViolation: terms never go back/);
-  }).timeout(30_000);
+  });
 });
 
 /** Loads proto/ by itself, as somebody who has nothing but the contract would. */

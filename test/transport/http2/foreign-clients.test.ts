@@ -26,9 +26,7 @@ const secretOfLength: FakeCall = (_operation, _caller, { secretId }: { secretId?
   return Promise.resolve({ name: secretId, secretString: "é".repeat(length) });
 };
 
-describeOverServers("clients of other makes", function () {
-  this.timeout(60_000);
-
+describeOverServers("clients of other makes", () => {
   it("grpcurl: reads values long and short, and is refused with details", async function () {
     const grpcurl = programInPath(this, "grpcurl", {
       install: "micromamba create -y -p FOLDER -c conda-forge grpcurl, and have FOLDER/bin in PATH",

@@ -178,5 +178,5 @@ describe("frames that nobody should send", () => {
     await fillUp(end);
 
     assert.match(end.ending, /^stream (?:21|23): 11$/);
-  }).timeout(30_000);
+  });
 });

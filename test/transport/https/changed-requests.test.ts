@@ -29,7 +29,7 @@ describe("awsGateway, on a request that was changed on its way", () => {
 
     assert.deepEqual(endpoint.calls, []);
     assert.equal(parseAnswer(await endpoint.send(wireBytes(original))).http, 200);
-  }).timeout(60_000);
+  });
 });
 
 type Mutant = readonly [what: string, request: RawRequest];

@@ -50,9 +50,7 @@ async function assertFails(call: Promise<unknown>, expected: RegExp): Promise<vo
   });
 }
 
-describe("the IAM API", function () {
-  this.timeout(60_000);
-
+describe("the IAM API", () => {
   before(async () => {
     node = await startAwsNode();
     ({ whole, admin: client } = node);

@@ -6,8 +6,7 @@ import { policyText } from "../../access/example-policy.ts";
 import { CallerMaker } from "../../api/made-callers.ts";
 import { startAwsNode, type AwsNode } from "./aws-clients.ts";
 
-describe("the KMS API", function () {
-  this.timeout(120_000);
+describe("the KMS API", () => {
   let node: AwsNode;
   let kms: KMS;
 

@@ -8,6 +8,7 @@ import { describe, it } from "mocha";
 import type { NodeHealth } from "../../../src/transport/https/monitoring.ts";
 import { signedRequest, wireBytes } from "./signed-request.ts";
 import { healthy, openEndpoint, parseAnswer, type TestEndpoint } from "./test-endpoint.ts";
+import { hangMs } from "../../support/waiting.ts";
 
 const health = get("/healthz");
 
@@ -59,7 +60,6 @@ describe("listenHttps", () => {
   it("queues 800 clients that connect while its event loop is busy", async function () {
     const isLinux = process.platform === "linux";
     if (!isLinux || Number(readFileSync("/proc/sys/net/core/somaxconn", "utf8")) < 800) this.skip();
-    this.timeout(60_000);
     await using endpoint = await openEndpoint();
     const clients = `
       let left = 800;
@@ -68,7 +68,7 @@ describe("listenHttps", () => {
       }`;
 
     // Synchronous, so that this process accepts nothing meanwhile.
-    const { status } = spawnSync(process.execPath, ["-e", clients], { timeout: 20_000 });
+    const { status } = spawnSync(process.execPath, ["-e", clients], { timeout: hangMs });
 
     assert.equal(status, 0);
   });

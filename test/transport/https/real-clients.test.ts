@@ -55,9 +55,7 @@ print(json.dumps({
 }))
 `;
 
-describe("clients that work against AWS", function () {
-  this.timeout(120_000);
-
+describe("clients that work against AWS", () => {
   let whole: WholeNode;
   let client: HoldfastClient;
 

@@ -96,9 +96,7 @@ function recordOf({ $metadata }: { $metadata: { requestId?: string } }): AuditEv
   return JSON.parse(line ?? "") as AuditEvent;
 }
 
-describe("STS", function () {
-  this.timeout(120_000);
-
+describe("STS", () => {
   before(async () => {
     node = await startAwsNode();
     signingKeys = await generateKeyPair("ES256");

@@ -6,9 +6,7 @@ import { comparePredictions } from "./compare-predictions.ts";
 import { credentialKinds } from "./credentials.ts";
 import { seekEscalation } from "./seek-escalation.ts";
 
-describe("authorization under random policies", function () {
-  this.timeout(115_000);
-
+describe("authorization under random policies", () => {
   it("is predicted by TestAccess and CheckPermissions, for every kind of credential", async () => {
     const kinds = Object.keys(credentialKinds);
     const casesEach = 600;
