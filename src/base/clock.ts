@@ -21,9 +21,10 @@ export function sharedMonotonicMs(): number {
   return Number(process.hrtime.bigint() / 1_000_000n);
 }
 
-// A cancellable timer.
-
 /** Calls `callback` after `ms` milliseconds. Returns a function that cancels the timer. */
+export type Later = (ms: number, callback: () => void) => () => void;
+
+/** The timer of the system clock. */
 export function later(ms: number, callback: () => void): () => void {
   const timer = setTimeout(callback, ms);
   return () => {

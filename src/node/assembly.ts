@@ -1,6 +1,6 @@
 // Builds a node from its configuration, from the bottom up: Raft and its storage, the audit trail,
 // the keyring, services, background jobs, listeners. It closes in the opposite order.
-import { systemClock, later, type Clock } from "../base/clock.ts";
+import type { Clock, Later } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { ForwardedResponse, ReceivedRequest, WaitOptions } from "../consensus/raft-group.ts";
@@ -54,17 +54,24 @@ import { leaseHandlers, leaseMetrics } from "../leases/handlers.ts";
 import { Leases } from "../leases/leases.ts";
 import { leaseEngine } from "../leases/superuser.ts";
 
-/** What every component is given. */
-export interface NodeContext {
-  readonly configuration: Configuration;
+/** What a node takes from the process that runs it. */
+export interface NodeHost {
   readonly log: Log;
   readonly clock: Clock;
+  /** Schedules background work. Raft's ticks and socket timeouts use the system's timers. */
+  readonly later: Later;
+  /** Called once if the running node must stop. */
+  readonly onFatal: (error: unknown) => void;
+  readonly serveDiscovery?: RegionsDeps["serveDiscovery"];
+}
+
+/** What every component is given. */
+export interface NodeContext extends NodeHost {
+  readonly configuration: Configuration;
   readonly certificates: NodeCertificates;
   readonly metrics: NodeMetrics;
-  readonly onFatal: (error: unknown) => void;
   /** Every background job adds itself. */
   readonly jobs: BackgroundJob[];
-  readonly serveDiscovery?: RegionsDeps["serveDiscovery"];
 }
 
 /** A node's components, apart from its listeners. */
@@ -102,16 +109,12 @@ export interface RunningNode {
 /**
  * Starts a node. Throws `ConfigurationError`, `UnsealKeyFileError`, `CorruptionError`,
  * `IdentityMismatchError`, or a system error if an address is in use.
- *
- * `onFatal` is called once if the running node must stop.
  */
 export async function startNode(
   configuration: Configuration,
-  log: Log,
-  onFatal: (error: unknown) => void,
-  serveDiscovery?: RegionsDeps["serveDiscovery"],
+  host: NodeHost,
 ): Promise<RunningNode> {
-  const clock = systemClock;
+  const { log, clock } = host;
   checkKeyFiles(configuration);
   const { account, administratorFile } = configuration;
   const administrator = administratorCredentials(
@@ -122,16 +125,8 @@ export async function startNode(
   const certificates = nodeCertificates(configuration, { log, clock });
   requirePeerIdentity(configuration, certificates.peer);
   const metrics = new NodeMetrics();
-  const context: NodeContext = {
-    configuration,
-    log,
-    clock,
-    certificates,
-    metrics,
-    onFatal,
-    jobs: [],
-  };
-  const components = await startComponents({ ...context, serveDiscovery });
+  const context: NodeContext = { ...host, configuration, certificates, metrics, jobs: [] };
+  const components = await startComponents(context);
   loadPendingUsage(context, components.services.callCounts);
   const { nodeId } = configuration;
   const stopSampling = addNodeMetrics(metrics, { ...components, certificates, clock, nodeId });
@@ -186,7 +181,7 @@ async function closeJobs(components: Components): Promise<void> {
 }
 
 async function startComponents(context: NodeContext): Promise<Components> {
-  const { configuration, log, onFatal, jobs } = context;
+  const { configuration, log, clock, later, onFatal, jobs } = context;
   const { nodeId, firstStartFile: bootstrapFile } = configuration;
   // eslint-disable-next-line prefer-const -- the callbacks below may come before it is there
   let running: Components | undefined;
@@ -226,7 +221,7 @@ async function startComponents(context: NodeContext): Promise<Components> {
   const certificates = context.certificates.peer;
   const regions = nodeRegions({ ...context, certificates, services, health });
   const caller = (options: WaitOptions): Caller => nodeCaller(services, nodeId, options);
-  const jobDeps = { services, caller, later, onFatal, jobs };
+  const jobDeps = { services, caller, clock, later, onFatal, jobs };
   const calls = callsOf(configuration, jobDeps, { regions, health });
   running = {
     node,

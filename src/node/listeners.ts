@@ -6,7 +6,6 @@ import { ClientCertificates } from "../api/auth/client-certificates.ts";
 import { regionCredentials, type CredentialStore } from "../api/auth/credentials.ts";
 import { LoginThrottle } from "../api/auth/login-throttle.ts";
 import { Pipeline } from "../api/pipeline.ts";
-import { later } from "../base/clock.ts";
 import { systemEntropy as entropy } from "../base/entropy.ts";
 import { RateLimits } from "../services/rate-limits.ts";
 import { WatchService } from "../services/watch/watch-secrets.ts";
@@ -32,7 +31,7 @@ export async function openListeners(
   deps: NodeDeps,
   administrator: CredentialStore,
 ): Promise<Listeners> {
-  const { configuration, log, clock, metrics } = deps;
+  const { configuration, log, clock, later, metrics } = deps;
   const { nodeId, region, listen, hostNames } = configuration;
   const watches = new WatchService({
     group: deps.node,

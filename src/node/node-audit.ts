@@ -8,7 +8,7 @@ import { serviceEvent, type ServiceEventDeps } from "../audit/audit-event.ts";
 import { streamSink } from "../audit/audit-sinks.ts";
 import { openTrailFolder } from "../audit/trail-writer.ts";
 import type { TrailSigner } from "../audit/trail-signature.ts";
-import { later, type Clock } from "../base/clock.ts";
+import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
 import { maxFileBytes, readTextFile } from "../base/text-file.ts";
 import { certificatesIn } from "../crypto/certificate-text.ts";
@@ -52,7 +52,7 @@ interface AuditedNode {
   readonly view: Pick<StateView, "keyring" | "configuration">;
 }
 
-interface NodeAuditDeps extends Omit<JobDeps, "later"> {
+interface NodeAuditDeps extends JobDeps {
   readonly configuration: Configuration;
   readonly certificates: Pick<NodeCertificates, "server" | "peer">;
   readonly log: Log;
@@ -141,7 +141,7 @@ async function openTrail(
       fileBytes: audit.fileMiB * mebibyte,
       keptBytes: audit.keptMiB * mebibyte,
       sinks: audit.stdout ? [warnOfDrops(streamSink(process.stdout), "stdout", deps)] : [],
-      later,
+      later: deps.later,
       onFileChanged: (error) => {
         log.error("The open audit file changed: the trail continues in a new file", { error });
       },
@@ -177,7 +177,7 @@ function startShippers(deps: NodeAuditDeps, home: ServiceEventDeps, trail: Audit
     address && collector(address, home),
     audit.archive && archive({ ...inherited, ...audit.archive }, region, trail.head.chainId),
   ];
-  const shared = { ...home, ...deps, later, trail, directory: directoryOf(deps.configuration) };
+  const shared = { ...home, ...deps, trail, directory: directoryOf(deps.configuration) };
   return destinations.flatMap((each) => (each === undefined ? [] : new Shipper(shared, each)));
 }
 

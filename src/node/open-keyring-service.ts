@@ -1,7 +1,7 @@
 // Builds the node's keyring service from its configuration: the sources of the unseal key, and the
 // socket on which the operator can supply one.
 import { dirname } from "node:path";
-import { later, type Clock } from "../base/clock.ts";
+import type { Clock, Later } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { revokeGroupAccess } from "../base/private-file.ts";
 import { nodeSocketOf, type NodeOrder } from "../contract/local/node-order.ts";
@@ -23,6 +23,7 @@ export interface KeyringServiceSetting {
   readonly group: RaftGroup;
   readonly log: Log;
   readonly clock: Clock;
+  readonly later: Later;
   readonly onFatal: (error: unknown) => void;
   /** Called after an operator command, which may have sealed or unsealed the node. */
   readonly onOrder: (order: NodeOrder["kind"], outcome: "done" | "refused") => void;
@@ -44,7 +45,7 @@ export function checkKeyFiles({ unseal }: Configuration): void {
 export async function openKeyringService(
   deps: KeyringServiceSetting,
 ): Promise<OpenedKeyringService> {
-  const { configuration, group, log, clock, onFatal, onOrder } = deps;
+  const { configuration, group, log, clock, later, onFatal, onOrder } = deps;
   const { clusterId, region, nodeId, dataDir, operatorSocket } = configuration;
   const shared = {
     group,

@@ -1,7 +1,6 @@
 // Assembles a node's cross-region components: outgoing replication, the listener on the region
 // port, and the handlers of the region management operations.
 import { parseAddress, type Configuration } from "./config/config.ts";
-import { later } from "../base/clock.ts";
 import type { PeerCertificates } from "../consensus/peers/peer-identity.ts";
 import type { ReportedFinding } from "../generated/record-types.ts";
 import type { LinkedRegions } from "../health/leader-checks.ts";
@@ -30,14 +29,13 @@ import { RegionCaller } from "../transport/regions/region-caller.ts";
 import type { BackgroundJob, JobDeps } from "../services/background-job.ts";
 import { requireNotOnHold } from "../storage/recovery-hold.ts";
 
-export interface RegionsDeps extends Pick<JobDeps, "jobs"> {
+export interface RegionsDeps extends JobDeps {
   readonly configuration: Configuration;
   readonly certificates: PeerCertificates;
   readonly services: ServiceDeps;
   readonly health: RegionServiceDeps["health"];
   readonly log: Log;
   readonly metrics: Pick<NodeMetrics, "countLimit">;
-  readonly onFatal: (error: unknown) => void;
   /** Set by `holdfast server auto`. Returns undefined for a call that is not its own. */
   readonly serveDiscovery?:
     | ((services: ServiceDeps, received: LinkCallReceived) => Promise<Uint8Array> | undefined)
@@ -67,18 +65,18 @@ export interface NodeRegions extends LinkedRegions {
 const announceMs = 5_000;
 
 export function nodeRegions(deps: RegionsDeps): NodeRegions {
-  const { configuration, certificates, services, log, metrics, onFatal } = deps;
+  const { configuration, certificates, services, log, metrics, clock, later, onFatal } = deps;
   const { nodeId, listen, advertise } = configuration;
   const regionCaller = new RegionCaller(certificates);
   const wire = unlessOnHold(regionCaller, services);
   const service = regionService(deps);
-  const linkDeps = { service, wire, later, onFatal };
+  const linkDeps = { service, wire, clock, later, onFatal };
   const troubleWith = (region: string): string | undefined => links.errorOf(region);
   const protection = new RegionProtection({ ...linkDeps, troubleWith, jobs: deps.jobs });
   const links = new RegionLinks({ ...linkDeps, onRound: protection.poll.bind(protection) });
   const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
     wire.ask(ticket, "join", request);
-  const caRotation = new CaRotation({ ...deps, caller: service.caller, wire, later });
+  const caRotation = new CaRotation({ ...deps, caller: service.caller, wire });
   let announcement: BackgroundJob | undefined;
   let closeListener = (): Promise<void> => Promise.resolve();
 
@@ -114,16 +112,13 @@ export function nodeRegions(deps: RegionsDeps): NodeRegions {
       });
       closeListener = listener.close;
       announcement = startAnnouncing({
-        jobs: deps.jobs,
-        services,
+        ...deps,
         node: nodeId,
         address: advertise?.region ?? listen.region,
         send: (announcement) => {
           const deadlineMs = services.clock.monotonicMs() + announceMs;
           return dispatcher.call("AnnounceListener", service.caller({ deadlineMs }), announcement);
         },
-        later,
-        onFatal,
       });
 
       links.poll();

@@ -1,6 +1,6 @@
 // The one runner of a node's background work. A job runs one round at a time, and each round says
 // when the next is due.
-import { systemClock } from "../base/clock.ts";
+import { systemClock, type Clock, type Later } from "../base/clock.ts";
 import type { EpochMs } from "../base/ids.ts";
 import { RefusedError } from "../contract/errors/errors.ts";
 import { type ServiceDeps, requireKeyring } from "./deps.ts";
@@ -10,8 +10,9 @@ import type { Caller } from "./authorization/caller.ts";
 import type { OperationCall } from "./operation-call.ts";
 
 export interface JobDeps {
-  /** Calls back after so many milliseconds, and returns how to cancel that. */
-  readonly later: (ms: number, callback: () => void) => () => void;
+  readonly later: Later;
+  /** For the times in the job's status. Default: the system's. */
+  readonly clock?: Clock | undefined;
   /** Called for an error of a round, unless it is a `RefusedError`. */
   readonly onFatal: (error: unknown) => void;
   /** The node's list of jobs, which the job joins. */
@@ -187,7 +188,7 @@ export class BackgroundJob {
   }
 
   #recordOutcome(): void {
-    const [outcome, now] = [this.#outcome, systemClock.now()];
+    const [outcome, now] = [this.#outcome, (this.#deps.clock ?? systemClock).now()];
     this.#outcome = undefined;
     if (outcome === "idle") return;
     const last = outcome

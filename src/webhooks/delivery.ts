@@ -15,17 +15,16 @@ import { findConditions } from "./conditions.ts";
 import { allWebhooks, webhookNames } from "./registry.ts";
 import { Sender, type SenderDeps } from "./sender.ts";
 import { BackgroundJob, type JobDeps } from "../services/background-job.ts";
-import { later } from "../base/clock.ts";
+import type { Clock } from "../base/clock.ts";
 import { isOnHold } from "../storage/recovery-hold.ts";
 
-export interface DeliveryDeps
-  extends Pick<SenderDeps, "services" | "log" | "wire">, Pick<JobDeps, "jobs"> {
+export interface DeliveryDeps extends Pick<SenderDeps, "services" | "log" | "wire">, JobDeps {
+  readonly clock: Clock;
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly consoleUrl?: string | undefined;
   readonly dispatcher: Pick<Dispatcher, "call">;
   readonly expiringCertificates: () => ExpiringCertificates;
-  readonly onFatal: (error: unknown) => void;
 }
 
 export interface Pace {
@@ -70,7 +69,7 @@ export class WebhookDelivery {
     const { tickMs } = pace;
     // Every node reports its certificates, and only the leader sends.
     const round = (): Promise<number> => this.#guarded(this.#onTick()).then(() => tickMs);
-    this.#job = new BackgroundJob({ ...deps, later }, { name: "webhooks", round, firstMs: tickMs });
+    this.#job = new BackgroundJob(deps, { name: "webhooks", round, firstMs: tickMs });
   }
 
   /** How many webhooks' last attempt failed. */
@@ -142,9 +141,9 @@ export class WebhookDelivery {
   }
 
   #startScan(): void {
-    const { services, clusterId, consoleUrl } = this.#deps;
+    const { services, clock, clusterId, consoleUrl } = this.#deps;
     const { view } = services.group;
-    const isDue = this.#scan === undefined && performance.now() >= this.#nextScanMs;
+    const isDue = this.#scan === undefined && clock.monotonicMs() >= this.#nextScanMs;
     // An incomplete index would make ongoing conditions appear to have ended.
     if (!isDue || !view.isIndexComplete()) return;
     const scan = {
@@ -162,7 +161,7 @@ export class WebhookDelivery {
     });
     this.#scan = this.#guarded(offered).then(() => {
       const restMs = Math.max(this.#pace.scanMs, scan.examined * restMsPerSecret);
-      this.#nextScanMs = Math.min(this.#nextScanMs, performance.now() + restMs);
+      this.#nextScanMs = Math.min(this.#nextScanMs, clock.monotonicMs() + restMs);
       this.#scan = undefined;
     });
   }

@@ -5,7 +5,6 @@ import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import { administratorOf, firstStartOf, mintCredentials } from "../../cluster/local/credentials.ts";
 import { clusterId, nodeId } from "../../src/base/ids.ts";
 import { nodeUri } from "../../src/consensus/peers/peer-identity.ts";
-import { createLog } from "../../src/observability/log.ts";
 import { startNode, type RunningNode } from "../../src/node/assembly.ts";
 import { ampleLimits } from "../../cluster/local/ample-limits.ts";
 import { loadConfiguration, type ConfigurationFile } from "../../src/node/config/config.ts";
@@ -18,6 +17,7 @@ import { prepareKeys } from "./prepared-keys.ts";
 import type { Face } from "./aws-answer.ts";
 import { createUnsealKeyFile } from "../support/key-file.ts";
 import { until } from "../support/waiting.ts";
+import { quietHost } from "../support/node-host.ts";
 
 export type FaceName = "https" | "grpc";
 
@@ -60,8 +60,11 @@ export async function startWholeNode(
     rotation,
   });
   const start = (): Promise<RunningNode> =>
-    startNode(loadConfiguration(file), createLog("silent", {}), (error) => {
-      fatal.error = error;
+    startNode(loadConfiguration(file), {
+      ...quietHost,
+      onFatal: (error) => {
+        fatal.error = error;
+      },
     });
   let node = await start();
   return {

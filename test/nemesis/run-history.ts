@@ -34,8 +34,6 @@ export interface HistoryReport {
 const warmUpMs = 400;
 /** How many calls must be answered once all is put right, and how soon. */
 const callsAfterwards = 50;
-/** What is promised: whole again in this time, whatever was. */
-const convergeMs = 60_000;
 const clients = 9;
 
 export async function runHistory(
@@ -65,7 +63,7 @@ export async function runHistory(
 
   const { isRegionSpent } = faults;
   if (!isRegionSpent) {
-    await region.untilConverged(convergeMs).catch((error: unknown) => {
+    await region.untilConverged().catch((error: unknown) => {
       complaints.push(error instanceof Error ? error.message : String(error));
     });
   }

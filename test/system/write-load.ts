@@ -11,8 +11,6 @@ export interface AcknowledgedVersion {
   readonly secretId: string;
   readonly versionId: string;
   readonly value: string;
-  /** Of the monotonic clock of this process, in milliseconds. */
-  readonly at: number;
 }
 
 /** Long enough for a healthy node, short enough to try another within the bound. */
@@ -77,8 +75,7 @@ export class WriteLoad {
         ? await this.#untilAcknowledged("CreateSecret", { name: secretId, ...write })
         : await this.#untilAcknowledged("PutSecretValue", { secretId, ...write });
       assert.equal(reply["versionId"], clientRequestToken);
-      const at = performance.now();
-      this.acknowledged.push({ secretId, versionId: clientRequestToken, value, at });
+      this.acknowledged.push({ secretId, versionId: clientRequestToken, value });
       await pause(betweenWritesMs);
     }
   }

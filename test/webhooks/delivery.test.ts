@@ -28,6 +28,7 @@ import {
 } from "../services/service-node.ts";
 import { isSigned, WebhookReceiver } from "../support/webhook-receiver.ts";
 import { until } from "../support/waiting.ts";
+import { later, systemClock } from "../../src/base/clock.ts";
 
 let node: ServiceNode;
 let receiver: WebhookReceiver;
@@ -46,6 +47,8 @@ function deliver(services: ServiceDeps = node.parts, wire = unlinked): WebhookDe
   const note = (message: string, fields?: object) => logged.push(JSON.stringify([message, fields]));
   const delivery = new WebhookDelivery(
     {
+      clock: systemClock,
+      later,
       services,
       wire,
       log: { notice: note, warn: note, error: note },

@@ -14,6 +14,7 @@ import { allow, deny, from, ProtectedFleet } from "../replication/protected-flee
 import { administrator, callerOf } from "../services/service-node.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
 import { until } from "../support/waiting.ts";
+import { later, systemClock } from "../../src/base/clock.ts";
 
 let regions: ProtectedFleet;
 let america: RegionInProcess;
@@ -41,6 +42,8 @@ async function deliverAll(region: RegionInProcess): Promise<readonly string[]> {
   const ignore = (): void => undefined;
   const delivery = new WebhookDelivery(
     {
+      clock: systemClock,
+      later,
       services: region.parts,
       wire: (await region.pushParts()).wire,
       log: { notice: ignore, warn: ignore, error: ignore },

@@ -24,7 +24,7 @@ import type { Configuration } from "../config/config.ts";
 import { installBundle, installedGeneration } from "./bundle-file.ts";
 import { ownCertificate, validityOf } from "./certificate-check.ts";
 import type { CertificateUse, NodeCertificates } from "./live-certificates.ts";
-import { type Clock, later } from "../../base/clock.ts";
+import type { Clock } from "../../base/clock.ts";
 import type { Log } from "../../observability/log.ts";
 import { BackgroundJob, maxIntervalMs, type JobDeps } from "../../services/background-job.ts";
 
@@ -67,7 +67,7 @@ export class ManagedCertificates {
   readonly #job: BackgroundJob | undefined;
   #isCurrent = false;
 
-  constructor(deps: Deps & Pick<JobDeps, "jobs">) {
+  constructor(deps: Deps & Pick<JobDeps, "jobs" | "later">) {
     const { configuration } = deps;
     this.#deps = deps;
     this.#profiles = Object.values(certificateProfiles(configuration, configuration.tls)).filter(
@@ -80,7 +80,7 @@ export class ManagedCertificates {
     };
     const { group, keys } = deps.services;
     this.#job = new BackgroundJob(
-      { later, onFatal, jobs: deps.jobs },
+      { ...deps, onFatal },
       {
         name: "certificates",
         conditions: { services: deps.services, runsOn: "every node" },

@@ -4,6 +4,7 @@ import { url as inspectorUrl } from "node:inspector";
 import { parseArgs } from "node:util";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { InvariantViolation } from "../../base/assert.ts";
+import { later, systemClock } from "../../base/clock.ts";
 import type { LaunchEvent, LaunchOrder } from "../../contract/local/launch-order.ts";
 import { createLog, type Log } from "../../observability/log.ts";
 import { startNode, type RunningNode } from "../assembly.ts";
@@ -73,7 +74,13 @@ async function run(
 ): Promise<RunningNode> {
   process.on("uncaughtException", endWith);
   process.on("unhandledRejection", endWith);
-  const node = await startNode(configuration, log, endWith, member?.answer.bind(member));
+  const node = await startNode(configuration, {
+    log,
+    clock: systemClock,
+    later,
+    onFatal: endWith,
+    serveDiscovery: member?.answer.bind(member),
+  });
   nodeLog = log;
   let isStopping = false;
   const stop = (): void => {

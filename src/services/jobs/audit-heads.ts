@@ -70,7 +70,7 @@ export interface AuditHeadReportDeps extends JobDeps {
   readonly sign: () => Promise<void>;
   /** Sends the head to the leader. Throws `RefusedError`. */
   readonly send: (head: AuditHead, options: WaitOptions) => Promise<unknown>;
-  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly clock: Clock;
 }
 
 const pollMs = 1_000;

@@ -17,7 +17,7 @@ export interface AccessReportDeps<Batch> extends JobDeps {
   /** Sends a batch to the leader. Throws `RefusedError`. */
   readonly send: (batch: Batch, options: WaitOptions) => Promise<unknown>;
   readonly group: Pick<RaftGroup, "readBarrier">;
-  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly clock: Clock;
   /** A whole number in `[0, below)`. */
   readonly below: (below: number) => number;
 }

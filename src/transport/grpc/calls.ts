@@ -433,7 +433,8 @@ export interface GrpcTime {
 
 /** Throws `timed_out` if the caller no longer waits. */
 export function callerTime({ deadline, signal }: GrpcTime, clock: Clock): CallTime {
-  const leftMs = Number.isFinite(deadline) ? deadline - clock.now() : defaultTimeoutMs;
+  // Both gRPC servers state a deadline by the system's clock.
+  const leftMs = Number.isFinite(deadline) ? deadline - Date.now() : defaultTimeoutMs;
   if (signal.aborted || leftMs <= 0) throw refuseCall("timed_out", {});
   return { deadlineMs: clock.monotonicMs() + Math.min(leftMs, maxTimeoutMs), signal };
 }

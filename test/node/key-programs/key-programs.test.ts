@@ -11,7 +11,6 @@ import { promisify } from "node:util";
 import { after, before, describe, it } from "mocha";
 import { findFreePorts } from "../../../cluster/local/free-ports.ts";
 import { administratorOf, mintCredentials } from "../../../cluster/local/credentials.ts";
-import { createLog } from "../../../src/observability/log.ts";
 import { startNode } from "../../../src/node/assembly.ts";
 import { loadConfiguration } from "../../../src/node/config/config.ts";
 
@@ -22,6 +21,7 @@ import { freePort, requireProgram, startServer } from "../../support/private-ser
 import { temporaryFolder } from "../../support/temporary-folder.ts";
 import { loopbackCertificate } from "../../support/test-certificates.ts";
 import { awsKey, keyArn, startLoopbackAws, type LoopbackAws } from "./loopback-aws.ts";
+import { quietHost } from "../../support/node-host.ts";
 
 type Environment = Readonly<Record<string, string>>;
 type Program = readonly [string, ...string[]];
@@ -161,7 +161,7 @@ describe("the key programs of the installed package", () => {
         }),
       );
       const callNewNode = async (operation: string, request: object): Promise<string> => {
-        const node = await startNode(configuration, createLog("silent", {}), assert.ifError);
+        const node = await startNode(configuration, quietHost);
         try {
           await using face = grpcFace(grpc, { ca: tls.cert, token: credentials.token });
           await untilServing(face);
