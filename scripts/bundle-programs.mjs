@@ -111,7 +111,7 @@ function inputOptions() {
       (name === "@grpc/proto-loader" && importer.includes("grpc-js")),
     // The health and reflection packages would each load a copy of their own.
     resolve: { alias: { "@grpc/proto-loader": resolve("node_modules/@grpc/proto-loader") } },
-    checks: { eval: false, pluginTimings: false },
+    checks: { eval: false, bundlerTimings: false },
     plugins: [withSourceMaps(), withoutAzure(), withOwnProtoFiles(), withMinifiedLibraries()],
   };
 }

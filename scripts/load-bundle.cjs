@@ -3,7 +3,7 @@
 "use strict";
 const { existsSync, readFileSync } = require("node:fs");
 const { createRequire } = require("node:module");
-const { dirname, join } = require("node:path");
+const path = require("node:path");
 const { Script } = require("node:vm");
 
 /** The folder of the cache, which is valid only for the Node.js that made it. */
@@ -18,21 +18,21 @@ function compile(filename, cachedData) {
 
 /** @param {string} group @param {string} entry */
 function load(group, entry) {
-  const folder = join(__dirname, "chunks", group);
-  const plainRequire = createRequire(join(folder, entry));
+  const folder = path.join(__dirname, "chunks", group);
+  const plainRequire = createRequire(path.join(folder, entry));
   // Source maps and coverage work only for code that Node.js loads itself.
   const isObserved = process.sourceMapsEnabled || "NODE_V8_COVERAGE" in process.env;
-  if (isObserved || !existsSync(join(folder, runtime))) return plainRequire(entry);
+  if (isObserved || !existsSync(path.join(folder, runtime))) return plainRequire(entry);
 
   /** @type {Map<string, { exports: object }>} */
   const chunks = new Map();
   /** @param {string} name */
   const requireChunk = (name) => {
-    if (dirname(name) !== "." || !name.endsWith(".cjs")) return plainRequire(name);
+    if (path.dirname(name) !== "." || !name.endsWith(".cjs")) return plainRequire(name);
     const known = chunks.get(name);
     if (known !== undefined) return known.exports;
-    const [file, chunk] = [join(folder, name), { exports: {} }];
-    const script = compile(file, readFileSync(join(folder, runtime, `${name}.cache`)));
+    const [file, chunk] = [path.join(folder, name), { exports: {} }];
+    const script = compile(file, readFileSync(path.join(folder, runtime, `${name}.cache`)));
     chunks.set(name, chunk);
     script.runInThisContext()(chunk.exports, requireChunk, chunk, file, folder);
     return chunk.exports;

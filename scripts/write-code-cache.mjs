@@ -1,5 +1,5 @@
-// `write-code-cache.mjs FOLDER [CHUNK…]` compiles the top level of each chunk in a folder, and every
-// function of the named chunks, for load-bundle.cjs.
+// `write-code-cache.mjs FOLDER [CHUNK…]` compiles the top level of each chunk in a folder, and
+// every function of the named chunks, for load-bundle.cjs.
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";

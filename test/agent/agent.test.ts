@@ -1,6 +1,5 @@
 // The agent as a real process, against a real node.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import type { RequestOptions } from "node:http";
@@ -9,7 +8,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { Background, holdfast } from "../cli/background.ts";
 import { startDevNode, type DevNode } from "../cli/dev-node.ts";
-import { holdfastProgram } from "../cli/run-holdfast.ts";
+import { runHoldfast } from "../cli/run-holdfast.ts";
 import { RunningAgent, ssrfHeader } from "./running-agent.ts";
 import { until } from "../support/waiting.ts";
 
@@ -290,20 +289,17 @@ describe("holdfast agent", () => {
       node.environment,
       node.folder,
     );
-    const operate = (verb: string): unknown =>
-      execFileSync(process.execPath, [
-        holdfastProgram,
-        verb,
-        "--data-dir",
-        join(node.folder, "node"),
-      ]);
+    const operate = async (verb: string): Promise<void> => {
+      const done = await runHoldfast([verb, "--data-dir", join(node.folder, "node")], {});
+      assert.equal(done.exitCode, 0, done.stderr);
+    };
     await run.prints(/one/);
     assert.equal(await agent.value("sealed"), "one");
 
-    operate("seal");
+    await operate("seal");
     const [stale, uncached] = await Promise.all([agent.get("/v1/sealed"), agent.value("app/db")]);
     await run.prints(/keeps running/);
-    operate("unseal");
+    await operate("unseal");
     await node.client.putSecretValue({ secretId: "sealed", secretString: "two" });
 
     assert.deepEqual([stale.status, stale.headers["x-holdfast-stale"]], [200, "true"]);

@@ -1,39 +1,75 @@
-// One real node, as `holdfast server dev` runs it, with a client.
-import { spawn } from "node:child_process";
+// A whole node in the test's process, set up as `holdfast server dev` does it, with a client.
+// It shares the event loop, so a test must not call it from `spawnSync`.
+import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import { variablesIn } from "../../src/base/env-file.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
-import { Server } from "../support/server-machine.ts";
+// Its library defines globals, which mocha would report as a leak if it loaded during a test.
+import "../../src/crypto/certificate-authority.ts";
+import { startNode } from "../../src/node/assembly.ts";
+import { loadConfiguration } from "../../src/node/config/config.ts";
+import { nodeDirectory } from "../../src/node/config/node-directory.ts";
+import { bringUp } from "../../src/node/launch/bring-up.ts";
+import { prepareDirectory } from "../../src/node/launch/prepare.ts";
+import type { MovableClock } from "../support/movable-clock.ts";
+import { quietHost } from "../support/node-host.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
-import { baseEnvironment, holdfastProgram } from "./run-holdfast.ts";
+import { runHoldfast } from "./run-holdfast.ts";
 
 export interface DevNode extends AsyncDisposable {
   /** For the test's own files too. */
   readonly folder: string;
   readonly environment: Readonly<Record<string, string>>;
   readonly client: HoldfastClient;
+  /** Runs a command that must succeed, as the administrator, and returns its output. */
+  holdfast(line: string): Promise<string>;
+  /** Creates a user, and returns a client with its token, which is closed with the node. */
+  user(name: string): Promise<HoldfastClient>;
 }
 
-export async function startDevNode(): Promise<DevNode> {
+export async function startDevNode({
+  clock,
+  region,
+}: { clock?: MovableClock; region?: string } = {}): Promise<DevNode> {
   const folder = await temporaryFolder();
   const dataDir = join(folder.path, "node");
-  const address = `127.0.0.1:${await fourFreePorts()}`;
-  const args = ["server", "dev", "--data-dir", dataDir, "--advertise", address, "-o", "json"];
-  const server = new Server(
-    spawn(process.execPath, [holdfastProgram, ...args], { env: baseEnvironment }),
-  );
-  await server.printed(/^\{"Ready":true,/m);
+  const advertise = { host: "127.0.0.1", port: await fourFreePorts() };
+  const order = { kind: "dev", dataDir, region, advertise, isUnsealedManually: false } as const;
+  const directory = nodeDirectory(dataDir);
+  const report = () => undefined;
+  await prepareDirectory(order, directory, report);
+  const configuration = loadConfiguration(directory.config);
+  const node = await startNode(configuration, {
+    ...quietHost,
+    ...(clock && { clock, later: clock.later }),
+  });
+  await bringUp({ order, directory, configuration, node, report });
   const environment = variablesIn(readFileSync(join(dataDir, "admin.env"), "utf8"));
   const client = new HoldfastClient(optionsFromEnvironment(environment));
+  const clients = [client];
+  let closing: Promise<void> | undefined;
   return {
     folder: folder.path,
     environment,
     client,
+    async holdfast(line) {
+      const { exitCode, stdout, stderr } = await runHoldfast(line.split(" "), { environment });
+      assert.equal(exitCode, 0, stdout + stderr);
+      return stdout;
+    },
+    async user(name) {
+      const principal = `user/${name}`;
+      await client.createPrincipal({ principal });
+      const { token = "" } = await client.createToken({ principal });
+      const own = new HoldfastClient({ ...optionsFromEnvironment(environment), token });
+      clients.push(own);
+      return own;
+    },
     async [Symbol.asyncDispose]() {
-      client.close();
-      await server.stop();
+      for (const each of clients) each.close();
+      await (closing ??= node.close(0));
       await folder[Symbol.asyncDispose]();
     },
   };

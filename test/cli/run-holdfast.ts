@@ -1,7 +1,8 @@
-// The command line as a process of its own.
+// Runs the command line: in the test's process, unless the command needs one of its own.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
+import { runInProcess } from "./in-process.ts";
 
 export const holdfastProgram = join(import.meta.dirname, "../../src/cli/main.js");
 
@@ -25,7 +26,20 @@ export interface Run {
 }
 
 /** Runs one command line to its end, with nothing on standard input unless told. */
-export async function runHoldfast(
+export function runHoldfast(args: readonly string[], options: RunOptions): Promise<Run> {
+  const { stdin = "", environment = {}, onTerminal } = options;
+  const needsProcess =
+    onTerminal === true ||
+    args.some((word) => ["run", "agent", "server", "edit"].includes(word)) ||
+    // Node.js itself reads these.
+    ["HOME", "TMPDIR", "TZ", "NODE_OPTIONS"].some((name) => name in environment);
+  return needsProcess
+    ? spawnHoldfast(args, options)
+    : runInProcess(args, { ...baseEnvironment, ...environment }, stdin);
+}
+
+/** For a test that is about the process. */
+export async function spawnHoldfast(
   args: readonly string[],
   { stdin, environment, onTerminal }: RunOptions,
 ): Promise<Run> {

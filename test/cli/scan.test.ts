@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { baseEnvironment, holdfastProgram } from "./run-holdfast.ts";
 import { TerminalSession } from "./terminal-session.ts";
+import { Background } from "./background.ts";
 
 const values = { OLD: "old-k3y-0f-the-shop", KEY: "new-k3y-0f-the-shop", PW: "p@ss/w0rd+of&db" };
 
@@ -14,15 +14,17 @@ describe("holdfast scan", () => {
   let cwd: string;
 
   /** Runs a script, checks its exit code and that it printed no value, and returns its output. */
-  function sh(exitCode: number, script: string, variables: Record<string, string> = {}): string {
+  async function sh(
+    exitCode: number,
+    script: string,
+    variables: Record<string, string> = {},
+  ): Promise<string> {
     const PATH = `${node.folder}:${baseEnvironment.PATH ?? ""}`;
     const env = { ...baseEnvironment, ...node.environment, ...values, ...variables, PATH };
-    const { status, stdout, stderr } = spawnSync("sh", ["-ec", script], {
-      cwd,
-      env,
-      encoding: "utf8",
-    });
-    const output = stdout + stderr;
+    const shell = new Background(["sh", "-ec", script], env, cwd);
+    shell.process.stdin.end();
+    const status = await shell.ending;
+    const output = shell.stdout + shell.stderr;
     assert.equal(status, exitCode, output);
     for (const value of Object.values(values)) assert.ok(!output.includes(value), output);
     return output;
@@ -63,18 +65,18 @@ describe("holdfast scan", () => {
     await node.client.putSecretValue({ secretId: "shop/key", secretString: values.KEY });
     await node.client.deleteSecret({ secretId: "other/deleted" });
   });
-  beforeEach(() => {
+  beforeEach(async () => {
     cwd = mkdtempSync(join(node.folder, "work-"));
   });
   after(() => node[Symbol.asyncDispose]());
 
-  it("names the file, line, secret and label of each value in a folder", () => {
-    sh(
+  it("names the file, line, secret and label of each value in a folder", async () => {
+    await sh(
       0,
       String.raw`mkdir logs; printf 'A=1\r\nB=%s' "$PW" > .env; echo $OLD | gzip > logs/a.gz
       echo "me:$KEY" | base64 > logs/$KEY.txt; echo $KEY > "$(printf 'z\n\377')"; ln -s . loop; mkfifo pipe`,
     );
-    assert.deepEqual(sh(1, "holdfast scan --prefix shop/").trimEnd().split("\n"), [
+    assert.deepEqual((await sh(1, "holdfast scan --prefix shop/")).trimEnd().split("\n"), [
       ".env:2: shop/db AWSCURRENT field password",
       "logs/a.gz:1: shop/key AWSPREVIOUS",
       "logs/*****:1: shop/key AWSCURRENT",
@@ -84,13 +86,13 @@ describe("holdfast scan", () => {
     ]);
   });
 
-  it("fails for input that it could not check, and scans the rest", () => {
-    sh(
+  it("fails for input that it could not check, and scans the rest", async () => {
+    await sh(
       0,
       String.raw`printf 'PK\3\4..' > a.jar; seq 9999 | gzip | head -c 99 > cut.gz; echo hi > ok`,
     );
     const report = JSON.parse(
-      sh(1, "holdfast scan . $KEY - --prefix shop/ --prefix typo/ -o json"),
+      await sh(1, "holdfast scan . $KEY - --prefix shop/ --prefix typo/ -o json"),
     ) as { NotChecked: object[]; Complete: boolean; Files: number };
     assert.deepEqual(
       report.NotChecked.map((gap) => Object.values(gap).join(" ")),
@@ -104,11 +106,11 @@ describe("holdfast scan", () => {
     );
     assert.deepEqual([report.Complete, report.Files], [false, 1]);
     assert.match(
-      sh(0, "holdfast scan --exclude '*.jar' --exclude cut.gz"),
+      await sh(0, "holdfast scan --exclude '*.jar' --exclude cut.gz"),
       /deletion\): other\/deleted\n.*shorter than 12.*other\/short/,
     );
-    assert.match(sh(2, "echo $KEY | holdfast scan"), /"-" for standard input/);
-    assert.match(sh(2, "holdfast scan --staged"), /not a git repository/);
+    assert.match(await sh(2, "echo $KEY | holdfast scan"), /"-" for standard input/);
+    assert.match(await sh(2, "holdfast scan --staged"), /not a git repository/);
   });
 
   it("finds the tokens that a node issues", async () => {
@@ -121,7 +123,7 @@ describe("holdfast scan", () => {
       (await node.client.inviteRegion({})).ticket,
       node.environment["HOLDFAST_TOKEN"],
     ];
-    const output = sh(1, 'echo "$TOKENS" | holdfast scan -', { TOKENS: tokens.join("\n") });
+    const output = await sh(1, 'echo "$TOKENS" | holdfast scan -', { TOKENS: tokens.join("\n") });
     const kinds = [
       `access token ${tokenId}`,
       "console link",
@@ -144,12 +146,12 @@ describe("holdfast scan", () => {
     assert.ok(!terminal.raw.includes(values.KEY));
   });
 
-  it("groups equal values", () => {
+  it("groups equal values", async () => {
     assert.match(
-      sh(1, "holdfast scan --reuse"),
+      await sh(1, "holdfast scan --reuse"),
       /^Same value: other\/copy AWSCURRENT, shop\/db AWSCURRENT field password\n/,
     );
-    sh(0, "holdfast scan --reuse --prefix shop/ --prefix shop/db");
+    await sh(0, "holdfast scan --reuse --prefix shop/ --prefix shop/db");
   });
 
   it("reveals nothing about a value that the caller may not read, and makes no denied call", async () => {
@@ -159,15 +161,15 @@ describe("holdfast scan", () => {
       { ...readShop, Condition },
       { Effect: "Allow", Action: "secretsmanager:ListSecrets", Resource: "*" },
     );
-    const output = sh(1, "echo $OLD | holdfast scan -", token);
+    const output = await sh(1, "echo $OLD | holdfast scan -", token);
     assert.match(
       output,
       /may not read.*shop\/key AWSPREVIOUS\nFindings: 0.*Secrets read: 2.\n.*incomplete/,
     );
-    assert.equal(sh(1, "echo a-wrong-guess | holdfast scan -", token), output);
-    sh(0, "echo hi | holdfast scan - --readable-only", token);
+    assert.equal(await sh(1, "echo a-wrong-guess | holdfast scan -", token), output);
+    await sh(0, "echo hi | holdfast scan - --readable-only", token);
     assert.match(
-      sh(1, "echo hi | holdfast scan - --readable-only --prefix other/", token),
+      await sh(1, "echo hi | holdfast scan - --readable-only --prefix other/", token),
       /no secret was read/,
     );
     const { records } = await node.client.searchAudit({ principal: "user/lister" });
@@ -181,51 +183,54 @@ describe("holdfast scan", () => {
   it("serves a caller who can list nothing, or only a folder", async () => {
     const token = await user("reader", readShop);
     assert.match(
-      sh(1, "echo hi | holdfast scan - --readable-only", token),
+      await sh(1, "echo hi | holdfast scan - --readable-only", token),
       /may not list.*--secret/s,
     );
     assert.match(
-      sh(1, "echo $OLD | holdfast scan - --secret shop/key", token),
+      await sh(1, "echo $OLD | holdfast scan - --secret shop/key", token),
       /:1: shop\/key AWSPREVIOUS\nFindings: 1.*\n$/,
     );
     await node.client.putGrant({ holder: "user/reader", level: "read", prefix: "shop/" });
-    assert.match(sh(1, "echo hi | holdfast scan -", token), /may not see all/);
-    sh(0, "echo hi | holdfast scan - --prefix shop/", token);
+    assert.match(await sh(1, "echo hi | holdfast scan -", token), /may not see all/);
+    await sh(0, "echo hi | holdfast scan - --prefix shop/", token);
   });
 
-  it("stops a commit with the hook of the manual, by what is staged", () => {
+  it("stops a commit with the hook of the manual, by what is staged", async () => {
     const manual = readFileSync(join(import.meta.dirname, "../../../docs/scan.md"), "utf8");
-    sh(0, `${gitInit}\n${/```sh\n(hook=.*?)```/s.exec(manual)?.[1] ?? "false"}`);
+    await sh(0, `${gitInit}\n${/```sh\n(hook=.*?)```/s.exec(manual)?.[1] ?? "false"}`);
     writeFileSync(join(cwd, "my ä.ps1"), `\ufeff#\r\n${values.KEY}`, "utf16le");
     assert.match(
-      sh(1, "git add .; echo db.example.com > 'my ä.ps1'; git commit -m one"),
+      await sh(1, "git add .; echo db.example.com > 'my ä.ps1'; git commit -m one"),
       /^my ä.ps1:2: shop\/key AWSCURRENT/,
     );
-    sh(0, "git add .; echo $KEY > 'my ä.ps1'; git commit -m one");
-    assert.match(sh(1, "git commit -am two"), /^my ä.ps1:1: /);
-    sh(0, "git rm -f *.ps1; git commit -m three");
+    await sh(0, "git add .; echo $KEY > 'my ä.ps1'; git commit -m one");
+    assert.match(await sh(1, "git commit -am two"), /^my ä.ps1:1: /);
+    await sh(0, "git rm -f *.ps1; git commit -m three");
   });
 
-  it("scans a commit, a range and all history, from any folder of the repository", () => {
-    sh(
+  it("scans a commit, a range and all history, from any folder of the repository", async () => {
+    await sh(
       0,
       `${gitInit}; mkdir sub; echo $KEY > a; (head -c 9000000 /dev/zero; echo $OLD) > big
       git add .; git commit -m one; git commit --allow-empty -m two -m $KEY; git rm a big; git commit -m three`,
     );
-    const [one = "", two = ""] = sh(0, "git log --reverse --format=%h --abbrev=12").split("\n");
-    const locations = (options: string): unknown =>
-      sh(1, `cd sub; holdfast scan ${options}`)
-        .match(/^.*:\d+(?=: )/gm)
-        ?.sort();
+    const [one = "", two = ""] = (await sh(0, "git log --reverse --format=%h --abbrev=12")).split(
+      "\n",
+    );
+    const locations = async (options: string) =>
+      (await sh(1, `cd sub; holdfast scan ${options}`)).match(/^.*:\d+(?=: )/gm)?.sort();
     const [files, message] = [[`${one}:a:1`, `${one}:big:1`], `${two}:(commit message):3`];
-    sh(0, "holdfast scan --commit HEAD");
-    assert.deepEqual(locations("--commit HEAD~2"), files);
-    assert.deepEqual(locations("--commit HEAD~2..HEAD"), [message]);
-    assert.deepEqual(locations("--history"), [...files, message].sort());
-    assert.match(sh(1, "git tag -am $KEY v1; holdfast scan --history"), /\(tag message\):1: /);
-    assert.match(sh(2, "holdfast scan --commit typo"), /bad revision/);
+    await sh(0, "holdfast scan --commit HEAD");
+    assert.deepEqual(await locations("--commit HEAD~2"), files);
+    assert.deepEqual(await locations("--commit HEAD~2..HEAD"), [message]);
+    assert.deepEqual(await locations("--history"), [...files, message].sort());
     assert.match(
-      sh(1, 'git clone -q --depth 1 "file://$PWD" sub; cd sub; holdfast scan --history'),
+      await sh(1, "git tag -am $KEY v1; holdfast scan --history"),
+      /\(tag message\):1: /,
+    );
+    assert.match(await sh(2, "holdfast scan --commit typo"), /bad revision/);
+    assert.match(
+      await sh(1, 'git clone -q --depth 1 "file://$PWD" sub; cd sub; holdfast scan --history'),
       /shallow clone/,
     );
   });

@@ -29,7 +29,7 @@ describe("the client's page of the manual", () => {
   before(async () => {
     mkdirSync(folder, { recursive: true });
     for (const [at, file] of files.entries()) writeFileSync(file, examples[at]?.program ?? "");
-    region = await TestRegion.open();
+    region = await TestRegion.shared();
   });
 
   after(async () => {

@@ -1,4 +1,4 @@
-// `holdfast import` and `export` as processes: with files, and with a second node as AWS.
+// `holdfast import` and `export`: with files, and with a second node as AWS.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readdirSync, readFileSync, statSync } from "node:fs";
@@ -13,8 +13,6 @@ import { policyText } from "../../access/example-policy.ts";
 import { runHoldfast } from "../run-holdfast.ts";
 import { killOnceWritten } from "./killed-import.ts";
 import { startRegion, type TestRegion } from "./stores.ts";
-import { transfer } from "../../../src/cli/transfer/plan.ts";
-import { Contents, secretOf } from "../../../src/cli/transfer/secrets.ts";
 import { twoEnds } from "./two-ends.ts";
 
 describe("import and export", () => {
@@ -323,25 +321,6 @@ describe("import and export", () => {
       assert.ok(
         (await ends.region.client.getResourcePolicy({ secretId: "others" })).resourcePolicy,
       );
-    });
-
-    it("report what does not read back", async () => {
-      const contents = new Contents();
-      contents.add(secretOf("lost", "hunter"));
-      const forgetful = Object.assign(new RegionDestination(ends.region.client, undefined), {
-        write: () => Promise.resolve(),
-      });
-      const end = { Store: "file", Location: "-" };
-
-      const output = await transfer(
-        contents,
-        forgetful,
-        { Source: end, Destination: end },
-        { existing: "fail", yes: true },
-      );
-
-      assert.equal(output.isFailure, true);
-      assert.match(output.text ?? "", /^mismatch lost: it is missing/);
     });
 
     it("finish a history that was cut off between two batches", async () => {

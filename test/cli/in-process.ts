@@ -1,0 +1,94 @@
+// Runs the bundled command line in the test's process. Each run gets new instances of its modules,
+// and its own `process` with an environment and standard streams, so runs can overlap.
+import childProcess, { type SpawnOptions } from "node:child_process";
+import { EventEmitter } from "node:events";
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { PassThrough } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { compileFunction } from "node:vm";
+import { packageFolder } from "../../src/base/package-folder.ts";
+import type { runProgram } from "../../src/cli/program.ts";
+
+const folder = join(packageFolder(), "dist/bundled/chunks/cli");
+const plainRequire = createRequire(`${folder}/`);
+const compiled = new Map<string, ReturnType<typeof compileFunction>>();
+
+type OwnProcess = ReturnType<typeof newProcess>;
+
+export async function runInProcess(args: readonly string[], env: NodeJS.ProcessEnv, stdin: string) {
+  const own = newProcess(env);
+  own.stdin.end(stdin);
+  const output = Promise.all([buffer(own.stdout), buffer(own.stderr)]);
+  const program = requireWith(own)("./cli.program.cjs") as { runProgram: typeof runProgram };
+  const exitCode = await program.runProgram(args);
+  await Promise.all(own.children);
+  own.stdout.end();
+  own.stderr.end();
+  const [stdout, stderr] = await output;
+  return { exitCode, stdout: stdout.toString(), stderr: stderr.toString() };
+}
+
+/** It has no `exit` or `kill`, which would end the tests. */
+function newProcess(env: NodeJS.ProcessEnv) {
+  const shared =
+    "arch cwd emitWarning execPath features geteuid getgid getuid hrtime nextTick pid platform release version versions".split(
+      " ",
+    );
+  return Object.assign(
+    new EventEmitter(),
+    Object.fromEntries(shared.map((name) => [name, Reflect.get(process, name) as unknown])),
+    { env, argv: [], execArgv: [], children: [] as Promise<unknown>[] },
+    { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() },
+  );
+}
+
+function requireWith(own: OwnProcess): (name: string) => unknown {
+  const modules = new Map<string, { exports: object }>([
+    ["process", { exports: own }],
+    ["child_process", { exports: { ...childProcess, spawn: spawnFrom.bind(undefined, own) } }],
+  ]);
+  return function load(name): unknown {
+    const known = modules.get(name.replace("node:", ""));
+    if (known !== undefined) return known.exports;
+    if (!name.endsWith(".cjs")) return plainRequire(name);
+    const [filename, module] = [join(folder, name), { exports: {} }];
+    const scope = {
+      module,
+      exports: module.exports,
+      require: load,
+      process: own,
+      __filename: filename,
+      __dirname: folder,
+    };
+    const chunk =
+      compiled.get(name) ??
+      compileFunction(readFileSync(filename, "utf8"), Object.keys(scope), { filename });
+    compiled.set(name, chunk);
+    modules.set(name, module);
+    Reflect.apply(chunk, undefined, Object.values(scope));
+    return module.exports;
+  };
+}
+
+/** A child inherits the environment and the streams of the run, not those of the tests. */
+function spawnFrom(own: OwnProcess, program: string, args: string[], options: SpawnOptions = {}) {
+  const { stdio = "pipe" } = options;
+  const wanted = typeof stdio === "string" ? [stdio, stdio, stdio] : stdio;
+  const piped = wanted.map((each) => (each === "inherit" ? "pipe" : each));
+  const child = childProcess.spawn(program, args, { env: own.env, ...options, stdio: piped });
+  if (wanted[0] === "inherit" && child.stdin !== null) {
+    own.stdin.pipe(child.stdin.on("error", () => undefined));
+  }
+  for (const [at, name] of [
+    [1, "stdout"],
+    [2, "stderr"],
+  ] as const) {
+    if (wanted[at] !== "inherit") continue;
+    child[name]?.pipe(own[name], { end: false });
+    child[name] = null;
+    own.children.push(new Promise((resolve) => child.once("close", resolve)));
+  }
+  return child;
+}
