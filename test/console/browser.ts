@@ -9,26 +9,26 @@
 //     });
 //   });
 //
-// Name such a file `*.suite.ts`. console.test.ts loads them all into one browser and one cluster,
-// so give your secrets and principals a prefix of their own; `npm run test:file` runs one alone.
+// Suites without cluster options share their worker's cluster, so give your secrets and principals
+// a prefix of their own.
 // A test fails if a page logs an error, violates the CSP or sends a request to another origin.
 // These files are compiled without the DOM's types: pass `page.evaluate` a string.
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { afterEach, before, describe, type Context, type Suite } from "mocha";
 import type { Browser, BrowserContext, Page, Request } from "playwright-core";
-import { giveAmpleLimits, type NodeSettings } from "../../cluster/local/ample-limits.ts";
-import { LocalFleet } from "../../cluster/local/local-fleet.ts";
+import type { NodeSettings } from "../../cluster/local/ample-limits.ts";
+import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import type { FleetShape } from "../../cluster/local/shape.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
 import { requireProgram } from "../support/private-server.ts";
 import { hangMs } from "../support/waiting.ts";
+import { ownFleet, sharedFleet } from "../support/fleets.ts";
 
 export interface ClusterOptions {
-  /** Default: us-east-1 with one node. Suites with equal options share a cluster. */
+  /** Default: us-east-1 with one node. */
   readonly shape?: FleetShape;
   /** Added to every node's configuration. */
   readonly settings?: NodeSettings;
@@ -55,23 +55,6 @@ export interface Traffic {
 
 const singleNode: FleetShape = { regions: ["us-east-1"], nodesPerRegion: 1 };
 
-/** What the suites of one test file share. */
-class Shared {
-  browser: Promise<Browser> | undefined;
-  readonly fleets = new Map<string, Promise<LocalFleet>>();
-
-  async close(): Promise<void> {
-    await (await this.browser?.catch(() => undefined))?.close();
-    for (const launched of await Promise.allSettled(this.fleets.values())) {
-      if (launched.status === "rejected") continue;
-      await launched.value[Symbol.asyncDispose]();
-      rmSync(launched.value.home, { recursive: true, force: true });
-    }
-  }
-}
-
-const sharedByFile = new WeakMap<Suite, Shared>();
-
 /** A `describe` whose hooks and tests may use the harness. Pages are closed after each test. */
 export function describeConsole(
   title: string,
@@ -79,13 +62,9 @@ export function describeConsole(
   options: ClusterOptions = {},
 ): void {
   describe(title, function () {
-    const file = this.parent ?? this;
-    const shared = sharedByFile.get(file) ?? new Shared();
-    if (!sharedByFile.has(file)) file.afterAll(() => shared.close());
-    sharedByFile.set(file, shared);
     const harness = new Harness(options);
     before(function () {
-      return harness.start(this, shared);
+      return harness.start(this);
     });
     afterEach(async function () {
       const problems = await harness.closePages();
@@ -106,6 +85,7 @@ export class Harness {
   readonly #options: ClusterOptions;
   readonly #clients: HoldfastClient[] = [];
   readonly #contexts: BrowserContext[] = [];
+  readonly #opened: AsyncDisposable[] = [];
   #running: { browser: Browser; fleet: LocalFleet; client: HoldfastClient } | undefined;
   #problems: string[] = [];
   #expected: RegExp[] = [];
@@ -230,15 +210,16 @@ export class Harness {
     return client;
   }
 
-  async start(test: Context, shared: Shared): Promise<void> {
-    const chromium = findChromium(test);
-    const key = JSON.stringify(this.#options);
-    const launching = shared.fleets.get(key) ?? launchFleet(this.#options);
-    shared.fleets.set(key, launching);
-    shared.browser ??= launchBrowser(chromium);
-    const [browser, fleet] = await Promise.all([shared.browser, launching]);
-    await fleet.waitReady();
-    await fleet.introduce();
+  async start(test: Context): Promise<void> {
+    const browser = await launchBrowser(findChromium(test));
+    this.#opened.push(browser);
+    const { shape, settings } = this.#options;
+    const isShared = shape === undefined && settings === undefined;
+    const cluster = await (isShared
+      ? sharedFleet(singleNode)
+      : ownFleet(shape ?? singleNode, settings));
+    this.#opened.push(cluster);
+    const { fleet } = cluster;
     this.#running = { browser, fleet, client: this.#clientOf(fleet, {}) };
   }
 
@@ -255,6 +236,7 @@ export class Harness {
   async stop(): Promise<void> {
     await this.closePages();
     for (const client of this.#clients.splice(0)) client.close();
+    for (const each of this.#opened.splice(0)) await each[Symbol.asyncDispose]();
   }
 }
 
@@ -280,12 +262,6 @@ export async function launchBrowser(executablePath: string): Promise<Browser> {
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1";
   const args = ["--disable-gpu", "--no-proxy-server", "--ignore-certificate-errors", loopbackOnly];
   return chromium.launch({ executablePath, args });
-}
-
-function launchFleet({ shape = singleNode, settings }: ClusterOptions): Promise<LocalFleet> {
-  const home = mkdtempSync(join(tmpdir(), "holdfast-console-"));
-  giveAmpleLimits(home, settings);
-  return LocalFleet.launch({ home, shape });
 }
 
 const trafficByContext = new WeakMap<BrowserContext, readonly Request[]>();

@@ -2,9 +2,10 @@
 import type { Context } from "mocha";
 import { Client } from "pg";
 import type { HoldfastClient } from "../../src/client/client.ts";
-import { postgresServer } from "./postgres-server.ts";
+import { postgresServer, type PostgresServer } from "./postgres-server.ts";
 
 export interface LeasingPostgres extends AsyncDisposable {
+  readonly server: PostgresServer;
   /** The names of the leased users. */
   users(): Promise<string[]>;
 }
@@ -29,6 +30,7 @@ export async function leasingPostgres(
   const secretString = JSON.stringify({ ...server.place, username: user, password });
   await client.createSecret({ name, secretString });
   return {
+    server,
     users: () => query("SELECT rolname FROM pg_roles WHERE rolname ~ '^hf_'"),
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };

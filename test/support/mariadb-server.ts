@@ -1,10 +1,11 @@
 // A MariaDB or a MySQL of one's own, with TLS and every statement in its log.
-import { spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { chownSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Context } from "mocha";
 import {
   accountFor,
+  copyEmptyDatabase,
   freePort,
   requireCondaProgram,
   requireProgram,
@@ -57,20 +58,14 @@ async function serverOf(engine: "mariadb" | "mysql", program: string): Promise<M
   const user = account ? ["--user=mysql"] : [];
   const small = ["--innodb-redo-log-capacity=8M", "--performance-schema=OFF", "--mysqlx=OFF"];
   const own = engine === "mysql" ? [...small, "--log-error-verbosity=1", "--skip-log-bin"] : [];
-  const made =
-    engine === "mysql"
-      ? spawnSync(program, [
-          "--no-defaults",
-          home,
-          "--initialize-insecure",
-          "--auto-generate-certs=OFF",
-          ...own,
-          ...user,
-        ])
-      : spawnSync("mariadb-install-db", ["--no-defaults", home, "--skip-test-db", ...user]);
-  if (made.status !== 0) {
-    throw new Error(`${engine} was not initialized: ${made.stderr.toString()}`);
-  }
+  await copyEmptyDatabase({ program, account }, place("data"), (directory) => {
+    const [initializer = "", ...options] =
+      engine === "mysql"
+        ? [program, "--initialize-insecure", "--auto-generate-certs=OFF", ...own]
+        : ["mariadb-install-db", "--skip-test-db"];
+    const args = ["--no-defaults", `--datadir=${directory}`, ...options, ...user];
+    execFileSync(initializer, args, { stdio: "pipe" });
+  });
   const port = await freePort();
   const words = ["--no-defaults", home, `--port=${port}`, "--bind-address=127.0.0.1", ...own]
     .concat(["--skip-name-resolve", `--socket=${place("socket")}`])

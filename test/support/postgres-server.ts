@@ -1,18 +1,12 @@
 // A PostgreSQL of one's own, with TLS and every statement in its log.
-import { spawnSync } from "node:child_process";
-import {
-  chownSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  writeFileSync,
-} from "node:fs";
+import { execFileSync } from "node:child_process";
+import { chownSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Context } from "mocha";
 import {
   accountFor,
+  copyEmptyDatabase,
   freePort,
   requireCondaProgram,
   requireProgram,
@@ -59,26 +53,21 @@ export async function postgresServer(
   const folder = await folderInMemory();
   const { cert, key } = await loopbackCertificate();
   const place = (name: string): string => join(folder.path, name);
-  writeFileSync(place("password"), "root");
   writeFileSync(place("server.crt"), cert);
   writeFileSync(place("server.key"), key, { mode: 0o600 });
-  mkdirSync(place("data"), { mode: 0o700 });
-  for (const name of ["", "password", "server.crt", "server.key", "data"]) {
+  for (const name of ["", "server.crt", "server.key"]) {
     if (account) chownSync(place(name), account.uid, account.gid);
   }
-  // The method `md5` takes users of both kinds, and asks for SCRAM where it can.
-  const made = spawnSync(
-    join(program, "../initdb"),
-    ["-D", place("data"), "-U", "postgres", "--pwfile", place("password"), "--no-sync"].concat([
-      "-A",
-      "md5",
-      "--encoding",
-      "UTF8",
-      "--no-locale",
-    ]),
-    { encoding: "utf8", ...account },
-  );
-  if (made.status !== 0) throw new Error(`initdb failed: ${made.stderr}`);
+  await copyEmptyDatabase({ program, account }, place("data"), (directory) => {
+    writeFileSync(place("password"), "root");
+    const superuser = ["-U", "postgres", "--pwfile", place("password")];
+    // The method `md5` takes users of both kinds, and asks for SCRAM where it can.
+    const options = ["--no-sync", "-A", "md5", "--encoding", "UTF8", "--no-locale"];
+    execFileSync(join(program, "../initdb"), ["-D", directory, ...superuser, ...options], {
+      stdio: "pipe",
+      ...account,
+    });
+  });
   const port = await freePort();
   const settings = {
     listen_addresses: "127.0.0.1",

@@ -1,11 +1,12 @@
 // A database server for one test: started on a free port of this machine, with its data in a folder
 // of its own, and ended with its scope. What a machine lacks is said plainly, with the way to it.
-import { spawn, spawnSync } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
+import { chownSync, existsSync, statSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
-import { basename } from "node:path";
+import { basename, join } from "node:path";
 import type { Context } from "mocha";
+import { cachedFolder } from "./cached-folder.ts";
 
 export interface Program {
   /** Where Debian and others put it; the first that exists is taken. */
@@ -46,6 +47,20 @@ export function accountFor(name: string): Account | undefined {
   if (process.getuid?.() !== 0) return undefined;
   const numberOf = (flag: string): number => Number(spawnSync("id", [flag, name]).stdout);
   return { uid: numberOf("-u"), gid: numberOf("-g") };
+}
+
+/** Initializing takes most of a database's start, so all servers of a program share the result. */
+export async function copyEmptyDatabase(
+  { program, account }: { readonly program: string; readonly account: Account | undefined },
+  target: string,
+  initialize: (directory: string) => void,
+): Promise<void> {
+  const key = `${statSync(program).mtimeMs} ${String(initialize)}`;
+  const template = await cachedFolder(`empty${program.replaceAll("/", "-")}`, key, (folder) => {
+    if (account) chownSync(folder, account.uid, account.gid);
+    initialize(join(folder, "data"));
+  });
+  execFileSync("cp", ["-Rp", join(template, "data"), target]);
 }
 
 export async function freePort(): Promise<number> {

@@ -116,7 +116,7 @@ describe("all 23 operations by clients of AWS as they are", () => {
   let region: TestRegion;
 
   before(async () => {
-    region = await TestRegion.open();
+    region = await TestRegion.shared();
   });
 
   after(async () => {

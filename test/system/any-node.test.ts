@@ -14,7 +14,7 @@ describe("any node of a region", () => {
   let sdks: readonly Sdk[];
 
   before(async () => {
-    region = await TestRegion.open();
+    region = await TestRegion.shared();
     clients = region.clients();
     sdks = region.nodes().map(({ https }) => sdkFor(region, https));
     await prepare(clients[0]);

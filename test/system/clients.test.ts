@@ -34,7 +34,7 @@ describe("clients with nothing but the env file of the fleet", () => {
   let clients: ReadonlyMap<ClientName, SecretClient>;
 
   before(async () => {
-    region = await TestRegion.open();
+    region = await TestRegion.shared();
     clients = await openClients(region);
   });
 

@@ -9,15 +9,28 @@ import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { placesOf, regionPlaces } from "../../cluster/local/places.ts";
 import { PlainClient } from "./plain-client.ts";
 import { until } from "../support/waiting.ts";
+import { sharedFleet, type FleetInUse } from "../support/fleets.ts";
 
 export const regionName = "us-east-1";
 
 export class TestRegion implements AsyncDisposable {
-  readonly home: string = mkdtempSync(join(tmpdir(), "holdfast-system-"));
+  readonly home: string;
+  readonly #shared: FleetInUse | undefined;
   #fleet: LocalFleet | undefined;
   #clients: readonly PlainClient[] = [];
 
-  /** Resolves when every node answers. */
+  constructor(shared?: FleetInUse) {
+    this.#shared = shared;
+    this.#fleet = shared?.fleet;
+    this.home = shared?.fleet.home ?? mkdtempSync(join(tmpdir(), "holdfast-system-"));
+  }
+
+  /** The worker's region, for tests that destroy nothing and give their names a prefix. */
+  static async shared(): Promise<TestRegion> {
+    return new TestRegion(await sharedFleet({ regions: [regionName], nodesPerRegion: 3 }));
+  }
+
+  /** A region of its own. Resolves when every node answers. */
   static async open(): Promise<TestRegion> {
     const region = new TestRegion();
     try {
@@ -88,6 +101,7 @@ export class TestRegion implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const client of this.#clients) client[Symbol.dispose]();
+    if (this.#shared !== undefined) return this.#shared[Symbol.asyncDispose]();
     await this.#fleet?.[Symbol.asyncDispose]();
     rmSync(this.home, { recursive: true, force: true });
   }
