@@ -75,6 +75,8 @@ describe("a leased secret", () => {
     offboarded: () => call("Offboard", { who: "user/web" }),
     disabled: () => call("UpdatePrincipal", { principal: "user/web", disabled: true }),
     deleted: () => call("DeletePrincipal", { principal: "user/web" }),
+    "deleted, and has a namesake": () =>
+      call("DeletePrincipal", { principal: "user/web" }).then(() => region.user("web")),
   };
   for (const [how, leave] of Object.entries(departures)) {
     it(`revokes the login of a holder that is ${how}`, async () => {
@@ -84,6 +86,12 @@ describe("a leased secret", () => {
       await region.assertLogins(kept);
     });
   }
+
+  it("gives the database the expiry, so that a login ends even if no node runs", async () => {
+    const { username, expiresAt } = await region.read(web);
+    const sql = `SELECT rolvaliduntil = '${expiresAt}' FROM pg_roles WHERE rolname = '${username}'`;
+    assert.deepEqual(await query(server, sql), ["true"]);
+  });
 
   it("limits the holders of one period", async () => {
     await call("UpdateLeasedSecret", { secretId, maxHolders: 1 });

@@ -188,6 +188,47 @@ describe("an access request", () => {
     assert.deepEqual(await t.readable(t.dana), []);
   });
 
+  it("that broke the glass is ended by a revocation", async () => {
+    await setRule({ breakGlass: ["group/developers"] });
+    const id = await request({ breakGlass: true });
+
+    await t.node.call("DeleteGrant", { holder: "user/dana", prefix: folder.prefix });
+
+    assert.deepEqual([await stateOf(id), await t.readable(t.dana)], ["ended", []]);
+  });
+
+  it("is not replaced by a direct grant on its folder", async () => {
+    await approve(await request());
+
+    await t.grant("user/dana", "list", folder.prefix);
+
+    assert.deepEqual(await t.readable(t.dana), production);
+  });
+
+  it("takes no other grant with it when it ends", async () => {
+    await t.grant("user/dana", "read", "shop/dev/");
+    const id = await request();
+    await approve(id);
+
+    await t.node.call("EndAccessRequest", { id }, t.dana);
+
+    assert.deepEqual(await t.readable(t.dana), ["shop/dev/db"]);
+  });
+
+  it("needs a reason that is not blank", async () => {
+    await assert.rejects(request({ reason: "   " }), /not be blank/);
+  });
+
+  it("is limited for each day, also if none is pending", async () => {
+    for (let count = 0; count < 100; count += 1) {
+      await t.node.call("EndAccessRequest", { id: await request() }, t.dana);
+    }
+
+    await assertRefused(request(), "access_limit", { what: "daily_requests", limit: 100 });
+    t.node.clock.advance(25 * hourMs);
+    assert.equal(await stateOf(await request()), "pending");
+  });
+
   it("is limited for each person", async () => {
     for (let count = 0; count < 10; count += 1) await request();
 
@@ -251,6 +292,7 @@ describe("an access request", () => {
     await approve(await request());
     await t.grant("user/lee", "read", "shop/dev/");
     await t.grant("group/developers", "read", "shop/dev/");
+    await t.grant("group/developers", "read", "shop/dev2/", administrator, 32 * 86_400);
     await t.node.call("DeletePrincipal", { principal: "user/lee" });
     t.node.clock.advance(31 * 24 * hourMs);
     const recent = await request();
@@ -273,6 +315,6 @@ describe("an access request", () => {
       [recent],
     );
     assert.equal((await stored(recordTables.grants)).length, 1);
-    assert.deepEqual(await t.readable(t.dana), ["shop/dev/db"]);
+    assert.deepEqual(await t.readable(t.dana), ["shop/dev/db", "shop/dev2/db"]);
   });
 });
