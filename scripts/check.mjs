@@ -1,7 +1,7 @@
-// The test commands. Mocha schedules the test files; this file orders the stages and adds up
-// their counts.
+// The test commands. Mocha schedules the test files; this file selects them, runs the static
+// checks and adds up the counts.
 import { execFile, spawn, spawnSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, watch } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, watch } from "node:fs";
 import { availableParallelism, constants, setPriority } from "node:os";
 import { install, runNode, setUp } from "./setup.mjs";
 
@@ -32,34 +32,43 @@ const rankIn = (prefixes, file) =>
 /** @type {(prefixes: string[]) => (file: string) => boolean} */
 const isIn = (prefixes) => (file) => rankIn(prefixes, file) >= 0;
 const inParallel = (/** @type {number} */ jobs) => ["--parallel", "--jobs", String(jobs)];
+/** One more than the cores, because tests with real processes also wait. */
+const allWorkers = inParallel(availableParallelism() + 1);
 
 /**
- * `npm test`: everything. With arguments for mocha, only the tests that they select.
+ * `npm test`: the static checks and the first tier. `--coverage` runs both tiers, and arguments for
+ * mocha select tests from both.
  *
  * @param {string[]} args
  */
-export async function testAll(args) {
-  installPrograms();
-  if (setUp() !== 0) return conclude([{ name: "build", failures: 1 }]);
-  const withCoverage = args.join() === "--coverage";
-  if (args.length > 0 && !withCoverage) {
+export async function testFirstTier(args) {
+  if (prepare() !== 0) return conclude([{ name: "build", failures: 1 }]);
+  if (args.join() === "--coverage") return measureCoverage();
+  if (args.length > 0) {
     const files = args.some((arg) => arg.endsWith(".js")) ? [] : allFiles();
     return conclude([runMocha("tests", [...args, ...files])]);
   }
   const checks = Object.entries(staticChecks).map(([name, program]) => startCheck(name, program));
-  const exclusive = runMocha("exclusive tests", allFiles().filter(isIn(suites.exclusive)));
-  const results = [...(await Promise.all(checks)), exclusive];
-  // Enabled only now, because coverage would slow the exclusive tests down.
-  if (withCoverage) {
-    rmSync("coverage", { recursive: true, force: true });
-    process.env["NODE_V8_COVERAGE"] = `${process.cwd()}/coverage/tmp`;
-  }
-  // No more jobs than cores: a job may run several nodes, which miss their deadlines if starved.
-  const parallel = inParallel(availableParallelism());
-  const shared = allFiles().filter((file) => !isIn(suites.exclusive)(file));
-  results.push(runMocha("tests", [...parallel, ...shared]));
-  if (withCoverage) runNode(["node_modules/c8/bin/c8.js", "report"]);
-  return conclude(results);
+  const tests = runMocha("tests", [...allWorkers, ...tiers().first]);
+  return conclude([...(await Promise.all(checks)), tests]);
+}
+
+/**
+ * `npm run test:slow`: the second tier.
+ *
+ * @param {string[]} args
+ */
+export function testSecondTier(args) {
+  if (prepare() !== 0) return conclude([{ name: "build", failures: 1 }]);
+  return conclude([runMocha("slow tests", [...allWorkers, ...args, ...tiers().second])]);
+}
+
+function measureCoverage() {
+  rmSync("coverage", { recursive: true, force: true });
+  process.env["NODE_V8_COVERAGE"] = `${process.cwd()}/coverage/tmp`;
+  const tests = runMocha("tests", [...allWorkers, ...allFiles()]);
+  runNode(["node_modules/c8/bin/c8.js", "report"]);
+  return conclude([tests]);
 }
 
 /**
@@ -101,8 +110,16 @@ export function checkTypes(args) {
   return setUp() || runNode([...types, ...args]) || runNode([...consoleTypes, ...args]);
 }
 
+/** The compiled test files of each tier. */
+export function tiers() {
+  const isSlow = (/** @type {string} */ file) =>
+    isIn(suites.slow)(file) && !isIn(suites.notSlow)(file);
+  const files = allFiles();
+  return { first: files.filter((file) => !isSlow(file)), second: files.filter(isSlow) };
+}
+
 /** Each compiled test file once. The longest come first, so that no core idles at the end. */
-export function allFiles() {
+function allFiles() {
   const rank = (/** @type {string} */ file) => rankIn([...suites.longest, ""], file);
   return readdirSync("dist/test", { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".test.js"))
@@ -154,14 +171,16 @@ function watchFiles(mochaArgs) {
   return 0;
 }
 
-/** Runs only as root on Debian. A test reports any program that is still missing. */
-function installPrograms() {
-  if (process.getuid?.() !== 0 || !existsSync("/etc/debian_version")) return;
-  spawnSync("bash", ["scripts/install-programs.sh"], { stdio: "inherit" });
+/** Installs programs only as root on Debian. A test reports any program that is still missing. */
+function prepare() {
+  if (process.getuid?.() === 0 && existsSync("/etc/debian_version")) {
+    spawnSync("bash", ["scripts/install-programs.sh"], { stdio: "inherit" });
+  }
+  return setUp();
 }
 
 /**
- * At the lowest priority: it uses the time in which the exclusive tests wait.
+ * At the lowest priority: it uses the time in which the tests wait.
  *
  * @param {string} name
  * @param {string[]} program
@@ -186,9 +205,12 @@ function runMocha(name, args) {
   // CI runs every test that may be skipped on a developer's machine.
   const strict = process.env["CI"] === "true" ? ["--forbid-pending"] : [];
   const begun = performance.now();
-  const status = runNode([mocha, ...reporter, ...strict, ...args]);
+  const times = `${process.cwd()}/.setup/times-${process.pid}.jsonl`;
+  mkdirSync(".setup", { recursive: true });
+  const env = { ...process.env, TEST_TIMES_FILE: times };
+  const status = runNode([mocha, ...reporter, ...strict, ...args], env);
   const counts = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { passes: 0 };
-  rmSync(file, { force: true });
+  for (const each of [file, times]) rmSync(each, { force: true });
   // A run that crashed, or ran no test, has failed.
   const isSound = status === 0 && counts.passes > 0;
   const seconds = ((performance.now() - begun) / 1000).toFixed(1);

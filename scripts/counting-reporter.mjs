@@ -1,6 +1,6 @@
 // Mocha's usual report, plus the counts in a file: `--reporter-option counts=FILE`. A process that
 // does not exit after its last test has leaked a handle, and is terminated as a failure.
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout } from "node:timers";
 import Mocha from "mocha";
@@ -17,10 +17,6 @@ export default class CountingReporter extends Mocha.reporters.Spec {
     super(runner, options);
     /** @type {string[]} */
     const failed = [];
-    const msByFile = new Map();
-    runner.on("test end", ({ file = "", duration = 0 }) => {
-      msByFile.set(file, (msByFile.get(file) ?? 0) + duration);
-    });
     runner.on("fail", (test, error) => {
       if (typeof error.stack === "string") error.stack = withSourcePositions(error.stack);
       failed.push(
@@ -32,7 +28,7 @@ export default class CountingReporter extends Mocha.reporters.Spec {
       for (const event of ["suite", "suite end"]) runner.on(event, (suite) => delete suite._bail);
     }
     runner.once("end", () => {
-      printSlowest(msByFile);
+      printTimes(process.env["TEST_TIMES_FILE"] ?? "");
       const { passes, failures, pending } = this.stats;
       const { counts, patience = patienceMs } = options.reporterOptions;
       mkdirSync(dirname(counts), { recursive: true });
@@ -50,15 +46,17 @@ export default class CountingReporter extends Mocha.reporters.Spec {
   }
 }
 
-/** @param {Map<string, number>} msByFile the time of each file's tests, without its hooks */
-function printSlowest(msByFile) {
-  const slow = [...msByFile]
-    .filter(([, ms]) => ms >= 1_000)
-    .sort((one, other) => other[1] - one[1]);
-  if (slow.length > 0) console.log("  The slowest files:");
-  for (const [file, ms] of slow.slice(0, 10)) {
-    console.log(
-      `  ${String(Math.round(ms / 1_000)).padStart(5)} s  ${file.replace(/^.*dist\/(.*)\.js$/, "$1.ts")}`,
-    );
+/** @param {string} path what hooks-by-file.cjs has recorded */
+function printTimes(path) {
+  if (!existsSync(path)) return;
+  /** @type {{ file: string, ms: number }[]} */
+  const times = readFileSync(path, "utf8")
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  console.log("  The time of each file, with its hooks:");
+  for (const { file, ms } of times.sort((one, other) => one.ms - other.ms)) {
+    const source = file.replace(/^.*dist\/(.*)\.js$/, "$1.ts");
+    console.log(`  ${(ms / 1_000).toFixed(1).padStart(7)} s  ${source}`);
   }
 }

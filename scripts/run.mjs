@@ -36,9 +36,14 @@ const commands = {
   stop: () => setUpIfMissing(clusterProgram) || runClusterProgram(),
   status: () => setUpIfMissing(clusterProgram) || runClusterProgram(),
   test: withHelp(
-    async () => (await checks()).testAll(args),
+    async () => (await checks()).testFirstTier(args),
     "npm test -- [--coverage | mocha's options]",
-    "Runs every check and test. With options such as --grep TEXT, runs the tests that they select.",
+    "Runs the static checks and the first tier of tests. --coverage and --grep TEXT use both tiers.",
+  ),
+  slow: withHelp(
+    async () => (await checks()).testSecondTier(args),
+    "npm run test:slow -- [mocha's options]",
+    "Runs the second tier: every test that npm test leaves out.",
   ),
   fast: withHelp(
     async () => (await checks()).testFast(args),

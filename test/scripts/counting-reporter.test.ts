@@ -22,16 +22,20 @@ describe("the counting reporter", () => {
   ): { status: number | null; said: string; counts: unknown } {
     const [file, counts] = [join(folder, "one.cjs"), join(folder, "counts")];
     writeFileSync(file, test);
-    const { status, stderr } = spawnSync(
+    const { status, stdout, stderr } = spawnSync(
       process.execPath,
       [
         join(packageFolder(), "node_modules/mocha/bin/mocha.js"),
         ...["--no-config", "--reporter", join(packageFolder(), "scripts/counting-reporter.mjs")],
         ...["--reporter-option", `counts=${counts},patience=100`, file, ...args],
       ],
-      { encoding: "utf8" },
+      { encoding: "utf8", env: { ...process.env, TEST_TIMES_FILE: join(folder, "times") } },
     );
-    return { status, said: stderr, counts: JSON.parse(readFileSync(counts, "utf8")) as unknown };
+    return {
+      status,
+      said: stdout + stderr,
+      counts: JSON.parse(readFileSync(counts, "utf8")) as unknown,
+    };
   }
 
   it("writes down how many passed, failed and were left out", () => {
@@ -52,6 +56,15 @@ describe("the counting reporter", () => {
 
     const { passes, failures } = counts as Record<string, number>;
     assert.deepEqual([passes, failures], [others.length, 1]);
+  });
+
+  it("gives the time of a file in a worker, with its loading and its hooks", () => {
+    // The file moves the clock that measures it.
+    const test = `let now = performance.now() + 1e6; performance.now = () => now;
+      before(() => { now += 2e6; }); it("a", () => {}); after(() => { now += 4e6; });`;
+    const ui = join(packageFolder(), "scripts/hooks-by-file.cjs");
+
+    assert.match(run(test, "--ui", ui, "-p", "-j2").said, /^ +7\d{3}\.\d s .*one\.cjs$/m);
   });
 
   it("names the lines of the sources in a failure's stack", () => {

@@ -187,20 +187,6 @@ describe("the build", () => {
 });
 
 describe("npm test", () => {
-  it("runs each file once, the longest first", () => {
-    const program = `import { allFiles } from "./scripts/check.mjs"; console.log(allFiles().join());`;
-
-    const { stdout } = spawnSync(process.execPath, ["--input-type=module", "-e", program], {
-      cwd: packageFolder(),
-      encoding: "utf8",
-    });
-
-    const files = stdout.trim().split(",");
-    assert.equal(files[0], "dist/test/system/server-command.test.js");
-    assert.ok(files.includes("dist/test/scripts/setup.test.js"));
-    assert.equal(new Set(files).size, files.length);
-  });
-
   it("repeats what failed, then counts", () => {
     const results = [
       { name: "lint", passes: 1 },
@@ -229,7 +215,7 @@ describe("run.mjs", () => {
     assert.equal(
       stderr,
       'There is no command "begin". There are: ' +
-        "setup, start, stop, status, test, fast, file, screenshots, typecheck, bench, docs, conformance, policies, authorization, model, simulate, fuzz, " +
+        "setup, start, stop, status, test, slow, fast, file, screenshots, typecheck, bench, docs, conformance, policies, authorization, model, simulate, fuzz, " +
         "rotation, regions, import, nemesis, long, check-history.\n",
     );
   });
