@@ -3,17 +3,13 @@ import { readFile } from "node:fs/promises";
 import { lintUpgrade } from "../../access/policy-lint-upgrade.ts";
 import { lintPolicy } from "../../access/policy-lint.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
-import {
-  offlineExitCodes,
-  type LintPolicyOrder,
-  type StoredPolicies,
-} from "../../contract/local/offline-order.ts";
+import type { LintPolicyOrder, StoredPolicies } from "../../contract/local/offline-order.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
 import { actionCatalog } from "../../contract/action-catalog.ts";
 import { OfflineRefusal, type Fact, type Report } from "./report.ts";
 
-/** The process exits with 1 if anything is found, or a stored policy could not be read. */
+/** The report is a failure if anything is found, or a stored policy could not be read. */
 export async function lintPolicies(order: LintPolicyOrder): Promise<Report> {
   const { policies, unread } = await policiesOf(order);
   const linters = order.since === undefined ? [lintPolicy] : [lintPolicy, lintUpgrade];
@@ -32,8 +28,7 @@ export async function lintPolicies(order: LintPolicyOrder): Promise<Report> {
     ...unread.map(({ name, message }) => `Cannot read ${name}: ${message}`),
   ];
   if (lines.length === 0) return report;
-  process.exitCode = offlineExitCodes.refused;
-  return { ...report, text: lines.map(oneLine).join("\n") };
+  return { ...report, text: lines.map(oneLine).join("\n"), isFailure: true };
 }
 
 async function policiesOf({
