@@ -20,7 +20,7 @@ import { statusTable, welcomeText } from "./cluster-text.ts";
 import { FleetNotReady, FleetRefused, LocalFleet } from "./local-fleet.ts";
 import { endOrphans, statusAtRest } from "./orphans.ts";
 import { regionPlaces } from "./places.ts";
-import { isRefusedRevival, reviveRegion } from "./revive.ts";
+import type { Revival } from "./revive.ts";
 import { nameOfPart, type FleetPart } from "./shape.ts";
 
 export interface Invocation {
@@ -45,9 +45,9 @@ export async function runClusterCommand(invocation: Invocation): Promise<number>
       console.error(error.message);
       return 2;
     }
-    const isForPeople =
-      isRefusedRevival(error) ||
-      [FleetRefused, ControlRefused, NotSupervised].some((refusal) => error instanceof refusal);
+    const isForPeople = [FleetRefused, ControlRefused, NotSupervised].some(
+      (refusal) => error instanceof refusal,
+    );
     if (!isForPeople || !(error instanceof Error)) throw error;
     console.error(error.message);
     return 1;
@@ -74,7 +74,7 @@ async function start(
   const running = await LocalFleet.attach(command.home);
   if (running !== undefined) return startMore(running, command, surroundings);
   if (command.revival !== undefined) {
-    console.log(await reviveRegion(command.home, command.revival, command.shape));
+    console.log(await revive(command, command.revival));
   }
 
   console.log(
@@ -101,6 +101,16 @@ async function start(
     console.log("npm stop stops it.");
   }
   return 0;
+}
+
+async function revive({ home, shape }: StartCommand, revival: Revival): Promise<string> {
+  // It imports most of the server, which would triple the time of every other command.
+  const { isRefusedRevival, reviveRegion } = await import("./revive.ts");
+  try {
+    return await reviveRegion(home, revival, shape);
+  } catch (error) {
+    throw isRefusedRevival(error) ? new FleetRefused(error.message) : error;
+  }
 }
 
 /** Waits until the nodes are ready and the regions are peered. On failure, returns the reason. */

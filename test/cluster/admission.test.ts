@@ -6,7 +6,8 @@ import { readClusterFile, type ClusterNode } from "../../cluster/local/cluster-f
 import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { startOf } from "../../cluster/local/node-config.ts";
 import { nodePlaces, placesOf } from "../../cluster/local/places.ts";
-import { TemporaryHome, until } from "./stub-fleet.ts";
+import { TemporaryHome } from "./stub-fleet.ts";
+import { eventually } from "../support/waiting.ts";
 
 const region = "us-east-1";
 const [first, second, third] = [`${region}-n1`, `${region}-n2`, `${region}-n3`] as const;
@@ -16,7 +17,7 @@ describe("a local fleet's nodes", () => {
     await using home = new TemporaryHome();
     const { config } = nodePlaces(home.path, region, second);
     const fleet = await home.launch();
-    await until(async () => (await fleet.node(second)).pid !== null);
+    await eventually(async () => (await fleet.node(second)).pid !== null);
 
     const begun = JSON.parse(readFileSync(config, "utf8")) as { readonly start?: object };
     await fleet.waitReady();
@@ -24,7 +25,7 @@ describe("a local fleet's nodes", () => {
     const { peer } = await fleet.node(first);
     const start = { kind: "join", token: `ticket of ${first}`, through: [peer] };
     assert.deepEqual(begun.start ?? start, start);
-    await until(async () => startsOf(home).every((each) => each === undefined));
+    await eventually(async () => startsOf(home).every((each) => each === undefined));
     assert.deepEqual(rolesIn(home), ["leader", "follower", "follower"]);
   });
 
@@ -66,7 +67,7 @@ describe("a local fleet's nodes", () => {
     const endpoint = fleet.environment(region)["HOLDFAST_ENDPOINT"];
 
     await endsAs(fleet, first, 77);
-    await until(async () => (await fleet.node(first)).role === "removed");
+    await eventually(async () => (await fleet.node(first)).role === "removed");
 
     const { pid, restarts, lastExit } = await fleet.node(first);
     assert.deepEqual(
@@ -91,12 +92,12 @@ describe("a local fleet's nodes", () => {
     const fleet = await home.launch();
     await fleet.waitReady();
     const { dataDir } = await fleet.node(third);
-    await until(async () => startsOf(home).every((each) => each === undefined));
+    await eventually(async () => startsOf(home).every((each) => each === undefined));
 
     await endsAs(fleet, third, 78);
-    await until(async () => (await fleet.node(third)).role === "failed");
+    await eventually(async () => (await fleet.node(third)).role === "failed");
     writeFileSync(join(dataDir, "stranger"), "");
-    await until(async () => (await fleet.node(third)).role === "removed");
+    await eventually(async () => (await fleet.node(third)).role === "removed");
 
     rmSync(join(dataDir, "exit-at-start"));
     await fleet.start({ kind: "node", nodeId: third });

@@ -14,7 +14,8 @@ import {
 } from "../../cluster/local/local-fleet.ts";
 import { nodePlaces, placesOf, regionPlaces } from "../../cluster/local/places.ts";
 import { isProcess } from "../../cluster/local/running-process.ts";
-import { stubProgram, TemporaryHome, until } from "./stub-fleet.ts";
+import { stubProgram, TemporaryHome } from "./stub-fleet.ts";
+import { eventually } from "../support/waiting.ts";
 
 const region = "us-east-1";
 const [first, second, third] = [`${region}-n1`, `${region}-n2`, `${region}-n3`] as const;
@@ -129,7 +130,7 @@ describe("LocalFleet", () => {
     await fleet.waitReady();
 
     await order(home, await fleet.node(first), "/exit?code=70");
-    await until(async () => (await fleet.node(first)).lastExit === "exit code 70");
+    await eventually(async () => (await fleet.node(first)).lastExit === "exit code 70");
 
     // Another fleet that looks for ports may hold its own for a moment: then it takes another try.
     await fleet.waitReady();
@@ -141,7 +142,7 @@ describe("LocalFleet", () => {
     const fleet = await home.launch({ shape: one });
     const marker = join((await fleet.node(first)).dataDir, "not-ready");
     writeFileSync(marker, "");
-    await until(async () => (await fleet.node(first)).health !== null);
+    await eventually(async () => (await fleet.node(first)).health !== null);
 
     await assert.rejects(fleet.waitReady({ withinMs: 200 }), FleetNotReady);
 
@@ -155,7 +156,7 @@ describe("LocalFleet", () => {
     await fleet.waitReady();
 
     await fleet.kill(first, "SIGSTOP");
-    await until(() => Promise.resolve(recordedNodes(home)[0]?.role === "unreachable"));
+    await eventually(() => Promise.resolve(recordedNodes(home)[0]?.role === "unreachable"));
     await fleet.stop();
 
     assert.equal(recordedNodes(home)[0]?.role, "stopped");
@@ -255,7 +256,7 @@ describe("LocalFleet", () => {
     const before = await fleet.node(first);
     process.kill(supervisorPid, "SIGKILL");
     const marks = [nodePlaces(home.path, region, first).config];
-    await until(async () => (await LocalFleet.attach(home.path)) === undefined);
+    await eventually(async () => (await LocalFleet.attach(home.path)) === undefined);
     assert.ok(isProcess(before.pid ?? 0, marks), "the node outlives its supervisor");
 
     const again = await home.launch();
@@ -273,8 +274,8 @@ describe("LocalFleet", () => {
     launcher.kill("SIGKILL");
 
     const marks = [nodePlaces(home.path, region, first).config];
-    await until(() => Promise.resolve(!isProcess(pid ?? 0, marks)));
-    await until(async () => (await LocalFleet.attach(home.path)) === undefined);
+    await eventually(() => Promise.resolve(!isProcess(pid ?? 0, marks)));
+    await eventually(async () => (await LocalFleet.attach(home.path)) === undefined);
     assert.equal(recordedNodes(home)[0]?.role, "stopped");
   });
 });

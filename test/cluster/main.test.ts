@@ -7,7 +7,8 @@ import { describe, it } from "mocha";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { nodePlaces, placesOf } from "../../cluster/local/places.ts";
 import { readClusterFile } from "../../cluster/local/cluster-file.ts";
-import { TemporaryHome, until } from "./stub-fleet.ts";
+import { TemporaryHome } from "./stub-fleet.ts";
+import { eventually } from "../support/waiting.ts";
 
 describe("the fleet's commands", () => {
   it("start, show, refuse to empty, and stop a fleet that outlives them", async () => {
@@ -112,7 +113,7 @@ describe("the fleet's commands", () => {
       "--nodes",
       "1",
     );
-    await until(() => Promise.resolve(output().includes("Ctrl-C stops it.")));
+    await eventually(() => Promise.resolve(output().includes("Ctrl-C stops it.")));
 
     child.kill("SIGINT");
 

@@ -2,7 +2,6 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 import { LocalFleet, type LaunchOptions } from "../../cluster/local/local-fleet.ts";
 import { placesOf } from "../../cluster/local/places.ts";
 
@@ -24,9 +23,4 @@ export class TemporaryHome implements AsyncDisposable {
     await fleet?.[Symbol.asyncDispose]();
     rmSync(this.path, { recursive: true, force: true });
   }
-}
-
-/** Waits for what the supervisor brings about by itself; the test's own time limit ends it. */
-export async function until(holds: () => Promise<boolean>): Promise<void> {
-  while (!(await holds())) await pause(20);
 }

@@ -1,6 +1,7 @@
 // Stands for the node program where only its process matters: it serves the two health paths and
 // the Cluster service from a real configuration file, and ends as it is told. The first node of a
-// region leads it, and every node that is started is a member.
+// region leads it, and every node that is started is a member. It imports nothing of the server,
+// which would take four times as long to load.
 //
 //   <dataDir>/exit-at-start   holds the exit code it ends with before it listens
 //   <dataDir>/not-ready       exists: /readyz answers 503
@@ -10,19 +11,12 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { createServer } from "node:https";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import {
-  loadAdministrator,
-  loadConfiguration,
-  parseAddress,
-} from "../../src/node/config/config.ts";
-import { administratorCredentials } from "../../src/api/auth/credentials.ts";
-import { listenGrpc } from "../../src/transport/grpc/listen.ts";
-import { grpcDefaults, testPipeline } from "../support/test-pipeline.ts";
+import { Server, ServerCredentials, type handleUnaryCall } from "@grpc/grpc-js";
+import { publicService } from "../../src/contract/public-services.ts";
+import { readNodeConfig } from "../../cluster/local/node-config.ts";
 
 const { values } = parseArgs({ options: { config: { type: "string" } } });
-const configuration = loadConfiguration(values.config ?? "");
-const administrator = loadAdministrator(configuration.administratorFile ?? "");
-const { account, dataDir, listen, nodeId, region, tls } = configuration;
+const { dataDir, listen, nodeId, region, tls } = readNodeConfig(values.config ?? "");
 
 const exitAtStart = join(dataDir, "exit-at-start");
 if (existsSync(exitAtStart)) {
@@ -52,26 +46,27 @@ const server = createServer(identity, (request, response) => {
   response.statusCode = url.pathname === "/readyz" && !isReady ? 503 : 200;
   response.end(JSON.stringify(health));
 });
-server.listen(parseAddress(listen.https));
 process.on("SIGTERM", () => process.exit(0));
 
-const credentials = administratorCredentials({ ...administrator, account });
 const answers: Readonly<Record<string, () => object>> = {
   InviteMember: () => ({ token: `ticket of ${nodeId}`, through: [listen.peer] }),
   ListMembers: () => ({ leader, members: members().map((id) => ({ nodeId: id })) }),
 };
-await listenGrpc({
-  ...grpcDefaults,
-  pipeline: testPipeline({
-    credentials,
-    call: (operation) => Promise.resolve(answers[operation]?.() ?? {}),
-    status: () => Promise.resolve({ members: [] }),
-    onInternalError: console.error,
-  }),
-  address: listen.grpc,
-  tls: { cert: identity.cert.toString(), key: identity.key.toString() },
-  reflection: "off",
-  server: "lean",
+const grpc = new Server();
+for (const service of (["Cluster", "Regions", "Access"] as const).map(publicService)) {
+  const handlerOf =
+    (method: string): handleUnaryCall<object, object> =>
+    (_call, respond) => {
+      respond(null, answers[method]?.() ?? {});
+    };
+  const methods = Object.keys(service);
+  grpc.addService(service, Object.fromEntries(methods.map((name) => [name, handlerOf(name)])));
+}
+const keys = [{ cert_chain: identity.cert, private_key: identity.key }];
+grpc.bindAsync(listen.grpc, ServerCredentials.createSsl(null, keys), (error) => {
+  if (error !== null) throw error;
+  const { hostname, port } = new URL(`https://${listen.https}`);
+  server.listen(Number(port), hostname);
 });
 
 function members(): readonly string[] {
