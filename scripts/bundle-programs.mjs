@@ -112,7 +112,13 @@ function inputOptions() {
     // The health and reflection packages would each load a copy of their own.
     resolve: { alias: { "@grpc/proto-loader": resolve("node_modules/@grpc/proto-loader") } },
     checks: { eval: false, bundlerTimings: false },
-    plugins: [withSourceMaps(), withoutAzure(), withOwnProtoFiles(), withMinifiedLibraries()],
+    plugins: [
+      withSourceMaps(),
+      withoutAzure(),
+      withOwnProtoFiles(),
+      withQuickAddressTest(),
+      withMinifiedLibraries(),
+    ],
   };
 }
 
@@ -211,6 +217,26 @@ function withOwnProtoFiles() {
         readFileSync(path, "utf8").replaceAll(
           "__dirname",
           `(__dirname + ${JSON.stringify(`/../../${assetOf(dirname(path))}`)})`,
+        ),
+    },
+  };
+}
+
+/**
+ * Compiling the regular expression behind `isIPv6` takes 5% of a command's time. grpc-js calls it
+ * for every address, but only one with a colon can match.
+ *
+ * @returns {import("rolldown").Plugin}
+ */
+function withQuickAddressTest() {
+  return {
+    name: "quick-address-test",
+    load: {
+      filter: { id: /grpc-js.build.src.(subchannel-address|load-balancer-pick-first)\.js$/ },
+      handler: (path) =>
+        readFileSync(path, "utf8").replaceAll(
+          /\(0, net_1\.isIPv6\)\(([\w.[\]]+)\)/g,
+          '($1.includes(":") && $&)',
         ),
     },
   };
