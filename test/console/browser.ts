@@ -205,7 +205,11 @@ export class Harness {
 
   #clientOf(fleet: LocalFleet, { region = this.region, token }: OpenOptions): HoldfastClient {
     const options = optionsFromEnvironment(fleet.environment(region));
-    const client = new HoldfastClient({ ...options, token: token ?? options.token });
+    const client = new HoldfastClient({
+      ...options,
+      token: token ?? options.token,
+      deadlineMs: hangMs,
+    });
     this.#clients.push(client);
     return client;
   }
@@ -260,8 +264,10 @@ export async function launchBrowser(executablePath: string): Promise<Browser> {
   // No other name resolves, so nothing can leave the machine.
   const loopbackOnly =
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1";
-  const args = ["--disable-gpu", "--no-proxy-server", "--ignore-certificate-errors", loopbackOnly];
-  return chromium.launch({ executablePath, args });
+  // A page lives for seconds, so optimizing its code costs more than it saves.
+  const engine = "--js-flags=--no-turbofan --no-maglev --single-threaded-gc";
+  const args = ["--disable-gpu", "--no-proxy-server", "--ignore-certificate-errors"];
+  return chromium.launch({ executablePath, args: [...args, loopbackOnly, engine] });
 }
 
 const trafficByContext = new WeakMap<BrowserContext, readonly Request[]>();

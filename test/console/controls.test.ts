@@ -13,7 +13,7 @@ import { describeConsole } from "./browser.ts";
 import { fillFolder, locate, screensOf, type Call } from "./controls.ts";
 import { clientSecret, startIdentityProvider, type IdentityProvider } from "./identity-provider.ts";
 import { completeLogin, signOn } from "./sign-on.ts";
-import { shown, watchCalls } from "./steps.ts";
+import { navigate, shown, watchCalls } from "./steps.ts";
 
 const [region, otherRegion] = ["eu-south-1", "eu-south-2"];
 const company = "provider/company";
@@ -133,9 +133,7 @@ describeConsole(
 
           const settle = watchCalls(page);
           for (const { path, text, controls } of screens) {
-            // As the back button does it: reloading the application would take most of the time.
-            await page.evaluate(`history.pushState({ ...history.state }, "", "/console${path}");
-              dispatchEvent(new PopStateEvent("popstate"))`);
+            await navigate(page, path);
             await shown(page, text);
             const allowed = controls.filter(([, , call]) => succeeded.includes(call));
             for (const control of allowed) await locate(page, control).waitFor();

@@ -33,11 +33,18 @@ export function shown(within: Page | Locator, text: string | RegExp): Promise<vo
   return within.getByText(text).filter({ visible: true }).first().waitFor();
 }
 
-/** Returns a function that waits until the page has stopped calling the API. */
+/** Changes the screen as the back button does: loading the application again takes far longer. */
+export async function navigate(page: Page, path: string): Promise<void> {
+  await page.evaluate(`history.pushState({ ...history.state }, "", "/console${path}");
+    dispatchEvent(new PopStateEvent("popstate"));
+    new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))`);
+}
+
+/** Returns a function that waits until the page has stopped calling the API and loading code. */
 export function watchCalls(page: Page): () => Promise<void> {
   const pending = new Set<Request>();
   page.on("request", (request) => {
-    if (request.url().includes("/api/call/")) pending.add(request);
+    if (/\/api\/call\/|\/assets\//.test(request.url())) pending.add(request);
   });
   page.on("requestfinished", (request) => pending.delete(request));
   page.on("requestfailed", (request) => pending.delete(request));

@@ -17,7 +17,7 @@ import {
   type IdentityProvider,
 } from "./identity-provider.ts";
 import { completeLogin, signOn as signOnAt } from "./sign-on.ts";
-import { dialogOf, shown, submitDialog, watchCalls } from "./steps.ts";
+import { dialogOf, navigate, shown, submitDialog, watchCalls } from "./steps.ts";
 import { until } from "../support/waiting.ts";
 
 const manual = readFileSync(join(packageFolder(), "docs/teams.md"), "utf8");
@@ -109,7 +109,7 @@ describeConsole(
     }
 
     /** Opens each screen, and presses each button that opens a dialog or reads. */
-    async function visit(page: Page, paths: readonly string[]): Promise<void> {
+    async function visit(page: Page, paths: readonly string[], open = navigate): Promise<void> {
       const failed: string[] = [];
       const settle = watchCalls(page);
       const isCall = (url: string) => url.includes("/api/call/");
@@ -121,7 +121,7 @@ describeConsole(
         }
       });
       for (const path of paths) {
-        await page.goto(await harness.url(path));
+        await open(page, path);
         await settle();
         const reads = page.getByRole("button", {
           name: /^(Reveal$|Show changed|Read and compare)/,
@@ -167,7 +167,9 @@ describeConsole(
       const page = await signOn("devi");
       await link(page, "shop/").waitFor();
 
-      await visit(page, screens("shop/dev/", "shop/dev/STRIPE_TEST"));
+      await visit(page, screens("shop/dev/", "shop/dev/STRIPE_TEST"), async (_page, path) => {
+        await page.goto(await harness.url(path));
+      });
       await page.goto(await harness.url("/secret/shop/dev/LOG_LEVEL"));
       await harness.client.putSecretValue({
         secretId: "shop/prod/STRIPE_LIVE",
