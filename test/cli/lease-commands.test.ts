@@ -3,6 +3,7 @@ import { after, before, describe, it } from "mocha";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
 import { policyText } from "../access/example-policy.ts";
 import { leaseOf, leasingPostgres, type LeasingPostgres } from "../support/leasing-postgres.ts";
+import { postgresServer } from "../support/postgres-server.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { runHoldfast } from "./run-holdfast.ts";
 
@@ -23,7 +24,7 @@ describe("the command line and leased secrets", () => {
   before(async function () {
     opened.add((node = await startDevNode()));
     const { client } = node;
-    opened.add((postgres = await leasingPostgres(this, client, "root")));
+    opened.add((postgres = await leasingPostgres(await postgresServer(this), client, "root")));
     for (const name of ["app/key", "dev/a"]) {
       await client.createSecret({ name, secretString: `the value of ${name}` });
     }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "mocha";
 import { leaseOf, leasingPostgres } from "../support/leasing-postgres.ts";
+import { sharedPostgres } from "../support/postgres-server.ts";
 import { button } from "./actions.ts";
 import { checkAccessibility, describeConsole, screenshot } from "./browser.ts";
 import { shown, submitDialog } from "./steps.ts";
@@ -9,7 +10,7 @@ describeConsole("a leased secret", (harness) => {
   it("creates a login only on Reveal, and shows and revokes its holders", async function () {
     const { client } = harness;
     const [name, superuser] = ["leased/prod/orders", "leased/dev/orders"];
-    await using postgres = await leasingPostgres(this, client, superuser);
+    await using postgres = await leasingPostgres(await sharedPostgres(this), client, superuser);
     await client.createLeasedSecret({
       name,
       superuser,

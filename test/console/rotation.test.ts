@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, it } from "mocha";
 import { Client } from "pg";
 import type { Page } from "playwright-core";
-import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
+import { sharedPostgres, type PostgresServer } from "../support/postgres-server.ts";
 import { button } from "./actions.ts";
 import { choose, dialogOf, shown, submitDialog } from "./steps.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
@@ -26,9 +26,9 @@ describeConsole("the rotation screens", (harness) => {
   const newestRun = (page: Page) => page.getByRole("region", { name: /^Rotation \w/ }).first();
 
   before(async function () {
-    postgres = await postgresServer(this);
-    await sql("postgres", "root", "CREATE ROLE orders LOGIN PASSWORD 'first-password'");
-    const login = { ...postgres.place, username: "orders", password: "first-password" };
+    postgres = await sharedPostgres(this);
+    await sql("postgres", "root", "CREATE ROLE rotated LOGIN PASSWORD 'first-password'");
+    const login = { ...postgres.place, username: "rotated", password: "first-password" };
     await harness.client.createSecret({ name: secretId, secretString: JSON.stringify(login) });
   });
   after(() => postgres?.[Symbol.asyncDispose]());
@@ -68,14 +68,14 @@ describeConsole("the rotation screens", (harness) => {
     const { nextRotationDate = 0 } = await harness.client.describeSecret({ secretId });
     assert.equal(nextRotationDate + 1000, promised);
     const rotated = await password();
-    await sql("orders", rotated);
-    await assert.rejects(sql("orders", "first-password"), /password authentication failed/);
+    await sql("rotated", rotated);
+    await assert.rejects(sql("rotated", "first-password"), /password authentication failed/);
     const traffic = JSON.stringify(await trafficOf(page));
     assert.ok(!traffic.includes(rotated) && !traffic.includes("first-password"));
   });
 
   it("shows the step and the cause of a failure, also in the overview, and retries", async () => {
-    await sql("postgres", "root", "ALTER ROLE orders NOLOGIN");
+    await sql("postgres", "root", "ALTER ROLE rotated NOLOGIN");
     const before = await password();
     const page = await harness.open(`/rotation/secret/${secretId}`);
     await submitDialog(page, ["Rotate now"]);
@@ -97,11 +97,11 @@ describeConsole("the rotation screens", (harness) => {
     await page.getByRole("link", { name: "Overview" }).click();
     await page.getByRole("link", { name: `The rotation of ${secretId} failed.` }).click();
 
-    await sql("postgres", "root", "ALTER ROLE orders LOGIN");
+    await sql("postgres", "root", "ALTER ROLE rotated LOGIN");
     await button(page, "Retry now").click();
     await shown(newestRun(page), "Succeeded");
     assert.notEqual(await password(), before);
-    await sql("orders", await password());
+    await sql("rotated", await password());
   });
 
   it("does not pass a failed check without consent", async () => {

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { startDevNode, type DevNode } from "../cli/dev-node.ts";
 import { leasingPostgres } from "../support/leasing-postgres.ts";
+import { sharedPostgres } from "../support/postgres-server.ts";
 import { MovableClock } from "../support/movable-clock.ts";
 import { until } from "../support/waiting.ts";
 import { query, secretId, type LeasedLogin } from "./leased-region.ts";
@@ -24,9 +25,10 @@ async function read({ client }: Pick<DevNode, "client">, versionId?: string) {
 
 describe("leased logins of a whole node", () => {
   it("work in each of five periods, and are not served after their grace", async function () {
-    const clock = new MovableClock();
+    // From the start of a period, so that real time does not end one too.
+    const clock = new MovableClock(-(Date.now() % periodMs));
     await using node = await startDevNode({ clock });
-    await using postgres = await leasingPostgres(this, node.client, "root");
+    await using postgres = await leasingPostgres(await sharedPostgres(this), node.client, "root");
     await node.client.createLeasedSecret(shortest);
 
     const logins = [await read(node)];
@@ -48,7 +50,7 @@ describe("leased logins of a whole node", () => {
   it("are dropped once both clocks have passed their expiry", async function () {
     const clock = new MovableClock(-3 * periodMs);
     await using node = await startDevNode({ clock });
-    await using postgres = await leasingPostgres(this, node.client, "root");
+    await using postgres = await leasingPostgres(await sharedPostgres(this), node.client, "root");
     await node.client.createLeasedSecret(shortest);
     const { username } = await read(node);
     assert.deepEqual(await postgres.users(), [username]);
@@ -61,7 +63,7 @@ describe("leased logins of a whole node", () => {
 
   it("are dropped when the user behind a role session is disabled", async function () {
     await using node = await startDevNode();
-    await using postgres = await leasingPostgres(this, node.client, "root");
+    await using postgres = await leasingPostgres(await sharedPostgres(this), node.client, "root");
     await node.client.createLeasedSecret(leased);
     const dana = await node.user("dana");
     const trustPolicy = trusting("arn:aws:iam::000000000000:user/dana");
@@ -82,7 +84,7 @@ describe("leased logins of a whole node", () => {
     const region = "eu-west-1";
     await using first = await startDevNode();
     await using second = await startDevNode({ region });
-    await using postgres = await leasingPostgres(this, first.client, "root");
+    await using postgres = await leasingPostgres(await sharedPostgres(this), first.client, "root");
     const { Ticket } = JSON.parse(await first.holdfast("region invite -o json")) as {
       Ticket: string;
     };

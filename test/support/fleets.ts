@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { giveAmpleLimits, type NodeSettings } from "../../cluster/local/ample-limits.ts";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import type { FleetShape } from "../../cluster/local/shape.ts";
+import { sharedServer } from "./shared-server.ts";
 
 export interface FleetInUse extends AsyncDisposable {
   readonly fleet: LocalFleet;
@@ -26,26 +27,7 @@ export async function ownFleet(shape: FleetShape, settings?: NodeSettings): Prom
   return { fleet, [Symbol.asyncDispose]: () => fleet[Symbol.asyncDispose]().then(removeHome) };
 }
 
-/** After this long, idle nodes have used as much CPU time as a new start would. */
-const keptMs = 60_000;
-
-const idle = new Map<string, { readonly cluster: FleetInUse; readonly timer: NodeJS.Timeout }>();
-
-/** Disposing of it hands the cluster on, with its contents, to the next test with its shape. */
-export async function sharedFleet(shape: FleetShape): Promise<FleetInUse> {
-  const key = JSON.stringify(shape);
-  const kept = idle.get(key);
-  idle.delete(key);
-  clearTimeout(kept?.timer);
-  const cluster = kept?.cluster ?? (await ownFleet(shape));
-  const stop = (): void => {
-    idle.delete(key);
-    void cluster[Symbol.asyncDispose]();
-  };
-  return {
-    fleet: cluster.fleet,
-    async [Symbol.asyncDispose]() {
-      idle.set(key, { cluster, timer: setTimeout(stop, keptMs).unref() });
-    },
-  };
+/** The worker's cluster of this shape, for tests that destroy nothing and give names a prefix. */
+export function sharedFleet(shape: FleetShape): Promise<FleetInUse> {
+  return sharedServer(JSON.stringify(shape), () => ownFleet(shape));
 }

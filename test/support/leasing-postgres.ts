@@ -1,21 +1,19 @@
 // A PostgreSQL server with the role `orders`, and a secret with its superuser.
-import type { Context } from "mocha";
 import { Client } from "pg";
 import type { HoldfastClient } from "../../src/client/client.ts";
-import { postgresServer, type PostgresServer } from "./postgres-server.ts";
+import type { PostgresServer } from "./postgres-server.ts";
 
 export interface LeasingPostgres extends AsyncDisposable {
   readonly server: PostgresServer;
-  /** The names of the leased users. */
+  /** The names of the leased users, without those that earlier tests left on a shared server. */
   users(): Promise<string[]>;
 }
 
 export async function leasingPostgres(
-  test: Context,
+  server: PostgresServer,
   client: HoldfastClient,
   name: string,
 ): Promise<LeasingPostgres> {
-  const server = await postgresServer(test);
   const { host, port, sslrootcert: ca } = server.place;
   const [user, password] = ["postgres", "root"];
   const query = async (statement: string): Promise<string[]> => {
@@ -26,12 +24,15 @@ export async function leasingPostgres(
       .finally(() => session.end());
     return rows.map(({ rolname }) => rolname);
   };
-  await query("CREATE ROLE orders");
+  const leased = () => query("SELECT rolname FROM pg_roles WHERE rolname ~ '^hf_'");
+  const earlier = await leased();
+  const existing = await query("SELECT rolname FROM pg_roles");
+  if (!existing.includes("orders")) await query("CREATE ROLE orders");
   const secretString = JSON.stringify({ ...server.place, username: user, password });
   await client.createSecret({ name, secretString });
   return {
     server,
-    users: () => query("SELECT rolname FROM pg_roles WHERE rolname ~ '^hf_'"),
+    users: async () => (await leased()).filter((each) => !earlier.includes(each)),
     [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   };
 }

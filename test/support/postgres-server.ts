@@ -1,6 +1,6 @@
-// A PostgreSQL of one's own, with TLS and every statement in its log.
+// A PostgreSQL server, with TLS and every statement in its log.
 import { execFileSync } from "node:child_process";
-import { chownSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chownSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Context } from "mocha";
@@ -13,6 +13,7 @@ import {
   startServer,
   type RunningServer,
 } from "./private-server.ts";
+import { sharedServer } from "./shared-server.ts";
 import { folderInMemory } from "./temporary-folder.ts";
 import { loopbackCertificate } from "./test-certificates.ts";
 
@@ -44,10 +45,20 @@ function programOf(test: Pick<Context, "skip">, release: PostgresRelease): strin
   return requireProgram(test, postgresProgram);
 }
 
+/** The worker's server, for tests that change only roles whose names are their own. */
+export function sharedPostgres(test: Pick<Context, "skip">): Promise<PostgresServer> {
+  return sharedServer("PostgreSQL", async () => {
+    const server = await postgresServer(test);
+    server.unref();
+    return server;
+  });
+}
+
+/** A test's own server, which it may configure, crash or stop. */
 export async function postgresServer(
   test: Pick<Context, "skip">,
   release: PostgresRelease = "Debian's",
-): Promise<PostgresServer> {
+): Promise<PostgresServer & { unref(): void }> {
   const program = programOf(test, release);
   const account = accountFor("postgres");
   const folder = await folderInMemory();
@@ -105,6 +116,12 @@ export async function postgresServer(
       return restart();
     },
     said: () => server.said(),
+    unref: () => {
+      server.unref();
+      process.once("exit", () => {
+        rmSync(folder.path, { recursive: true, force: true, maxRetries: 5 });
+      });
+    },
     crash: async () => {
       await killWithChildren(Number.parseInt(readFileSync(place("data/postmaster.pid"), "utf8")));
       await restart();

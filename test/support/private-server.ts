@@ -3,7 +3,7 @@
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { chownSync, existsSync, statSync } from "node:fs";
-import { createServer, type AddressInfo } from "node:net";
+import { createServer, type AddressInfo, type Socket } from "node:net";
 import { basename, join } from "node:path";
 import type { Context } from "mocha";
 import { cachedFolder } from "./cached-folder.ts";
@@ -77,6 +77,11 @@ export interface RunningServer extends AsyncDisposable {
   said(): string;
 }
 
+interface StartedServer extends RunningServer {
+  /** Lets this process end while the server runs. The server ends with it. */
+  unref(): void;
+}
+
 interface ServerHabits {
   /** What it says when it serves. */
   readonly ready: RegExp;
@@ -92,7 +97,7 @@ export async function startServer(
   program: string,
   words: readonly string[],
   { ready, account, end = "SIGKILL", environment = {} }: ServerHabits,
-): Promise<RunningServer> {
+): Promise<StartedServer> {
   const child = spawn(program, words, {
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, ...environment },
@@ -117,9 +122,13 @@ export async function startServer(
   });
   return {
     said: () => said,
+    unref: () => {
+      for (const each of [child, child.stdout as Socket, child.stderr as Socket]) each.unref();
+    },
     [Symbol.asyncDispose]: async () => {
       process.removeListener("exit", killed);
       if (child.exitCode !== null || child.signalCode !== null) return;
+      child.ref();
       child.kill(end);
       await once(child, "exit");
     },

@@ -12,7 +12,7 @@ import { Client } from "pg";
 import { policyText } from "../access/example-policy.ts";
 import { startKubeApiServer, type KubeApiServer } from "../support/kube-apiserver.ts";
 import { requireOpenTofu, startOpenTofu, type OpenTofu } from "../support/opentofu.ts";
-import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
+import { sharedPostgres, type PostgresServer } from "../support/postgres-server.ts";
 import { isSigned, WebhookReceiver } from "../support/webhook-receiver.ts";
 import { startAwsNode, type AwsNode } from "../transport/https/aws-clients.ts";
 import type { SdkAnswer } from "./sdk-program.ts";
@@ -65,7 +65,7 @@ async function terraformUser(): Promise<Record<string, string>> {
 async function setUp(test: Context): Promise<void> {
   requireOpenTofu(test);
   kube = kept(await startKubeApiServer(test, { apiGroups: [] }));
-  postgres = kept(await postgresServer(test));
+  postgres = kept(await sharedPostgres(test));
   receiver = kept(await WebhookReceiver.start());
   // With the default rate limits, which Terraform has to live with.
   node = kept(await startAwsNode({ limits: {}, rotation: { plainOnLoopback: true } }));
