@@ -93,6 +93,26 @@ describe("a leased secret", () => {
     assert.deepEqual(await query(server, sql), ["true"]);
   });
 
+  it("issues no login once its role can create roles", async () => {
+    await query(server, "ALTER ROLE app CREATEROLE");
+    await region.elect();
+
+    await assertRefused(region.read(web), "lease_unavailable").finally(() =>
+      query(server, "ALTER ROLE app NOCREATEROLE"),
+    );
+
+    await region.assertLogins();
+  });
+
+  it("drops its users when it is scheduled for deletion", async () => {
+    await region.read(web);
+
+    await call("DeleteSecret", { secretId });
+    await region.pass(0);
+
+    await region.assertLogins();
+  });
+
   it("limits the holders of one period", async () => {
     await call("UpdateLeasedSecret", { secretId, maxHolders: 1 });
     const first = await region.read(web);

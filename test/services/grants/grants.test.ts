@@ -127,6 +127,36 @@ describe("a grant", () => {
     assert.equal(t.node.parts.access.known.isAdministratorReplaced(), false);
   });
 
+  it("is revoked without those on the folders inside it", async () => {
+    await t.grant("user/dana", "read", "shop/");
+    await t.grant("user/dana", "read", "shop/dev/");
+
+    await t.node.call("DeleteGrant", { holder: "user/dana", prefix: "shop/" });
+
+    assert.deepEqual(await t.readable(t.dana), ["shop/dev/db"]);
+  });
+
+  it("is not made by a manager whose session a policy confines", async () => {
+    await t.grant("role/own", "manage", "shop/prod/");
+    const Action = ["holdfast:PutGrant"];
+    const policy = policyText({ Effect: "Allow", Action, Resource: "*" });
+    const [plain, confined] = [await t.region.session(), await t.region.session({ policy })];
+
+    await assertRefused(t.grant("user/dana", "read", "shop/prod/", confined), "grant_exceeds_own");
+    await t.grant("user/dana", "read", "shop/prod/", plain);
+  });
+
+  it("lets a manager delete a rule only if the grant does not expire", async () => {
+    const rule = { prefix: "shop/prod/", level: "read" } as const;
+    await t.node.call("PutApprovalRule", { ...rule, breakGlass: ["user/dana"] });
+    await t.grant("user/lee", "manage", "shop/prod/", administrator, 3_600);
+
+    await assertRefused(t.node.call("DeleteApprovalRule", rule, t.lee), "grant_exceeds_own");
+
+    await t.grant("user/lee", "manage", "shop/prod/");
+    await t.node.call("DeleteApprovalRule", rule, t.lee);
+  });
+
   it("is listed to its holder and to the folder's manager only", async () => {
     await t.grant("group/developers", "write", "shop/dev/");
     await t.grant("user/lee", "manage", "shop/prod/");

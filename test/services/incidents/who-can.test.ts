@@ -125,4 +125,31 @@ describe("ListSecretAccess", () => {
       'user/lee | policy inline of group/leads, statement 1 | unless aws:SourceIp NotIpAddress "10.0.0.0/8"',
     ]);
   });
+
+  it("lists those who may break the glass, unless they are disabled", async () => {
+    const { region } = await team();
+    const rule = { prefix: "shop/prod/", level: "read", breakGlass: ["user/dana", "user/lee"] };
+    await region.must("PutApprovalRule", rule);
+
+    await region.must("UpdatePrincipal", { principal: "user/lee", disabled: true });
+
+    const entries = await accessTo(region, "shop/prod/db");
+    assert.deepEqual(
+      entries?.map(({ principal, conditions }) => [principal, ...conditions]),
+      [["user/dana", "if they break the glass"]],
+    );
+  });
+
+  it("says that it is partial if a principal is hidden from the caller", async () => {
+    const { region, node, lee } = await team();
+    const isPartial = async () =>
+      (await node.call("ListSecretAccess", { secretId: "shop/prod/db" }, lee)).isPartial;
+    await region.putPolicy("user/lee", [allowAll]);
+    assert.equal(await isPartial(), false);
+
+    const hidden = { ...allowAll, Effect: "Deny", Resource: iam("user/dana") };
+    await region.putPolicy("user/lee", [allowAll, hidden]);
+
+    assert.equal(await isPartial(), true);
+  });
 });
