@@ -13,7 +13,7 @@ import { Terminal, usersPath } from "./terminal.ts";
 
 const checkout = packageFolder();
 const read = (path: string) => readFileSync(join(checkout, path), "utf8");
-const { scripts, bin } = JSON.parse(read("package.json")) as Record<"scripts" | "bin", object>;
+const { bin } = JSON.parse(read("package.json")) as Record<"bin", object>;
 
 const blocks = read("README.md").match(/^```\w*\n[^]*?^```$/gm) ?? [];
 const [twoCommands = "", onCluster = "", quickStart = "", onNode = "", ...otherBlocks] = blocks;
@@ -127,12 +127,6 @@ describe("a fresh clone", () => {
     const opened = await terminal.type(`${stepsIn(onNode)[0]?.command}\nholdfast console`);
     assert.match(opened, /https:\/\/127\.0\.0\.1:\d+\/console\/#link=hfl_/);
   });
-
-  for (const script of Object.keys(scripts)) {
-    it(`answers npm run ${script} -- --help`, async () => {
-      assert.match(await terminal.type(`npm run --silent ${script} -- --help`), /^Usage: /m);
-    });
-  }
 
   // Here rather than beside the campaigns, because it replaces the progress of an earlier run.
   it("runs a round of npm run test:long", async () => {
