@@ -67,7 +67,9 @@ export class SimulatedSite implements Site {
     upkeep.poll();
     await eventually(async () => {
       await this.regions.settle();
-      return group.view.secret("db")?.rotation?.run?.state !== "running";
+      // An unfinished rotation ends first, and the one that is due follows it.
+      const { run, dueBy = 0 } = group.view.secret("db")?.rotation ?? {};
+      return run?.state !== "running" && dueBy > services.clock.now();
     }).finally(() => upkeep.close());
   }
 

@@ -4,6 +4,7 @@ import { it } from "mocha";
 import type { WatchRequest, WatchResponse } from "../../../src/generated/public-contract.ts";
 import type { Caller } from "../../../src/services/authorization/caller.ts";
 import { administrator, describeOverServers, serveRegion } from "../../support/grpc-region.ts";
+import { until } from "../../support/waiting.ts";
 import { detailsOf, PlainCalls } from "./plain-call.ts";
 
 const watchMethod = ["Watch", "Watch"] as const;
@@ -97,6 +98,7 @@ describeOverServers("Watch on gRPC", () => {
     const hangUp = new AbortController();
 
     const stalled = client.stalled(watchMethod, {}, hangUp.signal);
+    await until("the stream has begun", () => asked > 0);
     let before = -1;
     while (asked !== before) {
       before = asked;
@@ -104,7 +106,7 @@ describeOverServers("Watch on gRPC", () => {
     }
 
     // What fits into the windows of HTTP/2 and the queue of the stream.
-    assert.ok(asked > 0 && asked < 60, `${asked} messages were made`);
+    assert.ok(asked < 60, `${asked} messages were made`);
     hangUp.abort();
     await stalled;
   });
