@@ -6,6 +6,7 @@ import { applyChanges, splitIntoBatches, type Change } from "../../src/cli/core/
 import { HoldfastClient } from "../../src/client/client.ts";
 import { grpcFace } from "../conformance/grpc-face.ts";
 import { startWholeNode, untilServing, type WholeNode } from "../conformance/one-node-region.ts";
+import { hangMs } from "../support/waiting.ts";
 
 const creations = (prefix: string, length: number, secretString: string): Change[] =>
   Array.from({ length }, (_, at) => ({
@@ -23,7 +24,7 @@ describe("batches on a whole node", () => {
     const reach = { ca: whole.tls.cert, token: whole.credentials.token };
     await using face = grpcFace(whole.grpc, reach);
     await untilServing(face);
-    client = new HoldfastClient({ endpoints: [whole.grpc], deadlineMs: 30_000, ...reach });
+    client = new HoldfastClient({ endpoints: [whole.grpc], deadlineMs: hangMs, ...reach });
   });
 
   after(async () => {

@@ -17,6 +17,7 @@ import type { MovableClock } from "../support/movable-clock.ts";
 import { quietHost } from "../support/node-host.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { runHoldfast } from "./run-holdfast.ts";
+import { hangMs } from "../support/waiting.ts";
 
 export interface DevNode extends AsyncDisposable {
   /** For the test's own files too. */
@@ -47,7 +48,8 @@ export async function startDevNode({
   });
   await bringUp({ order, directory, configuration, node, report });
   const environment = variablesIn(readFileSync(join(dataDir, "admin.env"), "utf8"));
-  const client = new HoldfastClient(optionsFromEnvironment(environment));
+  const options = { ...optionsFromEnvironment(environment), deadlineMs: hangMs };
+  const client = new HoldfastClient(options);
   const clients = [client];
   let closing: Promise<void> | undefined;
   return {
@@ -63,7 +65,7 @@ export async function startDevNode({
       const principal = `user/${name}`;
       await client.createPrincipal({ principal });
       const { token = "" } = await client.createToken({ principal });
-      const own = new HoldfastClient({ ...optionsFromEnvironment(environment), token });
+      const own = new HoldfastClient({ ...options, token });
       clients.push(own);
       return own;
     },

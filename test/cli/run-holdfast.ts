@@ -38,8 +38,7 @@ export function runHoldfast(args: readonly string[], options: RunOptions): Promi
     : runInProcess(args, { ...baseEnvironment, ...environment }, stdin);
 }
 
-/** For a test that is about the process. */
-export async function spawnHoldfast(
+async function spawnHoldfast(
   args: readonly string[],
   { stdin, environment, onTerminal }: RunOptions,
 ): Promise<Run> {

@@ -24,6 +24,7 @@ import type { NodeIdentity } from "../../src/storage/recovery.ts";
 import type { CreateSecret } from "../../src/secrets/commands/create-secret.ts";
 import { peerAuthority, type PeerAuthority } from "../support/peer-certificates.ts";
 import { folderInMemory, type TemporaryFolder } from "../support/temporary-folder.ts";
+import { hangMs } from "../support/waiting.ts";
 
 export const region = "us-east-1";
 export const cluster = clusterId("c0ffee");
@@ -313,7 +314,7 @@ function addressesAt(peer: string): MemberAddresses {
   return { peer, grpc: `grpc.test:${String(port)}`, https: `https.test:${String(port)}` };
 }
 
-export function soon(ms = 10_000): { readonly deadlineMs: number } {
+export function soon(ms = hangMs): { readonly deadlineMs: number } {
   return { deadlineMs: systemClock.monotonicMs() + ms };
 }
 

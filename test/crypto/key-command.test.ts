@@ -7,6 +7,7 @@ import { clusterId } from "../../src/base/ids.ts";
 import { unwrapKey, wrapKey, type KeyCommand } from "../../src/crypto/key-command.ts";
 import { SecretKey } from "../../src/crypto/secret-key.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
+import { hangMs } from "../support/waiting.ts";
 
 const home = { clusterId: clusterId("cluster-1"), region: "us-east-1" };
 const key = SecretKey.take(new Uint8Array(32).fill(9));
@@ -23,7 +24,7 @@ describe("a key program", () => {
   });
 
   /** A program of one line of shell, which nobody but the test starts. */
-  function program(line: string, timeoutMs = 10_000): KeyCommand {
+  function program(line: string, timeoutMs = hangMs): KeyCommand {
     const file = join(folder.path, `program-${Math.trunc(performance.now() * 1_000)}`);
     writeFileSync(file, `#!/bin/sh\n${line}\n`, { mode: 0o700 });
     return { program: [file, "$HOME; exit 9"], timeoutMs };

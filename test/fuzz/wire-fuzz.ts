@@ -4,6 +4,7 @@ import { request } from "node:https";
 import { Chance } from "./chance.ts";
 import { checkSentence, Finding } from "./finding.ts";
 import { wireInputs, type Wire, type WireAccess, type WireInput } from "./wire-inputs.ts";
+import { hangMs } from "../support/waiting.ts";
 
 export interface WireNode extends WireAccess {
   readonly ports: Readonly<Record<Wire, number>>;
@@ -26,8 +27,6 @@ const atOnce = 8;
 const lookEvery = 100;
 /** Whoever says nothing for so long has nothing more to say. */
 const silenceMs = 200;
-/** The wait for the first byte of the response to a valid request, on a busy machine. */
-const responseMs = 30_000;
 
 /** Throws a `Finding` that names the input, or the last before the node was gone. */
 export async function fuzzWires(node: WireNode, { seed, inputs }: WireOrder): Promise<WireSummary> {
@@ -97,7 +96,7 @@ function exchange({ ports, ca }: WireNode, { wire, bytes, isIntact }: WireInput)
       resolve(Buffer.concat(received));
     });
     socket.once("secureConnect", () => {
-      socket.setTimeout(isIntact ? responseMs : silenceMs, () => socket.destroy());
+      socket.setTimeout(isIntact ? hangMs : silenceMs, () => socket.destroy());
       socket.once("data", () => socket.setTimeout(silenceMs));
       socket.write(bytes);
     });

@@ -7,7 +7,7 @@ import type { Program } from "../support/private-server.ts";
 export interface Campaign {
   /** A script of package.json and its arguments, for one round. */
   readonly command: string;
-  /** Appended to the command, these options make it as short as it can be, for `npm test`. */
+  /** Appended to the command, these options make it as short as it can be, for the tests. */
   readonly smallest: string;
   /** What must be installed besides the npm packages. */
   readonly programs?: readonly Program[];

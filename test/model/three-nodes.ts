@@ -92,7 +92,7 @@ class ThreeNodes implements ServiceUnderTest {
         await this.#killing;
         continue;
       }
-      const caller: Caller = { principal: administrator, requestId: "request", ...soon(20_000) };
+      const caller: Caller = { principal: administrator, requestId: "request", ...soon() };
       let answer: AwsAnswer;
       try {
         answer = await callDispatcher(served.dispatcher, caller, call);

@@ -11,6 +11,7 @@ import { giveRegionListeners } from "../../cluster/local/region-listeners.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { fairWeather, LinkProxy, type Weather } from "../nemesis/link-proxy.ts";
 import { clientOfRegion } from "../system/region-recorder.ts";
+import { hangMs } from "../support/waiting.ts";
 
 export const [home, other] = ["us-east-1", "eu-west-1"] as const;
 const third = "ap-south-1";
@@ -67,7 +68,7 @@ export class FarRegions implements AsyncDisposable {
       }
     }
     const fleet = await LocalFleet.launch({ home: folder });
-    await fleet.waitReady({ withinMs: 300_000 });
+    await fleet.waitReady({ withinMs: hangMs });
     await fleet.introduce(120_000);
     const clients: Record<string, HoldfastClient> = {};
     for (const region of regions) clients[region] = await clientOfRegion(fleet, region);

@@ -26,7 +26,7 @@ import {
   type ReleasedBuild,
   type Version,
 } from "./released-build.ts";
-import { until } from "../support/waiting.ts";
+import { hangMs, until } from "../support/waiting.ts";
 
 for (const version of Object.keys(releases) as Version[]) {
   describe(`a rolling upgrade from release ${version}`, () => {
@@ -104,11 +104,11 @@ function upgradeFrom(version: Version): void {
   async function clientOf(region: string, Client = HoldfastClient): Promise<HoldfastClient> {
     const environment = { ...fleet.environment(region), HOLDFAST_OTHER_REGIONS: undefined };
     const endpoints = (await fleet.nodes({ kind: "region", region })).map(({ grpc }) => grpc);
-    // Only the deadline differs from the defaults, for a test machine that is busy.
+    // Only the deadline differs from the defaults.
     const client = new Client({
       ...optionsFromEnvironment(environment),
       endpoints,
-      deadlineMs: 30_000,
+      deadlineMs: hangMs,
     });
     cleanUp.push(() => {
       client.close();

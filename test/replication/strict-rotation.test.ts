@@ -9,6 +9,7 @@ import type {
 import { RotationScheduler } from "../../src/rotation/rotation-scheduler.ts";
 import { randomValueArn, ScriptedTarget } from "../rotation/scripted-rotation.ts";
 import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { eventually } from "../support/waiting.ts";
 
 const secretId = "db";
 const strict = { key: "holdfast:rotation", value: "strict" };
@@ -74,30 +75,26 @@ async function rotate(tags: readonly (typeof strict)[]): Promise<void> {
   upkeep.poll();
 }
 
-async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 5));
-}
-
 const state = () => home.group.view.secret(secretId)?.rotation?.run?.state;
 
 describe("the rotation of a secret that has copies", () => {
   it("tells the target when every copy has the new value, if a tag asks for it", async () => {
     await rotate([strict]);
-    await until(() => target.passed.includes("after create"));
+    await eventually(() => target.passed.includes("after create"));
     await new Promise((resolve) => setTimeout(resolve, 250));
     assert.deepEqual(target.passed, ["before create", "after create"]);
 
     await fleet.settle();
-    await until(() => state() === "succeeded");
+    await eventually(() => state() === "succeeded");
 
     assert.deepEqual(seenThere, [versionToken(2)]);
   });
 
   it("gives the copies a moment without the tag too", async () => {
     await rotate([]);
-    await until(() => target.passed.includes("after create"));
+    await eventually(() => target.passed.includes("after create"));
     await fleet.settle();
-    await until(() => state() === "succeeded");
+    await eventually(() => state() === "succeeded");
 
     assert.deepEqual(seenThere, [versionToken(2)]);
   });
@@ -105,14 +102,14 @@ describe("the rotation of a secret that has copies", () => {
   it("goes on without a region that is away, unless the tag says otherwise", async () => {
     await rotate([]);
 
-    await until(() => state() === "succeeded");
+    await eventually(() => state() === "succeeded");
 
     assert.deepEqual(seenThere, [undefined]);
   });
 
   it("reads nothing in the next home for an administrator of the one before", async () => {
     await rotate([]);
-    await until(() => state() === "succeeded");
+    await eventually(() => state() === "succeeded");
     await upkeep.close();
     await fleet.settle();
     await home.call("SwitchOver", { to: europe.name });
@@ -128,7 +125,7 @@ describe("the rotation of a secret that has copies", () => {
     upkeep.poll();
 
     const run = () => europe.group.view.secret(secretId)?.rotation?.run;
-    await until(() => run()?.problem !== undefined || run()?.state === "succeeded");
+    await eventually(() => run()?.problem !== undefined || run()?.state === "succeeded");
     assert.match(run()?.problem ?? "", /no principal of this region configured it/);
   });
 });

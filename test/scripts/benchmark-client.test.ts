@@ -5,6 +5,7 @@ import { createServer, type Http2Server, type ServerHttp2Stream } from "node:htt
 import type { AddressInfo } from "node:net";
 import { afterEach, describe, it } from "mocha";
 import { LeanGrpc, textField } from "../../scripts/benchmark/lean-grpc.ts";
+import { hangMs } from "../support/waiting.ts";
 
 type Serve = (stream: ServerHttp2Stream) => void;
 
@@ -25,7 +26,7 @@ describe("the client of the benchmark", () => {
   let server: Http2Server;
   let client: LeanGrpc;
 
-  async function connect(onStream: Serve, timeoutMs = 10_000): Promise<void> {
+  async function connect(onStream: Serve, timeoutMs = hangMs): Promise<void> {
     server = createServer();
     server.on("stream", onStream);
     await once(server.listen(0, "127.0.0.1"), "listening");

@@ -6,7 +6,7 @@ import { forGrpc, token, type AwsRequest } from "./aws-names.ts";
 import { awsTypeOf, type PlainClient } from "./plain-client.ts";
 import { sdkFor, type Sdk } from "./sdk-client.ts";
 import { TestRegion } from "./test-region.ts";
-import { until } from "../support/waiting.ts";
+import { hangMs, until } from "../support/waiting.ts";
 
 describe("any node of a region", () => {
   let region: TestRegion;
@@ -34,7 +34,10 @@ describe("any node of a region", () => {
     ["GetSecretValue", { SecretId: "absent" }],
     ["DescribeSecret", { SecretId: "same/string" }],
     ["DescribeSecret", { SecretId: "same/deleted" }],
-    ["ListSecrets", { IncludePlannedDeletion: true }],
+    [
+      "ListSecrets",
+      { IncludePlannedDeletion: true, Filters: [{ Key: "name", Values: ["same/"] }] },
+    ],
     ["ListSecrets", { Filters: [{ Key: "name", Values: ["same/b"] }] }],
     ["ListSecretVersionIds", { SecretId: "same/string", IncludeDeprecated: true }],
     // Writes that change nothing: each is answered as the leader does.
@@ -131,7 +134,7 @@ describe("any node of a region", () => {
 
   it("takes a batch of full size, of which one of three concurrent ones wins", async () => {
     // An attempt gets a third of the deadline, and a node allows it 30 s.
-    const options = { ...optionsFromEnvironment(region.environment), deadlineMs: 90_000 };
+    const options = { ...optionsFromEnvironment(region.environment), deadlineMs: hangMs };
     const each = region
       .nodes()
       .map(({ grpc }) => new HoldfastClient({ ...options, endpoints: [grpc] }));

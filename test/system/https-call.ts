@@ -2,6 +2,7 @@
 import { connect } from "node:tls";
 import { signedRequest, type RawRequest } from "../transport/https/signed-request.ts";
 import { regionName, type TestRegion } from "./test-region.ts";
+import { hangMs } from "../support/waiting.ts";
 
 export interface HttpsAnswer {
   readonly http: number;
@@ -49,7 +50,7 @@ export async function sendRaw(
   });
   // A node that has refused a request does not read the rest of it: writing then fails.
   socket.on("error", () => undefined);
-  socket.setTimeout(10_000, () => socket.destroy());
+  socket.setTimeout(hangMs, () => socket.destroy());
   socket.once("secureConnect", () => {
     const head = `${request.method} ${request.target} HTTP/1.1\r\n`;
     const fields = request.headers.map(([name, value]) => `${name}: ${value}\r\n`).join("");

@@ -21,7 +21,7 @@ import { LoadBalancer } from "./load-balancer.ts";
 import type { Round } from "./login-program.ts";
 import { clientOfRegion, isHeard } from "./region-recorder.ts";
 import { postgresDatabase, type RotatedDatabase } from "./rotated-database.ts";
-import { until } from "../support/waiting.ts";
+import { hangMs, until } from "../support/waiting.ts";
 
 const [lost, survivor] = ["us-east-1", "eu-west-1"] as const;
 
@@ -107,7 +107,7 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
       shape: { regions: [lost, survivor], nodesPerRegion: 1 },
     });
     cleanups.push(() => fleet[Symbol.asyncDispose]());
-    await fleet.waitReady({ withinMs: 120_000 });
+    await fleet.waitReady({ withinMs: hangMs });
     await fleet.introduce();
     [america, europe] = [await clientOfRegion(fleet, lost), await clientOfRegion(fleet, survivor)];
     cleanups.push(america.close.bind(america), europe.close.bind(europe));

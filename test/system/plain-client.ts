@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { asLocalhost } from "../support/as-localhost.ts";
+import { hangMs } from "../support/waiting.ts";
 
 /** A message as proto-loader gives it. */
 export type Reply = Readonly<Record<string, unknown>>;
@@ -49,7 +50,7 @@ export class PlainClient implements Disposable {
   }
 
   /** Calls a method by its name in proto/, with members in lowerCamelCase. */
-  call(method: string, request: object, timeoutMs = 10_000): Promise<Reply> {
+  call(method: string, request: object, timeoutMs = hangMs): Promise<Reply> {
     const stub = method in this.#secrets ? this.#secrets : this.#cluster;
     const metadata = new grpc.Metadata();
     metadata.set("authorization", `Bearer ${this.#token}`);

@@ -17,7 +17,7 @@ import {
   writeUntilLost,
   type Written,
 } from "./region-recorder.ts";
-import { until } from "../support/waiting.ts";
+import { hangMs, until } from "../support/waiting.ts";
 
 const [lost, survivor, bystander] = ["us-east-1", "eu-west-1", "ap-south-1"];
 const regionNames = [lost, survivor, bystander];
@@ -60,7 +60,7 @@ describe("a region that is lost while it is written to", () => {
       home,
       shape: { regions: regionNames, nodesPerRegion: 1 },
     });
-    await fleet.waitReady({ withinMs: 120_000 });
+    await fleet.waitReady({ withinMs: hangMs });
     await fleet.introduce();
     for (const region of regionNames) {
       clients = { ...clients, [region]: await clientOfRegion(fleet, region) };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { HoldfastClient } from "../../src/client/client.ts";
 import type { Credential, RotatedDatabase } from "./rotated-database.ts";
 import { regionName, type TestRegion } from "./test-region.ts";
-import { until } from "../support/waiting.ts";
+import { hangMs, until } from "../support/waiting.ts";
 
 export const strategies = ["single-user", "alternating-users"] as const;
 export type Strategy = (typeof strategies)[number];
@@ -21,7 +21,7 @@ export function clientOf(region: TestRegion): HoldfastClient {
     endpoints: region.nodes().map(({ grpc }) => grpc),
     token: region.environment["HOLDFAST_TOKEN"] ?? "",
     ca: region.ca,
-    deadlineMs: 20_000,
+    deadlineMs: hangMs,
   });
 }
 

@@ -60,6 +60,6 @@ async function measure(binary: string): Promise<void> {
   assert.ok((await exported("killed/")) === (await exported("whole/")), "The results differ");
   console.log("The resumed import has the same result.");
   assert.ok(mebibytes <= bounds.mebibytes, JSON.stringify(bounds));
-  // `npm test` runs a smaller import, and asserts no duration.
+  // The tests run a smaller import, and assert no duration.
   if (secrets >= bounds.secrets) assert.ok(seconds <= bounds.seconds, JSON.stringify(bounds));
 }

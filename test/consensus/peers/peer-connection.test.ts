@@ -35,11 +35,12 @@ import { messageHeadBytes } from "../../../src/http2/grpc-call.ts";
 import { peerAuthority } from "../../support/peer-certificates.ts";
 import { identityOf } from "../running-region.ts";
 import { serverCredentials } from "./grpc-js-peer.ts";
+import { hangMs } from "../../support/waiting.ts";
 
 const n1 = nodeId("n1");
 const n2 = nodeId("n2");
 const longest = Buffer.alloc(peerMessageBytesMax - 100, "every byte in its place");
-const patient: Timeouts = { deadlineMs: 20_000, signal: undefined };
+const patient: Timeouts = { deadlineMs: hangMs, signal: undefined };
 const nothing = (): void => undefined;
 
 interface Caller {

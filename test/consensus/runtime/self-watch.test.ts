@@ -43,7 +43,7 @@ async function createOne(region: RunningRegion): Promise<void> {
   for (;;) {
     const { node } = await region.leader();
     try {
-      await node.propose(command, soon(30_000));
+      await node.propose(command, soon());
       return;
     } catch (error) {
       if (!(error instanceof RefusedError) || error.refusal.code !== "no_leader") throw error;

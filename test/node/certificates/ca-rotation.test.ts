@@ -12,7 +12,7 @@ import { post, trustingNodesOf } from "../../../src/node/discovery/region-port.t
 import { runHoldfast } from "../../cli/run-holdfast.ts";
 import { RunningNode } from "../../health/running-site.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
-import { eventually } from "../../support/waiting.ts";
+import { eventually, hangMs } from "../../support/waiting.ts";
 
 const tlsFile = ({ dataDir }: RunningNode, name: string) =>
   readFileSync(join(dataDir, "tls", `${name}.pem`), "utf8");
@@ -41,7 +41,7 @@ describe("a rotation of the region's CA", () => {
 
   function clientAt({ host }: RunningNode, { environment } = first): HoldfastClient {
     const options = optionsFromEnvironment({ ...environment, HOLDFAST_ENDPOINT: `${host}:7400` });
-    return new HoldfastClient({ ...options, deadlineMs: 30_000 });
+    return new HoldfastClient({ ...options, deadlineMs: hangMs });
   }
 
   async function holdfast(line: string, exitCode = 0, { environment } = first): Promise<string> {

@@ -35,6 +35,7 @@ import { defaultConnectionLimits } from "../../../src/transport/tls-connections.
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
 import { identityOf } from "../../consensus/running-region.ts";
 import { RememberingLog, written } from "./written-certificates.ts";
+import { hangMs } from "../../support/waiting.ts";
 
 interface Issuer {
   readonly pem: string;
@@ -153,7 +154,7 @@ describe("certificates that are replaced while the node runs", () => {
     const channel = new PeerConnection(`127.0.0.1:${port}`, trust);
     const forSnapshots = peerClient(`127.0.0.1:${port}`, credentialsOf(trust));
     const ask = (): Promise<HandOverReply> =>
-      channel.ask(peerService.HandOver, {}, { deadlineMs: 5_000, signal: undefined });
+      channel.ask(peerService.HandOver, {}, { deadlineMs: hangMs, signal: undefined });
     assert.equal(textOf(await ask()), "n2");
 
     written(folder(0), { ca: next.pem, ...(await peerLeaf(next, "n1")) });

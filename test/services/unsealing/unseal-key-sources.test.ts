@@ -15,6 +15,7 @@ import { SoloRaftGroup } from "../../support/solo-raft-group.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
 import { announceAll } from "../announced-members.ts";
 import { home } from "../service-node.ts";
+import { hangMs } from "../../support/waiting.ts";
 
 const entropy = numberedEntropy("key sources");
 
@@ -33,7 +34,7 @@ describe("a region whose unseal key a program keeps", () => {
   function source(name: string, line: string): UnsealKeySource {
     const file = join(folder.path, name);
     writeFileSync(file, `#!/bin/sh\n${line}\n`, { mode: 0o700 });
-    return commandSource({ program: [file], timeoutMs: 10_000 }, { home, entropy });
+    return commandSource({ program: [file], timeoutMs: hangMs }, { home, entropy });
   }
 
   it("gets its keys, and opens them again, without anybody's hands", async () => {
