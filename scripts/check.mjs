@@ -12,13 +12,6 @@ import { install, runNode, setUp } from "./setup.mjs";
 
 const mocha = "node_modules/mocha/bin/mocha.js";
 
-/** The workers inherit them. Fewer collections save a tenth of their CPU time. */
-const heapOptions = [
-  "--min-semi-space-size=64",
-  "--max-semi-space-size=64",
-  "--no-parallel-scavenge",
-];
-
 const staticChecks = {
   types: ["node_modules/typescript-native/bin/tsc"],
   "console types": ["node_modules/typescript-native/bin/tsc", "-p", "src/console"],
@@ -215,7 +208,7 @@ function runMocha(name, args) {
   const times = `${process.cwd()}/.setup/times-${process.pid}.jsonl`;
   mkdirSync(".setup", { recursive: true });
   const env = { ...process.env, TEST_TIMES_FILE: times };
-  const status = runNode([...heapOptions, mocha, ...reporter, ...strict, ...args], env);
+  const status = runNode([mocha, ...reporter, ...strict, ...args], env);
   const counts = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { passes: 0 };
   for (const each of [file, times]) rmSync(each, { force: true });
   // A run that crashed, or ran no test, has failed.
