@@ -1,6 +1,6 @@
 // One short scenario on a real node for each feature whose own scenarios are in the second tier.
 import assert from "node:assert/strict";
-import { rmSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it } from "mocha";
@@ -99,6 +99,25 @@ describeConsole(
       await holdfast("secret rollback undone/db");
 
       assert.equal(await read(), "first");
+    });
+
+    it("imports a .env file, and exports it again", async () => {
+      const file = join(harness.fleet.home, "app.env");
+      writeFileSync(file, "API_KEY=imported\n");
+
+      await holdfast(`import ${file} --prefix imported/ --yes`);
+
+      assert.equal(await storedValue(harness, "imported/API_KEY"), "imported");
+      assert.match(
+        await holdfast("export - --prefix imported/ --format env"),
+        /^API_KEY=.?imported/,
+      );
+    });
+
+    it("has doctor report that no backups are scheduled", async () => {
+      const { stdout } = await run("doctor");
+
+      assert.match(stdout, /^warning +backups +No backups are scheduled/m);
     });
 
     it("sends a signed event to a webhook", async () => {
