@@ -3,7 +3,7 @@
 // An empty directory may be new or may have lost its data, and a member that does not respond may
 // hold the region's last copy. So a timeout never bootstraps a region: only the first member does,
 // and only when every other member has proved that it is empty too.
-import type { Member } from "../../consensus/membership/region-membership.ts";
+import type { MembersView } from "../../consensus/membership/region-membership.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { EmptyState, MemberState, RunningState } from "./protocol.ts";
 
@@ -103,11 +103,14 @@ export function isNeededForQuorum(others: readonly MemberState[]): boolean {
 
 /**
  * A member that does not respond, and the member that responds at its address instead: the first
- * has lost its volume. `members` must be the leader's view.
+ * has lost its volume. The view must be the leader's.
  */
-export function supersededMember(
-  members: readonly Member[],
-): { readonly dead: NodeId; readonly learner: NodeId | undefined } | undefined {
+export function supersededMember({
+  members,
+  lastIndex,
+}: Pick<MembersView, "members" | "lastIndex">):
+  | { readonly dead: NodeId; readonly learner: NodeId | undefined }
+  | undefined {
   for (const dead of members.filter(({ progress }) => progress?.isActive === false)) {
     const heir = members.find(
       ({ addresses, progress }) =>
@@ -117,6 +120,9 @@ export function supersededMember(
     );
     if (heir === undefined) continue;
     const isSwap = dead.standing === "voter" && heir.standing === "learner";
+    // A member that died a moment ago still counts as active, and its replacement does not yet.
+    // Only an acknowledgement of the whole log shows which of them runs.
+    if (!isSwap && heir.progress?.matchIndex !== lastIndex) continue;
     return { dead: dead.nodeId, learner: isSwap ? heir.nodeId : undefined };
   }
   return undefined;

@@ -55,7 +55,7 @@ export class AutoMember {
       await pause(pollMs);
       if (this.#phase === "stopping") return;
       if (group.leadership().kind !== "leader") continue;
-      const lost = supersededMember(membership.members().members);
+      const lost = supersededMember(membership.members());
       if (lost === undefined) continue;
       const deadlineMs = clock.monotonicMs() + proposalMs;
       try {

@@ -153,16 +153,20 @@ describe("a running member", () => {
       addresses: { peer, grpc: peer, https: peer },
       progress: { isActive: state === "up", matchIndex: logIndex(1), mode: "replicate" },
     });
+    const superseded = (members: Member[], last = 1) =>
+      supersededMember({ members, lastIndex: logIndex(last) });
     const [dead, heir] = [member("old", "a", "voter", "down"), member("new", "a", "learner", "up")];
     const returned = member("old", "a", "voter", "up");
 
-    assert.deepEqual(supersededMember([dead, heir]), { dead: "old", learner: "new" });
-    assert.equal(supersededMember([dead, member("new", "b", "learner", "up")]), undefined);
-    assert.equal(supersededMember([returned, heir]), undefined);
-    assert.deepEqual(supersededMember([returned, member("new", "a", "learner", "down")]), {
+    assert.deepEqual(superseded([dead, heir]), { dead: "old", learner: "new" });
+    assert.equal(superseded([dead, member("new", "b", "learner", "up")]), undefined);
+    assert.equal(superseded([returned, heir]), undefined);
+    assert.deepEqual(superseded([returned, member("new", "a", "learner", "down")]), {
       dead: "new",
       learner: undefined,
     });
+    // The old member died a moment ago, and the new one is admitted but has not responded yet.
+    assert.equal(superseded([returned, member("new", "a", "learner", "down")], 2), undefined);
   });
 });
 
