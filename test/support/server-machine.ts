@@ -45,6 +45,10 @@ export class Server {
 
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<number | null> {
     this.child.kill(signal);
+    await eventually(
+      () => (this.child.exitCode ?? this.child.signalCode) !== null,
+      () => `it stops:\n${this.output}`,
+    );
     await this.exited;
     return this.child.exitCode;
   }
