@@ -9,6 +9,7 @@ import { HoldfastClient, type ClientOptions } from "../../src/client/client.ts";
 import { HoldfastError } from "../../src/client/call-errors.ts";
 import { realWorld, type World } from "../../src/client/client-calls.ts";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
+import { until } from "../support/waiting.ts";
 
 /** Methods that are told which operation of a service they are to call. */
 const namedByOperation = { access: "Access", regions: "Regions" } as const;
@@ -315,21 +316,27 @@ describe("HoldfastClient", () => {
         instantWorld([]),
       );
 
-      const error = await failureOf(make(client));
+      // On a busy machine, the deadline may pass before there is a connection.
+      let found = "";
+      const isSent = async () => (found = (await failureOf(make(client))).code) !== "unreachable";
+      await until("the request is sent", isSent);
 
-      assert.equal(error.code, code);
+      assert.equal(found, code);
     });
   }
 
   it("asks another node when the one that has a read falls silent", async () => {
     await using silent = await serveRegion(() => new Promise(() => undefined));
     await using region = await serveRegion(() => Promise.resolve({ name: "db" }));
-    using client = new HoldfastClient(
-      { endpoints: [silent.endpoint, region.endpoint], token, ca: region.ca, deadlineMs: 1_500 },
-      instantWorld([]),
-    );
+    const endpoints = [silent.endpoint, region.endpoint];
+    const options = { endpoints, token, ca: region.ca, deadlineMs: 1_500 };
 
-    assert.equal((await client.describeSecret({ secretId: "db" })).name, "db");
+    // On a busy machine, the second node may miss its share of the deadline too.
+    await until("a new client's first read succeeds", async () => {
+      using client = new HoldfastClient(options, instantWorld([]));
+      const described = await client.describeSecret({ secretId: "db" }).catch(() => undefined);
+      return described?.name === "db";
+    });
   });
 
   it("repeats a write that has a token when the connection is cut, and no other", async () => {

@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, it } from "mocha";
 import { HoldfastClient, type AnswerNote, type RegionAccess } from "../../src/client/client.ts";
+import { realWorld } from "../../src/client/client-calls.ts";
 import { refuseCall, type RefusedError } from "../../src/contract/errors/errors.ts";
 import { RunningAgent } from "../agent/running-agent.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
@@ -15,7 +16,7 @@ import {
 } from "../support/grpc-region.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { failureOf } from "./scripted-region.ts";
-import { until } from "../support/waiting.ts";
+import { hangMs, until } from "../support/waiting.ts";
 
 /** Serves one secret, whose value is the region's name until it is written. */
 class Region {
@@ -81,12 +82,11 @@ describeOverServers("a nearest region that is on hold", () => {
     [near, far, answers] = [await Region.open("near"), await Region.open("far"), []];
     near.isOnHold = true;
     const onAnswer = (answer: AnswerNote): void => void answers.push(answer);
-    client = new HoldfastClient({
-      ...near.access,
-      otherRegions: [far.access],
-      deadlineMs: 1_000,
-      onAnswer,
-    });
+    // Without pauses, a failing call uses up its attempts and never reaches its deadline.
+    client = new HoldfastClient(
+      { ...near.access, otherRegions: [far.access], deadlineMs: hangMs, onAnswer },
+      { ...realWorld, wait: () => Promise.resolve() },
+    );
   });
 
   afterEach(async () => {
