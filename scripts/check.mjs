@@ -2,7 +2,7 @@
 // checks and adds up the counts.
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, watch } from "node:fs";
-import { availableParallelism, constants, setPriority } from "node:os";
+import { availableParallelism } from "node:os";
 import { install, runNode, setUp } from "./setup.mjs";
 
 /**
@@ -180,8 +180,6 @@ function prepare() {
 }
 
 /**
- * At the lowest priority: it uses the time in which the tests wait.
- *
  * @param {string} name
  * @param {string[]} program
  * @returns {Promise<Result>}
@@ -189,12 +187,11 @@ function prepare() {
 function startCheck(name, program) {
   return new Promise((resolve) => {
     const options = { maxBuffer: 1 << 26 };
-    const { pid } = execFile(process.execPath, program, options, (error, stdout, stderr) => {
+    execFile(process.execPath, program, options, (error, stdout, stderr) => {
       console.log(`${stdout}${stderr}${error === null ? "✓" : "✗"} ${name}`);
       const failed = [`${stdout}${stderr}`.slice(0, 3000)];
       resolve(error === null ? { name, passes: 1 } : { name, failures: 1, failed });
     });
-    if (pid !== undefined) setPriority(pid, constants.priority.PRIORITY_LOW);
   });
 }
 
