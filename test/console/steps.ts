@@ -33,11 +33,19 @@ export function shown(within: Page | Locator, text: string | RegExp): Promise<vo
   return within.getByText(text).filter({ visible: true }).first().waitFor();
 }
 
-/** Changes the screen as the back button does: loading the application again takes far longer. */
+/**
+ * Changes the screen as the back button does: loading the application again takes far longer.
+ * React keeps the old screen until the new one is ready, so a known page goes between the two.
+ */
 export async function navigate(page: Page, path: string): Promise<void> {
-  await page.evaluate(`history.pushState({ ...history.state }, "", "/console${path}");
-    dispatchEvent(new PopStateEvent("popstate"));
-    new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))`);
+  const go = (to: string) =>
+    page.evaluate(`history.pushState({ ...history.state }, "", "/console${to}");
+      dispatchEvent(new PopStateEvent("popstate"));`);
+  const between = page.getByRole("heading", { level: 1, name: "Page not found" });
+  await go("/nowhere");
+  await between.waitFor();
+  await go(path);
+  await between.waitFor({ state: "hidden" });
 }
 
 /** Returns a function that waits until the page has stopped calling the API and loading code. */
