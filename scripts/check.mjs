@@ -1,7 +1,16 @@
 // The test commands. Mocha schedules the test files; this file selects them, runs the static
 // checks and adds up the counts.
 import { execFile, spawn, spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, watch } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  watch,
+} from "node:fs";
 import { availableParallelism } from "node:os";
 import { install, runNode, setUp } from "./setup.mjs";
 
@@ -65,9 +74,12 @@ export function testSecondTier(args) {
 
 function measureCoverage() {
   rmSync("coverage", { recursive: true, force: true });
+  // Some tests start nodes as another user.
+  mkdirSync("coverage/tmp", { recursive: true });
+  chmodSync("coverage/tmp", 0o777);
   process.env["NODE_V8_COVERAGE"] = `${process.cwd()}/coverage/tmp`;
   const tests = runMocha("tests", [...allWorkers, ...allFiles()]);
-  runNode(["node_modules/c8/bin/c8.js", "report"]);
+  runNode(["node_modules/c8/bin/c8.js", "report", "--merge-async"]);
   return conclude([tests]);
 }
 
