@@ -194,7 +194,7 @@ describe("what release 0.2.0 stored", () => {
     };
 
     assert.match(await checkWith("db/admin"), /"passed":true/);
-    assert.match(await checkWith("db/root"), /masterarn may not be read/);
+    assert.match(await checkWith("db/root"), /masterarn cannot be used/);
     await until(
       "the rotation that was due has run",
       async () =>

@@ -59,7 +59,7 @@ describe("CheckRotation", () => {
     const anew = await node.call("CheckRotation", { secretId: "db", rotationLambdaArn }, operator);
 
     assert.deepEqual([asItIs.passed, anew.passed], [true, false]);
-    assert.match(anew.findings?.at(-1)?.sentence ?? "", /masterarn may not be read/);
+    assert.match(anew.findings?.at(-1)?.sentence ?? "", /masterarn cannot be used/);
   });
 
   it("takes a function by its listed name, and says when there is none of that name", async () => {

@@ -3,7 +3,7 @@
 // here, the server's error or its stored hash is the proof.
 import { inRegion, regionOf, storedSecretArn } from "../../base/arn.ts";
 import { sharedMonotonicMs } from "../../base/clock.ts";
-import { RefusedError } from "../../contract/errors/errors.ts";
+import { RefusedError, type RefusalCode } from "../../contract/errors/errors.ts";
 import type { DatabaseEngine, Session, TimedOrder } from "./database-engine.ts";
 import type { Check } from "../functions/four-steps.ts";
 import {
@@ -137,7 +137,7 @@ export async function openSuperuser(
   if (written === undefined) throw misconfigured("masterarn key is missing from secret JSON");
   const arn = arnHere(written, call);
   const logInWith = (text: string): Promise<Session> =>
-    engine.open(superuserLogin(parseMembers(text), { members, engine, arn }), call.signal);
+    engine.open(superuserLogin(text, { members, engine, arn }), call.signal);
   const current = await readSecret(call, arn);
   try {
     return await logInWith(current);
@@ -156,22 +156,33 @@ export async function openSuperuser(
   }
 }
 
+/**
+ * Whoever may write the user's secret chooses `masterarn` and reads the error. So one error stands
+ * for every cause, and says nothing about a secret that only the rotation's principal may see.
+ */
+function unusableSuperuser(arn: string): RotationError {
+  return misconfigured(
+    `The secret in masterarn cannot be used. Check that ${arn} exists, that the principal who configured the rotation may read it, and that it is a login with the same host and port as the user's.`,
+  );
+}
+
 function superuserLogin(
-  own: SecretMembers,
+  text: string,
   { members, engine, arn }: { members: SecretMembers; engine: DatabaseEngine; arn: string },
 ): Login {
-  if (textAt(own, "host") === undefined) {
-    throw misconfigured(`The secret in masterarn has no host. Add the database's host to ${arn}`);
+  const user = loginFrom(members, engine);
+  try {
+    const own = parseMembers(text);
+    // The database is the user's, on the superuser's server.
+    const database = { dbname: databaseOf(members), authSource: undefined };
+    const login = loginFrom({ engine: members["engine"], ...own, ...database }, engine);
+    if (textAt(own, "host") !== undefined && isSameServer(login, user)) {
+      return { ...login, userDatabase: databaseOf(own) ?? "admin" };
+    }
+  } catch (error) {
+    if (!(error instanceof RotationError)) throw error;
   }
-  // The database is the user's, on the superuser's server.
-  const database = { dbname: databaseOf(members), authSource: undefined };
-  const login = loginFrom({ engine: members["engine"], ...own, ...database }, engine);
-  if (isSameServer(login, loginFrom(members, engine))) {
-    return { ...login, userDatabase: databaseOf(own) ?? "admin" };
-  }
-  throw misconfigured(
-    `The secret in masterarn must have the same host and port as the user's. Correct ${arn}`,
-  );
+  throw unusableSuperuser(arn);
 }
 
 export function hasSuperuser(members: SecretMembers): boolean {
@@ -202,15 +213,22 @@ function arnHere(arn: string, { secretArn }: CheckCall): string {
   return inRegion(storedSecretArn(arn), regionOf(storedSecretArn(secretArn)));
 }
 
+/** The errors of a read that are the region's, and say nothing about the secret. */
+const outages: readonly RefusalCode[] = [
+  "timed_out",
+  "no_leader",
+  "overloaded",
+  "node_locked",
+  "audit_unavailable",
+];
+
 async function readSecret({ secrets }: CheckCall, arn: string): Promise<string> {
   const value = await secrets.getSecretValue(arn).catch((error: unknown) => {
-    if (!(error instanceof RefusedError) || error.refusal.code !== "access_denied") throw error;
-    throw misconfigured(
-      `The secret in masterarn may not be read. Allow it for the principal who configures the rotation: ${error.message}`,
-    );
+    if (!(error instanceof RefusedError) || outages.includes(error.refusal.code)) throw error;
+    return undefined;
   });
   if (value !== undefined) return value;
-  throw misconfigured(`The secret in masterarn does not exist or has no SecretString: ${arn}`);
+  throw unusableSuperuser(arn);
 }
 
 /**

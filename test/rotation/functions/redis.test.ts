@@ -145,6 +145,6 @@ describe("a Redis target", () => {
     const findings = await secret.check();
 
     assert.equal(findings.at(-1)?.verdict, "fails");
-    assert.match(findings.at(-1)?.sentence ?? "", /masterarn does not exist/);
+    assert.match(findings.at(-1)?.sentence ?? "", /masterarn cannot be used/);
   });
 });
