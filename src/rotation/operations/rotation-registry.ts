@@ -9,6 +9,7 @@ import {
 } from "../../services/regions/identity-home.ts";
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
 import { functionAddress, type FunctionRules } from "../../services/outbound-hosts.ts";
+import { isMet, own } from "../../services/requirements.ts";
 import type { Handler } from "../../services/operation-call.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { rotationFunctionArn } from "../../services/rotation/rotation-functions.ts";
@@ -35,10 +36,13 @@ export const listRotationFunctions: Handler<"ListRotationFunctions"> = async (ca
   const { functionRules, identity } = call.deps;
   const registered = (await allOf(call.deps.group.view, table)).map(([each]) => each);
   const builtIn = functionRules.builtIn.map((name) => ({ name, builtin: name }));
+  // The query of a URL may be the function's key.
+  const seesQuery = isMet(call, [own({ operation: "RegisterRotationFunction", context: {} })]);
+  const shown = (url?: string) => (seesQuery ? url : url?.replace(/[?#].*/s, ""));
   const functions = [...builtIn, ...registered].map((each) => ({
     name: each.name,
     arn: rotationFunctionArn(identity, each.name),
-    url: "url" in each ? each.url : undefined,
+    url: "url" in each ? shown(each.url) : undefined,
     grpc: "grpc" in each ? each.grpc : undefined,
     builtin: each.builtin,
   }));

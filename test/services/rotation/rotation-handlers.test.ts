@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { DraftOf } from "../../../src/contract/operations.ts";
+import { addUser } from "../access/known-user.ts";
 import {
   assertRefused,
   serviceNode,
@@ -180,6 +181,16 @@ describe("the rotations of a region", () => {
 
 describe("a rotation function", () => {
   const url = "https://rotate.example.com/2015-03-31/functions/function/invocations";
+
+  it("shows the query of its URL only to those who may register one", async () => {
+    await node.call("RegisterRotationFunction", { name: "mine", url: `${url}?code=key` });
+    const statements = [{ Effect: "Allow", Action: "holdfast:List*", Resource: "*" }];
+    const { principal } = await addUser(node, "viewer", { statements });
+    const urlFor = async (caller?: typeof principal) =>
+      (await node.call("ListRotationFunctions", {}, caller)).functions?.at(-1)?.url;
+
+    assert.deepEqual([await urlFor(), await urlFor(principal)], [`${url}?code=key`, url]);
+  });
 
   it("is known under its ARN once it is registered, and until it is removed", async () => {
     const { arn = "" } = await node.call("RegisterRotationFunction", { name: "mine", url });
