@@ -241,6 +241,13 @@ groups:
         annotations:
           summary: "A webhook cannot deliver."
           runbook: "Run `holdfast webhook list`, then `webhook show` and `webhook test` on the failing one."
+      - alert: HoldfastAddressesUnverified
+        expr: holdfast_health_findings{check="addresses"} > 0
+        for: 7d
+        labels: { severity: warning }
+        annotations:
+          summary: "An identity provider's addresses are believed although it may not verify them."
+          runbook: "Repeat `holdfast access provider put` with `--no-trust-addresses` or `--trust-addresses`, as `holdfast doctor` says."
       - alert: HoldfastStillExposed
         expr: holdfast_health_findings{check="exposure"} > 0
         for: 1h

@@ -1,5 +1,7 @@
 // The identity policy that a grant stands for. It is derived and never stored, so the grants of an
 // earlier release also allow the operations that a later one adds to their level.
+import { compilePolicy, type CompiledPolicy } from "./compiled-policy.ts";
+import { exceptionsOf, secretOf, withoutExceptions } from "./grant-scope.ts";
 
 export const grantLevels = ["list", "read", "write", "manage"] as const;
 export type GrantLevel = (typeof grantLevels)[number];
@@ -7,7 +9,7 @@ export type GrantLevel = (typeof grantLevels)[number];
 export interface GrantTerms {
   /** A level that only a later release knows allows nothing. */
   readonly level: string;
-  /** Ends with a slash. Empty: every secret. */
+  /** See grant-scope.ts. */
   readonly prefix: string;
   readonly expiresAt?: number | undefined;
 }
@@ -60,8 +62,9 @@ const added: Readonly<Record<GrantLevel, LevelActions>> = {
       ),
       ...of("holdfast", "CreateLeasedSecret UpdateLeasedSecret ListLeases RevokeLeases"),
       ...of("holdfast", "PutApprovalRule DeleteApprovalRule ListApprovalRules ListAccessRequests"),
+      "holdfast:ListSecretAccess",
     ],
-    region: ["holdfast:ListRotationFunctions"],
+    region: of("holdfast", "ListRotationFunctions ListPeople"),
     keys: ["kms:Encrypt"],
   },
 };
@@ -96,6 +99,11 @@ export function actionsOfLevel(level: string): readonly string[] {
   ];
 }
 
+/** What a level allows on its secrets, but for looking at rotations, which any level includes. */
+export function coreActionsOf(level: string): readonly string[] {
+  return actionsUpTo(level, "secrets").filter((action) => action !== "holdfast:DescribeRotation");
+}
+
 /** The lowest level that allows an action on a secret. */
 export function levelFor(action: string): GrantLevel | undefined {
   if (action === deleteSecret) return "write";
@@ -103,9 +111,24 @@ export function levelFor(action: string): GrantLevel | undefined {
 }
 
 /** Undefined for an unknown level. */
-export function grantPolicy({ level, prefix, expiresAt }: GrantTerms): string | undefined {
-  if (rankOf(level) < 0) return undefined;
-  const secrets = `arn:aws:secretsmanager:*:*:secret:${prefix}*`;
+export function compileGrant(terms: GrantTerms): CompiledPolicy | undefined {
+  const compilation = rankOf(terms.level) >= 0 && compilePolicy(grantPolicy(terms), "identity");
+  if (!compilation || !compilation.ok) return undefined;
+  const exceptions = exceptionsOf(terms.prefix).map((each) => `:secret:${each}`);
+  if (exceptions.length === 0) return compilation.policy;
+  // The policy language can say this only with a Deny, which would also defeat other grants.
+  const statements = compilation.policy.statements.map((each): typeof each => ({
+    ...each,
+    coversResource: (arn, question) =>
+      !exceptions.some((part) => arn.includes(part)) && each.coversResource(arn, question),
+  }));
+  return { statements };
+}
+
+export function grantPolicy({ level, prefix, expiresAt }: GrantTerms): string {
+  const name = secretOf(prefix);
+  const names = name === undefined ? `${withoutExceptions(prefix)}*` : `${name}-??????`;
+  const secrets = `arn:aws:secretsmanager:*:*:secret:${names}`;
   const until = expiresAt && {
     // oxlint-disable-next-line no-restricted-globals -- it formats a time, and reads no clock
     DateLessThan: { "aws:CurrentTime": new Date(expiresAt).toISOString() },
@@ -133,20 +156,4 @@ export function grantPolicy({ level, prefix, expiresAt }: GrantTerms): string | 
     ...allow(level === "manage" ? [invokeFunction] : [], functions),
   ];
   return JSON.stringify({ Version: "2012-10-17", Statement: statements });
-}
-
-/** The stored form of a folder as a user writes it; undefined if no secret could be in it. */
-export function folderPrefix(text: string): string | undefined {
-  if (text === "*") return "";
-  const [, folder] = /^([\w/+=.@!-]+?)(?:(?<=\/)\*)?$/.exec(text) ?? [];
-  return folder?.replace(/[^/]$/, "$&/");
-}
-
-export function prefixText(prefix: string): string {
-  return prefix === "" ? "*" : prefix;
-}
-
-/** Whether one prefix contains the other. */
-export function overlaps(one: string, other: string): boolean {
-  return one.startsWith(other) || other.startsWith(one);
 }

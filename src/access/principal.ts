@@ -34,6 +34,8 @@ export interface Principal {
   readonly console?: ConsoleGrant | undefined;
   /** The federated caller that is bound to this user or role. For a session, see `session`. */
   readonly person?: FederatedPerson | undefined;
+  /** Only in a prediction: a user who has nothing but the membership of this group. */
+  readonly memberOf?: string | undefined;
 }
 
 /** A person or workload as an identity provider knows it. */
@@ -41,15 +43,22 @@ export interface FederatedPerson {
   /** Without its scheme. */
   readonly issuer: string;
   readonly subject: string;
-  /** From single sign-on, such as an email address. */
+  /** An address that is verified and their own. Without one, single sign-on sets the subject. */
   readonly name?: string | undefined;
+  /** Their other addresses. These give no right, but a block on one of them applies. */
+  readonly claimed?: readonly string[] | undefined;
   /** This person's session revocation marker at the time of authentication. */
   readonly sessionsEnded: number;
-  /**
-   * From single sign-on: the provider, and what grants may call the person, such as
-   * `group/developers`. Absent in a role that the person has assumed since.
-   */
-  readonly signOn?: { readonly provider: string; readonly names: readonly string[] } | undefined;
+  /** From single sign-on. Absent in a role that the person has assumed since. */
+  readonly signOn?: SignOn | undefined;
+}
+
+export interface SignOn {
+  readonly provider: string;
+  /** What grants may call the person, such as `group/developers`. */
+  readonly names: readonly string[];
+  /** The groups are too many for a cookie, so those in the person's record apply. */
+  readonly hasRecordedGroups?: true | undefined;
 }
 
 /** The person who started the session chain, if an identity provider authenticated them. */
@@ -196,7 +205,7 @@ export function foldedAddress(name: string): string {
   return name.includes("@") ? name.replace(/[A-Z]/g, (letter) => letter.toLowerCase()) : name;
 }
 
-/** A person's name as their session and their audit records have it. */
+/** A person's name in the characters that the name of a session may have. */
 export function signOnName(name: string): string {
   return name.replace(/[^\w+=,.@-]/g, "-").slice(0, 64);
 }

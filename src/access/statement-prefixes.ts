@@ -1,7 +1,7 @@
 // Which names of secrets the statements of some policies could apply to, whatever their conditions.
 // Every result errs towards "could apply".
 import type { AttachedPolicy } from "./decide.ts";
-import { overlaps } from "./grant-policy.ts";
+import { overlaps } from "./grant-scope.ts";
 import type { PolicyStatement } from "./policy-document.ts";
 
 const service = "arn:aws:secretsmanager:";
@@ -20,11 +20,15 @@ function statementsOn(
 }
 
 /** Every secret that the statement's resources cover has a name with one of these prefixes. */
-function prefixesOf({ resources }: PolicyStatement): readonly string[] {
-  if (resources.sense !== "these") return [""];
+export function prefixesOf({ resources }: PolicyStatement): readonly string[] {
+  return resources.sense === "these" ? listedPrefixes(resources.items) : [""];
+}
+
+/** Every secret that one of the patterns matches has a name with one of these prefixes. */
+export function listedPrefixes(patterns: readonly string[]): readonly string[] {
   const literal = (pattern: string): string => pattern.replace(/[*?$].*/s, "");
   return (
-    resources.items
+    patterns
       .filter((pattern) => overlaps(literal(pattern), service))
       .map((pattern) => literal(pattern.split(":secret:")[1] ?? ""))
       // The ARN continues after the name, with a hyphen and six characters.
@@ -43,9 +47,7 @@ export function couldDeny(
   action: string,
   prefix: string,
 ): boolean {
-  const isOnOtherResource = /^(?:kms|lambda):/.test(action);
-  return statementsOn(policies, "deny", action).some(
-    (statement) =>
-      isOnOtherResource || prefixesOf(statement).some((each) => overlaps(each, prefix)),
+  return statementsOn(policies, "deny", action).some((statement) =>
+    prefixesOf(statement).some((each) => overlaps(each, prefix)),
   );
 }

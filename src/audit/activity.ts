@@ -27,6 +27,7 @@ const creations: ReadonlyMap<string, string> = new Map([
   ["BindIdentity", "identityId"],
   ["CreateBackup", ""],
   ["RotateSecret", ""],
+  ["RegisterRotationFunction", ""],
   ["CreateLeasedSecret", ""],
   ["UpdateLeasedSecret", ""],
 ]);

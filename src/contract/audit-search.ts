@@ -121,12 +121,19 @@ export function summarizeEvent(event: SearchedEvent): EventSummary {
   };
 }
 
+/** The call changed nothing, whatever its name says. */
+export function isDryRun({ requestParameters }: Pick<SearchedEvent, "requestParameters">): boolean {
+  return requestParameters?.["dryRun"] === true;
+}
+
 /** One line for a terminal, in printable ASCII. */
 export function eventLine(event: SearchedEvent): string {
   const summary = summarizeEvent(event);
   const { eventName, principal, secret = "-", errorCode = "", decisionId = "" } = summary;
   const by = summary.person === undefined ? "" : `by ${summary.person}`;
-  const why = [errorCode, decisionId, by].filter((text) => text !== "").join(" ");
+  const why = [isDryRun(event) ? "dry run" : "", errorCode, decisionId, by]
+    .filter((text) => text !== "")
+    .join(" ");
   return [event.eventTime, eventName, principal, secret, summary.sourceAddress, why]
     .map((text) => text.replace(/[^\x20-\x7e]/g, "?"))
     .join("  ")

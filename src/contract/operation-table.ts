@@ -53,6 +53,8 @@ export interface Row<Input extends string = string, Output extends string = stri
    */
   readonly since?: number;
   readonly newFields?: readonly Input[];
+  /** The levels of the fields that are newer than `since`. */
+  readonly laterFields?: Readonly<Partial<Record<Input, number>>>;
 }
 
 /** One action covers every write to a managed policy, so that a Deny of it cannot be avoided. */
@@ -80,6 +82,7 @@ export const serviceDefaults = {
   Webhooks: { prefix: "holdfast", rate: "cluster" },
   Access: { prefix: "holdfast", rate: "access" },
   Grants: { prefix: "holdfast", rate: "access" },
+  People: { prefix: "holdfast", rate: "access" },
   Incidents: { prefix: "holdfast", rate: "access" },
   Watch: { prefix: "holdfast", rate: "watch" },
 } as const;
@@ -579,9 +582,11 @@ export const publicRows: {
       "tags",
       "keys",
       "authorities",
+      "trustAddresses",
     ],
     since: 13,
     newFields: ["audiences", "thumbprints", "tags"],
+    laterFields: { trustAddresses: 15 },
   },
   DescribeIdentityProvider: { kind: "read", on: "arn", audit: ["provider"] },
   UpdateIdentityProvider: {
@@ -595,8 +600,10 @@ export const publicRows: {
       "tags",
       "removeTags",
       "authorities",
+      "trustAddresses",
     ],
     since: 13,
+    laterFields: { trustAddresses: 15 },
   },
   ListIdentityProviders: { kind: "read", on: "*", audit: ["maxResults"] },
   DeleteIdentityProvider: { kind: "write", on: "arn", audit: ["provider"] },
@@ -646,7 +653,7 @@ export const publicRows: {
   DeleteApprovalRule: { kind: "write", on: "arn", audit: ["prefix", "level"], since: 14 },
   ListApprovalRules: { kind: "read", on: "arn", audit: ["prefix"] },
   RequestAccess: { ...requestChange, audit: ["level", "prefix", "durationSeconds", "breakGlass"] },
-  ListAccessRequests: { kind: "read", on: "arn", audit: ["state"], anyRegion: true },
+  ListAccessRequests: { kind: "read", on: "arn", audit: ["state", "requester"], anyRegion: true },
   DescribeAccessRequest: {
     kind: "read",
     on: "arn",
@@ -657,6 +664,10 @@ export const publicRows: {
   ApproveAccessRequest: { ...requestChange, audit: ["id", "durationSeconds"] },
   RejectAccessRequest: { ...requestChange, audit: ["id"] },
   EndAccessRequest: { ...requestChange, audit: ["id"] },
+
+  // People
+  ListPeople: { kind: "read", on: "*", audit: ["who"] },
+  ReassignAddress: { kind: "write", on: "arn", audit: ["who", "subject"], since: 15 },
 
   // Incidents
   ListSecretAccess: { kind: "read", on: "secret", audit: ["secretId", "action"], isRelayed: true },
@@ -732,6 +743,13 @@ export const nodeRows = {
     input: {
       day,
       credentials: required(listOf(text({ min: 1, max: 128 }), { min: 1, max: noteAccessesMax })),
+    },
+  },
+  NotePeople: {
+    kind: "write",
+    input: {
+      /** Each is a record of table `person`, as JSON. */
+      people: required(listOf(text({ min: 1, max: 131_072 }), { min: 1, max: 20 })),
     },
   },
   NoteAuditHead: {

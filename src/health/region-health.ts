@@ -15,6 +15,8 @@ import { checkStatus, surveyFrom } from "../contract/health/status-checks.ts";
 import type { StatusResponse } from "../generated/public-contract.ts";
 import type { Sample } from "../observability/node-metrics.ts";
 import type { HealthSource, RegionSetup, TargetHealth } from "../replication/known-regions.ts";
+import { visibleStatus } from "../services/cluster/visible-status.ts";
+import { nameVisibleTo } from "../services/listing/visible-secrets.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import { requirements } from "../services/dispatch/requirements.ts";
 import { nodeCaller } from "../services/node-caller.ts";
@@ -43,10 +45,21 @@ export class RegionHealth implements HealthSource {
   readonly handlers: Handlers = {
     CheckHealth: async (call) => {
       const all = await this.#evaluate(call, await this.#reports(call));
-      const findings = [...regionChecks].flatMap(([check, { needs }]) => {
+      const isVisible = nameVisibleTo(call);
+      const findings = [...regionChecks].flatMap(([check, { needs, finds }]) => {
         const denial = needs && denialOf(call, needs);
         if (denial !== undefined) return [{ check, ...notChecked(denial) }];
-        return all.filter((each) => each.check === check);
+        const unnamed = {
+          message: `${finds}, of a secret that you may not see.`,
+          remedy: "Tell an administrator.",
+        };
+        return all
+          .filter((each) => each.check === check)
+          .map((each) =>
+            each.secret === undefined || isVisible(each.secret)
+              ? each
+              : { check, status: each.status, ...unnamed },
+          );
       });
       return { findings };
     },
@@ -118,14 +131,15 @@ export class RegionHealth implements HealthSource {
     return { ...setupOf(call, reports), failing, atRisk };
   }
 
-  async #evaluate({ deps }: Call, reports: Evidence["reports"]): Promise<Finding[]> {
+  async #evaluate({ deps, caller }: Call, reports: Evidence["reports"]): Promise<Finding[]> {
     const { list, protection } = this.#deps.regions();
     const evidence = { deps, reports, protection, links: await list({ deps }, {}) };
     const ofLeader = checksOf("leader").map(async (check) =>
       findingsOf(check, ...(await leaderChecks[check](evidence))),
     );
     const found = (await Promise.all(ofLeader)).flat();
-    return [...checkStatus(surveyFrom(this.#deps.status()), deps.clock.now()), ...found];
+    const status = visibleStatus({ deps, caller }, this.#deps.status());
+    return [...checkStatus(surveyFrom(status), deps.clock.now()), ...found];
   }
 
   async #reports({ deps, caller }: Call): Promise<Evidence["reports"]> {

@@ -1,5 +1,7 @@
 // The operations on leases, and their metrics.
 import { utf8 } from "../base/bytes.ts";
+import { secretNameIn } from "../contract/audit-search.ts";
+import { nameVisibleTo } from "../services/listing/visible-secrets.ts";
 import { epochMs } from "../base/ids.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { RequestOf } from "../contract/operations.ts";
@@ -36,7 +38,8 @@ const listLeases: Handler<"ListLeases"> = async (call, { secretId, nextToken }) 
   const { view } = call.deps.group;
   const secret = findSecret(call, secretId);
   const { hash } = currentPeriod(secret);
-  const { masterarn: superuser, creator, ...terms } = definitionOf(call.deps, secret);
+  const { masterarn, creator, ...terms } = definitionOf(call.deps, secret);
+  const superuser = nameVisibleTo(call)(secretNameIn(masterarn)) ? masterarn : undefined;
   const { problem, isStuck } = readRecord(view, statuses, hash) ?? {};
   const listing = { operation: "ListLeases", query: hash } as const;
   const cursors = (openPosition(call, listing, nextToken) ?? []) as readonly string[];

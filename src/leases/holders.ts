@@ -1,9 +1,9 @@
 // Whose a login is, and whether its holder has left. Only positive knowledge revokes: a restored
 // region must not drop the login of a principal that it has never heard of.
-import { foldedAddress } from "../access/principal.ts";
 import { digestOf } from "../crypto/digest.ts";
 import type { Lease, LeasePrincipal } from "../generated/record-types.ts";
 import { allOf, contentsOf } from "../services/all-records.ts";
+import { isNamedBy } from "../services/authorization/persons.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import type { Who } from "../services/incidents/who.ts";
 import {
@@ -38,17 +38,15 @@ export async function leaverTest(deps: ServiceDeps): Promise<(lease: Lease) => b
 }
 
 export function isHeldBy(
-  { principal, person }: Pick<Who, "principal" | "person">,
+  { holder, person }: Pick<Who, "holder" | "person">,
   lease: Lease,
 ): boolean {
-  if (person === undefined) return lease.principals.some(({ id }) => id === principal);
-  if (lease.person === undefined) {
-    return holderHashesIn(lease.username)[1] === shortDigest(digestOf(personKey(person)));
-  }
-  const isNamed = foldedAddress(lease.person.name ?? "") === foldedAddress(person.name);
-  return (
-    personKey(lease.person) === personKey(person) ||
-    (isNamed && lease.person.issuer === person.issuer)
+  if (person === undefined) return lease.principals.some(({ id }) => id === holder);
+  if (lease.person !== undefined) return isNamedBy(person, lease.person);
+  const [, hash] = holderHashesIn(lease.username);
+  const { issuer, names } = person;
+  return [...names].some(
+    (subject) => shortDigest(digestOf(personKey({ issuer, subject }))) === hash,
   );
 }
 

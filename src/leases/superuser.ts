@@ -170,9 +170,7 @@ async function connect(deps: LeaseDeps, definition: LeaseDefinition, signal: Abo
   }
   throw (
     rejection ??
-    misconfigured(
-      `The superuser's secret ${definition.masterarn} is deleted, empty, leased or not in this region.`,
-    )
+    misconfigured("The superuser's secret is deleted, empty, leased or not in this region.")
   );
 }
 

@@ -5,7 +5,7 @@ import type { StateView } from "./state-view.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
 
 /** The highest feature level that this release supports. */
-export const ownFeatureLevel = 14;
+export const ownFeatureLevel = 15;
 
 /** The level of the first release, 0.1.0. Every member supports it, announced or not. */
 export const firstFeatureLevel = 12;
@@ -44,6 +44,10 @@ export const since = {
   derivedHistory: 14,
   /** Takeovers, copies of other regions' rules, and torn (partly replicated) atomic batches. */
   recovery: 14,
+  /** Records of people, and whether a provider's addresses are trusted. */
+  people: 15,
+  /** Grants on one secret, and on a folder without some of the folders inside it. */
+  narrowGrants: 15,
 } as const;
 
 type MembersView = Pick<StateView, "configuration" | "member">;

@@ -49,6 +49,9 @@ export interface QueryView extends StateView {
   /** The records of one table whose ids begin with a prefix, in the byte order of their ids. */
   records(range: RecordRange): Promise<readonly FoundRecord[]>;
 
+  /** The secrets that have a resource policy, in the byte order of their names. */
+  namesWithPolicies(range: Omit<RecordRange, "table">): Promise<readonly string[]>;
+
   /** The intervals whose writes this state lacks because it was restored from backups. */
   forgottenTimes(): readonly ForgottenTime[];
 

@@ -17,6 +17,7 @@ import { parseAddress } from "./config/config.ts";
 import { watchLimits } from "./config/sections.ts";
 import type { Components, NodeContext } from "./assembly.ts";
 import { expectedRead } from "../services/secrets/expected-read.ts";
+import { visibleStatus } from "../services/cluster/visible-status.ts";
 import { healthOf, isReadyVoter, statusOf } from "./node-status.ts";
 import { consoleRoute } from "./open-console.ts";
 
@@ -100,7 +101,7 @@ function pipelineOf(
   const { configuration, log, clock, metrics, keys } = deps;
   const { region, account, limits } = configuration;
   const { access, functionRules: rules } = deps.services;
-  const { known, decisions } = access;
+  const { known, decisions, sightings } = access;
   const credentials = regionCredentials({ administrator, account, clock, known, keys });
   const onLimit = metrics.countLimit;
   return new Pipeline({
@@ -111,6 +112,7 @@ function pipelineOf(
       console: deps.consoleCredentials,
       known,
       decisions,
+      sightings,
       account,
       clock,
       rules,
@@ -126,7 +128,8 @@ function pipelineOf(
         configuration.audit.earlyRecords && deps.node.isReadPredictable
           ? expectedRead(deps.services, caller, draft)
           : undefined,
-      status: () => Promise.resolve(statusOf(deps)),
+      status: (caller) =>
+        Promise.resolve(visibleStatus({ deps: deps.services, caller }, statusOf(deps))),
       streams: {
         Watch: watches.watch.bind(watches),
         CreateBackup: (caller) => deps.backups.create(caller),

@@ -1,10 +1,12 @@
 // Builds the web console's credentials and transport from the node's configuration.
 import type { TrustedProxies } from "../api/auth/client-address.ts";
-import { SingleSignOn } from "../api/sign-in/single-sign-on.ts";
+import { SingleSignOn, type SingleSignOnDeps } from "../api/sign-in/single-sign-on.ts";
 import type { Pipeline } from "../api/pipeline.ts";
 import type { Log } from "../observability/log.ts";
 import { ConsoleCredentials } from "../api/sign-in/console-credentials.ts";
 import type { ServiceDeps } from "../services/deps.ts";
+import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
+import { nodeCaller } from "../services/node-caller.ts";
 import { ConsoleGateway, signOnCallbackPath } from "../transport/console/console-gateway.ts";
 import type { RouteHandler } from "../transport/https/listen.ts";
 import { loadAdministrator, parseAddress, type Configuration } from "./config/config.ts";
@@ -41,12 +43,16 @@ interface ConsoleDeps {
   readonly configuration: Configuration;
   readonly services: ServiceDeps;
   readonly consoleCredentials: ConsoleCredentials;
+  readonly dispatcher: Dispatcher;
   readonly log: Log;
 }
 
+/** A sign-in waits this long for its record. */
+const recordTimeoutMs = 2_000;
+
 /** Undefined if the console is switched off. */
 export function consoleRoute(
-  { configuration, services, consoleCredentials: credentials, log }: ConsoleDeps,
+  { configuration, services, consoleCredentials: credentials, dispatcher, log }: ConsoleDeps,
   { pipeline, proxies }: { readonly pipeline: Pipeline; readonly proxies: TrustedProxies },
 ): RouteHandler | undefined {
   const { enabled, url, lifetimeMs } = credentials.settings;
@@ -54,11 +60,16 @@ export function consoleRoute(
   const { region, clusterId } = configuration;
   const clients = configuration.console.sso;
   const redirectUri = url + signOnCallbackPath;
+  const record: SingleSignOnDeps["record"] = async (batch) => {
+    const wait = { deadlineMs: services.clock.monotonicMs() + recordTimeoutMs };
+    await dispatcher.call("NotePeople", nodeCaller(services, configuration.nodeId, wait), batch);
+    await services.group.readBarrier(wait);
+  };
   return new ConsoleGateway({
     pipeline,
     proxies,
     credentials,
-    sso: new SingleSignOn({ ...services, clients, redirectUri, lifetimeMs, log }),
+    sso: new SingleSignOn({ ...services, clients, redirectUri, lifetimeMs, record, log }),
     clock: services.clock,
     region,
     clusterId,

@@ -10,6 +10,7 @@ import { defaultKeyAlias } from "../keys/keyring-record.ts";
 import { isDisabledEverywhere, mayDo, withStateCount } from "../keys/key-states.ts";
 import type { PlannedRecords } from "../services/change-records.ts";
 import { putKey } from "../services/keys/change-key.ts";
+import { isSameRecord, mergePerson } from "../services/people/merge-persons.ts";
 import { MalformedBytesError } from "../storage/codecs/internal-codec.ts";
 import { recordTables, type RecordTable } from "../storage/codecs/record-table.ts";
 import { sharedTableNames, type SharedTableName } from "../storage/stored-state.ts";
@@ -18,7 +19,10 @@ import { sharedTableNames, type SharedTableName } from "../storage/stored-state.
  * The version of the identity protocol. An increase makes followers receive every record again.
  * Increase it when a table is added. Format 2 exists because a format 1 sender could skip a change.
  */
-export const identityFormat = 4;
+export const identityFormat = 5;
+
+/** The first format with the records of people. */
+export const peopleFormat = 5;
 
 export interface RecordTarget {
   readonly view: QueryView;
@@ -41,6 +45,8 @@ export interface LinkedTable {
   readonly confirm?: LinkedTable["take"];
   /** Whether a follower deletes its record when the source region has none. */
   readonly isRemovable: (target: RecordTarget, content: Uint8Array) => boolean;
+  /** Called for a record that a follower keeps although the source region has none. */
+  readonly onKept?: (target: RecordTarget, id: string) => void;
 }
 
 const { accessKey, accessToken, firstStart, key, keyAlias, rotationFunction, sessionKey, signOn } =
@@ -178,6 +184,28 @@ function withSecrets(
   return { clients };
 }
 
+/** A follower keeps what it knows of a person, and sends that to the source. */
+const people: LinkedTable = {
+  ...identical(recordTables.person),
+  since: peopleFormat,
+  take: (target, id, packed) => {
+    const received = recordTables.person.decode(packed);
+    const isAhead = !isSameRecord(mergePerson(target.records, received), received);
+    (isAhead ? markUnsent : markSent)(target, id);
+  },
+  confirm: markSent,
+  isRemovable: () => false,
+  onKept: markUnsent,
+};
+
+function markUnsent({ records }: RecordTarget, id: string): void {
+  records.put(recordTables.personUnsent, id, {});
+}
+
+function markSent({ records }: RecordTarget, id: string): void {
+  if (records.get(recordTables.personUnsent, id)) records.remove(recordTables.personUnsent, id);
+}
+
 /** Once the bootstrap administrator is retired in any region, it stays retired in all. */
 const firstStarts: LinkedTable = { ...identical(firstStart), isRemovable: () => false };
 
@@ -219,6 +247,7 @@ const replicated: Readonly<Record<SharedTableName, LinkedTable>> = {
   approvalRules: { ...identical(recordTables.approvalRules), since: 4 },
   accessRequest: { ...identical(recordTables.accessRequest), since: 4 },
   signOn: signOnClients,
+  person: people,
 };
 
 export const linkedTables: readonly LinkedTable[] = sharedTableNames.map(

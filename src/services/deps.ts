@@ -20,7 +20,7 @@ import type { Caller } from "./authorization/caller.ts";
 import type { FunctionRules } from "./outbound-hosts.ts";
 import type { Principal } from "../access/principal.ts";
 import type { ContextTag } from "../access/access-attributes.ts";
-import type { ActivityFilter } from "../audit/activity.ts";
+import type { NamedPerson } from "./authorization/persons.ts";
 
 export interface ServiceDeps {
   readonly group: RaftGroup;
@@ -58,7 +58,7 @@ export interface LeasePort {
   /** On the leader. `isStuck`: some database has not confirmed its revocations. */
   offboard(
     caller: Caller,
-    who: Pick<ActivityFilter, "principal" | "person">,
+    who: { readonly holder: string; readonly person?: NamedPerson | undefined },
     options: { readonly dryRun: boolean },
   ): Promise<{ readonly leases: readonly string[]; readonly isStuck: boolean }>;
 }

@@ -149,6 +149,8 @@ const denials: ReadonlyMap<RefusalCode, boolean> = new Map<RefusalCode, boolean>
   ["beyond_boundary", true],
   ["limited_session", true],
   ["grant_exceeds_own", true],
+  ["grant_to_self", true],
+  ["denied_inside_folder", true],
   ["access_request_denied", true],
   ["secret_managed", false],
   ["secret_name_reserved", false],

@@ -90,6 +90,14 @@ export const storedState = {
     restore: "Grants expire on time. A follower with later records returns them",
     olderRelease: "0.2.0 or earlier has none, and denies what they allow",
   },
+  people: {
+    title: "People, and who owns an address",
+    ...withIdentities,
+    failover: "Every region records its sign-ins. The records are merged on the next contact",
+    failback: "The same",
+    restore: "Merged with those of the other regions",
+    olderRelease: "0.3.0 or earlier has none, and finds a person only by the name that is given",
+  },
   breakGlass: {
     title: "Break-glass access",
     ...regional,
@@ -203,6 +211,7 @@ export const kindOfTable = {
   approvalRules: "grants",
   accessRequest: "grants",
   signOn: "grants",
+  person: "people",
 
   protectionRules: "rules",
   protectionCopy: "rules",
@@ -219,6 +228,8 @@ export const kindOfTable = {
   webhookConditions: "webhooks",
   backupSchedule: "backups",
   consoleRevocations: "signIns",
+  personName: "signIns",
+  personUnsent: "signIns",
   usageCalls: "usage",
   usageSecrets: "usage",
   auditHead: "usage",

@@ -1,6 +1,6 @@
 // The events of access requests. They are found like conditions, by a scan, and each is announced
 // by the region in which it happened.
-import { prefixText } from "../access/grant-policy.ts";
+import { prefixText } from "../access/grant-scope.ts";
 import { durationOf } from "../base/time-text.ts";
 import type { AccessRequest, AccessRequestStep } from "../generated/record-types.ts";
 import type { QueryView } from "../machine/state-view.ts";

@@ -9,7 +9,7 @@ import { isMet, required, toList } from "../services/requirements.ts";
 import { clusterRequirements } from "../services/cluster/requirements.ts";
 import { resourceOfEvent } from "../services/secrets/find-secret.ts";
 import { toSeeEvent } from "../services/secrets/requirements.ts";
-import { overlaps } from "../access/grant-policy.ts";
+import { overlaps } from "../access/grant-scope.ts";
 import { mayOnFolder } from "../services/grants/folders.ts";
 
 /** The ID of the only record of table `webhook-names`. */

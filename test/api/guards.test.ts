@@ -208,7 +208,14 @@ describe("the guards of the pipeline", () => {
         clusterId: "c",
         hasLeader: () => true,
         credentials: new ConsoleCredentials(parts, settings),
-        sso: new SingleSignOn({ ...parts, ...times, clients: [], redirectUri: "", log }),
+        sso: new SingleSignOn({
+          ...parts,
+          ...times,
+          clients: [],
+          redirectUri: "",
+          record: () => assert.fail(),
+          log,
+        }),
       });
       const routing = { routes: new Map(), console: handle, otherwise: unrouted(entropy) };
       const listener = await listenHttps({ host: "127.0.0.1", port: 0, tls, ...routing });

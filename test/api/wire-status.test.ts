@@ -40,6 +40,8 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   policy_ready_made: "InvalidRequestException",
   not_signed_on: "InvalidRequestException",
   grant_exceeds_own: "AccessDeniedException",
+  grant_to_self: "AccessDeniedException",
+  denied_inside_folder: "AccessDeniedException",
   grant_not_found: "ResourceNotFoundException",
   approval_rule_not_found: "ResourceNotFoundException",
   access_request_denied: "AccessDeniedException",

@@ -64,6 +64,7 @@ export function screensOf(folder: string, otherRegion: string): readonly Screen[
       ["link", "Create secret", create],
       ["link", "Compare", ["list", "ListSecrets", {}]],
       ["link", "Access requests", ["list", "ListAccessRequests", {}]],
+      ["link", "People", ["manage", "ListPeople", {}]],
       ["link", "Rotation", ["list", "ListRotations", {}]],
       ["link", "Overview", ["policy", "ListMembers", {}]],
       ["link", "Access", ["policy", "ListPrincipals", {}]],

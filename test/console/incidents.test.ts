@@ -172,6 +172,7 @@ describeConsole(
       const { client } = harness;
       const holder = "user/bob";
       await client.putGrant({ holder, level: "read", prefix: "ops/" });
+      const { secretList } = await as("bob").listSecrets({});
       const report = await holdfast("auditor", `access suggest ${holder}`);
       assert.deepEqual(column(report, "Unused", "Statement"), ["grant read ops/ to user/bob"]);
 
@@ -182,6 +183,8 @@ describeConsole(
         policyDocument: JSON.stringify(report["Policy"]),
       });
       await as("bob").getSecretValue({ secretId: "app/unread" });
+      assert.ok(secretList.length > 0);
+      assert.equal((await as("bob").listSecrets({})).secretList.length, secretList.length);
       await assert.rejects(as("bob").getSecretValue({ secretId: "app/direct" }), {
         code: "access_denied",
       });

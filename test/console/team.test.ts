@@ -59,7 +59,7 @@ function screens(folder: string, secret: string): string[] {
       `/secret/${secret}?`,
       "value versions history rotation replicas policy tags reads code",
     ),
-    ...[`/compare?prefix=${folder}`, "/compare?by=regions", "/scan", "/requests"],
+    ...[`/compare?prefix=${folder}`, "/compare?by=regions", "/scan", "/requests", "/people"],
     ...["/rotation", `/rotation/secret/${secret}`, `/rotation/configure/${secret}`],
     ...["/regions", "/regions/failover", "/access", "/access/user/ci", "/keys", "/audit", "/usage"],
     ...tabs("/incidents?", "who-can offboard"),
@@ -267,7 +267,7 @@ describeConsole(
       );
       assert.match(
         await run("dana", "holdfast run --environment prod -- true", 1),
-        /You may request access: holdfast access request read shop\/prod\//,
+        /^Access denied\..* holdfast access request read shop\/prod\//m,
       );
       assert.match(
         await run("dana", "holdfast diff shop/dev/ shop/prod/"),
@@ -300,6 +300,7 @@ describeConsole(
       await until("Slack has the request", () => slack.deliveries.length > 0);
       const announced = /\/console(\/requests\?id=[\w-]+)/.exec(slack.deliveries[0]?.body ?? "");
       const lead = await signOn("lee", announced?.[1] ?? assert.fail("no link"));
+      await lead.getByRole("status", { name: "1 waiting for your decision" }).waitFor();
       await shown(lead, "Checkout fails");
       await checkAccessibility(lead);
       await screenshot(lead, "requests");
@@ -331,13 +332,12 @@ describeConsole(
     });
 
     it("breaks the glass, grants and revokes in the console", async () => {
-      const onCall = await signOn("otto", "/requests");
+      const onCall = await signOn("otto", "/requests?prefix=shop/prod/");
       await button(onCall, "Request access").click();
-      await dialogOf(onCall).getByLabel("Folder").fill("shop/prod/");
       await dialogOf(onCall).getByLabel("Reason").fill("Site down");
       await dialogOf(onCall).getByLabel("Break the glass").check();
       await confirm(onCall, "Request access");
-      await shown(onCall, "Your request is approved.");
+      await shown(onCall, "You broke the glass");
 
       const page = await harness.open("/secrets?folder=shop/prod/&tab=access");
       await submitDialog(page, ["Grant access"], { To: "company:person/Sam@Example.com" });
@@ -353,6 +353,34 @@ describeConsole(
       await shown(page, "user/ci may read *.");
       await submitDialog(page, ["Grant access"], { To: "user/nobody" });
       await errorsOn(page).first().waitFor();
+    });
+
+    it("lists the people, and leads from one to her access, requests and offboarding", async () => {
+      const page = await harness.open("/people");
+      const row = page.getByRole("row", { name: /dana@example\.com/ });
+      await shown(row, "write shop/dev/");
+      await checkAccessibility(page);
+      await screenshot(page, "people");
+
+      await row.getByRole("link", { name: "Requests" }).click();
+      await shown(page, "Checkout fails");
+      assert.equal(await page.getByText("Site down").count(), 0);
+      await page.goBack();
+      await row.getByRole("link", { name: "Offboard" }).click();
+      await shown(page, "Would be revoked");
+      await page.goBack();
+      await row.getByRole("link", { name: "dana@example.com" }).click();
+      await page.getByRole("row", { name: /company:group\/developers.*shop\/dev\// }).waitFor();
+      await checkAccessibility(page);
+      await screenshot(page, "person");
+
+      await page.goto(await harness.url("/secrets?folder=shop/dev/&tab=access"));
+      await button(page, "Grant access").click();
+      await dialogOf(page).getByLabel("To").first().fill("lee");
+      await page.getByRole("option", { name: /lee@example\.com/ }).click();
+      await button(dialogOf(page), "Grant access").click();
+      await page.getByRole("row", { name: /company:person\/lee@example\.com/ }).waitFor();
+      await run("lee", "holdfast secret get shop/dev/STRIPE_TEST");
     });
 
     it("names groups as readers, and offboards a person of single sign-on", async () => {
@@ -375,7 +403,7 @@ describeConsole(
       await shown(await signOn("dana"), /offboarded/);
 
       const names = [...report.matchAll(/^sign-in and sessions\t(\S+)/gm)].map(([, name]) => name);
-      assert.equal(names.length, 2);
+      assert.deepEqual(names, ["company:person/dana@example.com"]);
       await run("admin", `holdfast access reinstate ${names.join(" ")}`);
       await run("dana", read, 1);
       await logIn("dana");

@@ -57,6 +57,17 @@ describe("health findings", () => {
     );
   });
 
+  it("name no secret that the caller may not see, nor where the backups are", async () => {
+    const monitor = await site.regions.user("monitor", allow("holdfast:ListRotations"));
+    const { machine } = site.america;
+    const lastFailure = "cannot write /private-backups";
+    machine.backup = { ...machine.backup, destination: "/private-backups", lastFailure };
+
+    assert.match(await healthIn(), /private-backups.*private-db/);
+    assert.match(await healthIn(site.america, monitor), /of a secret that you may not see/);
+    assert.doesNotMatch(await healthIn(site.america, monitor), /private/);
+  });
+
   it("are only counted in readiness for a caller who may not list what they name", async () => {
     const actions = [allow("holdfast:CheckReadiness"), allow("secretsmanager:ListSecrets")];
     const monitor = await site.regions.user("monitor", ...actions);

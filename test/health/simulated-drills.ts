@@ -10,6 +10,7 @@ import {
 import { dayMs } from "../../src/secrets/limits.ts";
 import { underNewKeys } from "../node/new-keys/under-new-keys.ts";
 import { allow, from, to } from "../replication/protected-fleet.ts";
+import { addressDrill } from "./address-drill.ts";
 import type { Drill } from "./drill.ts";
 import type { SimulatedSite } from "./simulated-site.ts";
 import { shippingDrills } from "./shipping-drills.ts";
@@ -89,6 +90,7 @@ async function nameOnlyAmerica({ regions }: SimulatedSite): Promise<void> {
 }
 
 export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
+  addressDrill,
   {
     check: "status/quorum",
     when: "a lost majority",

@@ -142,6 +142,13 @@ describe("a leased secret", () => {
     await assertRefused(call("RevokeLeases", { secretId }, web), "access_denied");
   });
 
+  it("names the superuser's secret only to those who may see that", async () => {
+    const lead = await region.user("lead", ["*"]);
+
+    assert.match(JSON.stringify(await list()), /:secret:root-/);
+    assert.doesNotMatch(JSON.stringify(await call("ListLeases", { secretId }, lead)), /root/);
+  });
+
   it("stops issuing when its creator leaves, but goes on revoking", async () => {
     await call("UpdateLeasedSecret", { secretId }, await region.user("dba", ["*"], "*"));
     await region.read(web);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { beforeEach, describe, it } from "mocha";
+import { addUser } from "../services/access/known-user.ts";
 import { RegionLinks } from "../../src/replication/sending/region-links.ts";
 import { randomValueArn } from "../rotation/scripted-rotation.ts";
 import { assertRefused } from "../services/service-node.ts";
@@ -239,6 +240,11 @@ describe("a replica of a secret that its restored primary region has created ane
     const { stranded } = await america.call("CompareRegion", { region: "eu-west-1" });
 
     assert.deepEqual(stranded, ["app"]);
+    const statements = [{ Effect: "Allow", Action: "holdfast:CompareRegion", Resource: "*" }];
+    const node = { parts: america.parts, clock: fleet.clock };
+    const { principal } = await addUser(node, "monitor", { statements });
+    const limited = await america.call("CompareRegion", { region: "eu-west-1" }, principal);
+    assert.deepEqual(limited.stranded, ["(a secret that you may not see)"]);
   });
 });
 

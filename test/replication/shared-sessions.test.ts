@@ -53,7 +53,10 @@ async function podSession(region: RegionInProcess): Promise<string> {
   assert.ok(known !== undefined);
   const claims = new Map(Object.entries({ sub: ["pod"], aud: ["a"] }));
   const expiresAt = epochMs(fleet.clock.now() + hourMs);
-  const pod = webIdentityOf({ provider: known, claims, expiresAt }, account);
+  const pod = webIdentityOf(
+    { provider: known, claims, expiresAt },
+    { ...region.parts.access, account },
+  );
   const request = { role, sessionName: "pod" };
   return (await region.call("AssumeRoleWithWebIdentity", request, pod)).token ?? "";
 }

@@ -156,6 +156,16 @@ export class MemoryState implements QueryView {
     return this.#policies.get(name);
   }
 
+  namesWithPolicies({ prefix, after = "", limit }: Omit<RecordRange, "table">): Promise<string[]> {
+    const names = [...this.#policies.keys()].filter((each) => each.startsWith(prefix));
+    return Promise.resolve(
+      names
+        .filter((each) => each > after)
+        .sort()
+        .slice(0, limit),
+    );
+  }
+
   keyring(): KeyringRecord | undefined {
     return this.#keyring;
   }

@@ -1,8 +1,9 @@
 // Maps a credential to a principal: Holdfast's own tokens, OIDC tokens and client certificates. A
 // caller that fails learns only a decision ID, for which ExplainDecision returns the reason.
 import type { X509Certificate } from "node:crypto";
-import type { Principal } from "../../access/principal.ts";
+import { recordIdOf, type Principal } from "../../access/principal.ts";
 import type { Clock } from "../../base/clock.ts";
+import { ssoCauses } from "../../contract/errors/access.ts";
 import {
   RefusedError,
   refuseCall,
@@ -18,6 +19,7 @@ import {
   webIdentityOf,
   type OutsideIdentity,
 } from "../../services/authorization/outside-identity.ts";
+import { nameProblem, type NameProblem } from "../../services/authorization/claimed-names.ts";
 import { whyRejected } from "../../services/authorization/decisions.ts";
 import type { FunctionRules } from "../../services/outbound-hosts.ts";
 import { identityIn } from "./client-certificates.ts";
@@ -56,7 +58,10 @@ export function bearerCredential(
   return { isPresent: authorization.length > 0, token, certificate };
 }
 
-export interface AuthenticatorDeps extends Pick<AuthorizationDeps, "known" | "decisions"> {
+export interface AuthenticatorDeps extends Pick<
+  AuthorizationDeps,
+  "known" | "decisions" | "sightings"
+> {
   readonly credentials: CredentialStore;
   readonly console: { principalOf(credential: ConsoleCredential): Principal | undefined };
   readonly account: string;
@@ -132,7 +137,7 @@ export class Authenticator {
 
   #webIdentity(token: string): Principal {
     const identity = this.#jwts.identityOf(token);
-    if (identity !== undefined) return webIdentityOf(identity, this.#deps.account);
+    if (identity !== undefined) return webIdentityOf(identity, this.#deps);
     throw refuseCall(webIdentityErrors[this.#jwts.faultKindOf(token)], {});
   }
 
@@ -141,7 +146,10 @@ export class Authenticator {
     if (token === undefined) return undefined;
     if (token.startsWith("hfc_")) return this.#deps.console.principalOf({ kind: "cli", token });
     const identity = jwtForm.test(token) ? this.#jwts.identityOf(token) : undefined;
-    return (identity && principalFor(identity, this.#deps)) ?? this.credentials.bearerToken(token);
+    const bound = identity && principalFor(identity, this.#deps);
+    if (bound === undefined) return this.credentials.bearerToken(token);
+    this.#deps.sightings.noteToken(bound.person, recordIdOf(bound.arn));
+    return bound;
   }
 
   #byCertificate(certificate: X509Certificate | undefined): Principal | undefined {
@@ -184,7 +192,7 @@ export class Authenticator {
     if (id !== undefined) return whyRejected(id, known, clock.now());
     if (!jwtForm.test(token)) return "The request has no credential in a recognized format.";
     const identity = this.#jwts.identityOf(token);
-    if (identity !== undefined) return unbound(identity);
+    if (identity !== undefined) return unbound(identity, nameProblem(known, identity));
     return `The token is invalid: ${this.#jwts.faultOf(token) ?? "it has expired"}.`;
   }
 
@@ -205,12 +213,13 @@ export class Authenticator {
 const namingClaims = ["sub", "uri", "dns"];
 const maxClaimLength = 200;
 
-function unbound({ provider, claims }: OutsideIdentity): string {
+function unbound({ provider, claims }: OutsideIdentity, problem?: NameProblem): string {
   const names = namingClaims.flatMap((name) =>
     (claims.get(name) ?? []).map((value) => `${name}=${value.slice(0, maxClaimLength)}`),
   );
   const identity = `The identity provider ${provider.name} authenticated ${names.join(", ")}`;
-  return `${identity}, but that identity is not bound to exactly one enabled principal.`;
+  const address = problem ? ` No binding of its address counts: ${ssoCauses[problem]}.` : "";
+  return `${identity}, but that identity is not bound to exactly one enabled principal.${address}`;
 }
 
 /** The ID by which ExplainDecision explains the error, if it is a denial. */

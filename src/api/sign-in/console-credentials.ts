@@ -37,7 +37,7 @@ interface Content {
 }
 
 const prefixes = { session: "", link: "hfl_", code: "", cli: "hfc_" } as const;
-const shortLifetimesMs = { link: 600_000, code: 60_000 } as const;
+const shortLifetimesMs = { link: 600_000, code: 300_000 } as const;
 /** The content, encrypted and base64-encoded, must fit into a cookie of 4,096 bytes. */
 const maxContentBytes = 2_800;
 

@@ -1,21 +1,28 @@
 // What grants and approval rules may call a person who signs in: by subject, by name, and by group.
+import { foldedAddress } from "../../access/principal.ts";
+import { contentsOf } from "../../services/all-records.ts";
 import { providerOfHolder } from "../../services/authorization/grant-holders.ts";
 import type { OutsideIdentity } from "../../services/authorization/outside-identity.ts";
-import { contentsOf } from "../../services/all-records.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { foldedAddress } from "../../access/principal.ts";
 
-/** The names travel in a cookie, which cannot hold the hundreds of groups that some people have. */
-const maxBytes = 1_200;
+/** A cookie cannot hold the hundreds of groups that some people have. Their record can. */
+const maxBytes = { cookie: 1_200, record: 10_000 };
+const maxGroupsInUse = 1_000;
 
 export interface SignOnNames {
-  readonly names: readonly string[];
-  /** Whether a grant or a rule has any of them. */
-  readonly isKnown: boolean;
+  /** Such as `person/dana@example.com`. */
+  readonly persons: readonly string[];
+  /** Such as `group/developers`: every one that is in use, and as many others as fit a cookie. */
+  readonly inCookie: readonly string[];
+  /** Likewise for the person's record, and without `group/`. */
+  readonly inRecord: readonly string[];
+  readonly fitsCookie: boolean;
+  /** Whether a grant or a rule names the holder, such as `group/developers`. */
+  readonly isUsed: (name: string) => boolean;
 }
 
-/** Keeps every name that is in use, and as many others as fit, for grants that are made later. */
+/** Groups that nothing names yet are kept too, for grants that are made later. */
 export async function signOnNames(
   { access, group, clock }: Pick<ServiceDeps, "access" | "group" | "clock">,
   { provider, claims }: OutsideIdentity,
@@ -38,12 +45,20 @@ export async function signOnNames(
     access.known
       .grantsOf(`${provider.name}:${each}`)
       .some(({ grant }) => (grant.expiresAt ?? Infinity) > clock.now());
-  const used = groups.filter(isUsed);
-  const names = [...persons, ...used];
-  let bytes = Buffer.byteLength(JSON.stringify(names));
-  for (const each of groups.filter((other) => !used.includes(other))) {
-    bytes += Buffer.byteLength(JSON.stringify(each)) + 1;
-    if (bytes <= maxBytes) names.push(each);
-  }
-  return { names, isKnown: used.length > 0 || persons.some(isUsed) };
+  const used = new Set(groups.filter(isUsed).slice(0, maxGroupsInUse));
+  const bytesOf = (names: unknown): number => Buffer.byteLength(JSON.stringify(names));
+  const within = (limit: number): readonly string[] => {
+    let bytes = bytesOf([...persons, ...used]);
+    const others = groups.filter(
+      (each) => !used.has(each) && (bytes += bytesOf(each) + 1) <= limit,
+    );
+    return [...used, ...others];
+  };
+  return {
+    persons,
+    inCookie: within(maxBytes.cookie),
+    inRecord: within(maxBytes.record).map((each) => each.slice("group/".length)),
+    fitsCookie: bytesOf([...persons, ...groups]) <= maxBytes.cookie,
+    isUsed,
+  };
 }

@@ -2,32 +2,22 @@
 // nonce. The issuer and the bindings are those of an identity provider in the region's records.
 import { readFile } from "node:fs/promises";
 import type { Configuration, CustomFetch } from "openid-client";
-import { signOnName, type Principal } from "../../access/principal.ts";
+import type { Principal } from "../../access/principal.ts";
+import type { Claims } from "../../access/web-identity.ts";
+import { textOf } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
-import { RefusedError, refuseCall, type ErrorDetailsByCode } from "../../contract/errors/errors.ts";
-import type {
-  IdentityProvider,
-  BoundIdentity,
-  SignOnClient,
-} from "../../generated/record-types.ts";
+import { sendRequest } from "../../base/outbound-http.ts";
+import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
+import type { IdentityProvider, SignOnClient } from "../../generated/record-types.ts";
 import type { Log } from "../../observability/log.ts";
 import { isFetchableUrl } from "../../services/access/provider-check.ts";
-import { sessionPrincipal } from "../../services/access/session-credentials.ts";
-import {
-  bestBindings,
-  principalFor,
-  type OutsideIdentity,
-  federatedPerson,
-  issuerOf,
-} from "../../services/authorization/outside-identity.ts";
-import type { FunctionRules } from "../../services/outbound-hosts.ts";
+import { signOnClients } from "../../services/access/sign-on-clients.ts";
 import { type ServiceDeps, requireKeyring } from "../../services/deps.ts";
+import type { FunctionRules } from "../../services/outbound-hosts.ts";
 import { checkedRoute } from "../auth/oidc-discovery.ts";
 import { claimsIn, maxResponseBytes } from "../auth/oidc.ts";
-import { sendRequest } from "../../base/outbound-http.ts";
-import { isDefaultBinding, signOnClients } from "../../services/access/sign-on-clients.ts";
-import { signOnNames, type SignOnNames } from "./sign-on-names.ts";
-import { textOf } from "../../base/bytes.ts";
+import { admitPerson, ssoFailure, type AdmissionDeps } from "./admit-person.ts";
+import { joinedClaims } from "./user-info.ts";
 
 export interface SsoClient {
   readonly provider: string;
@@ -43,10 +33,8 @@ export interface SsoClient {
   readonly stored?: SignOnClient;
 }
 
-export interface SingleSignOnDeps extends Pick<
-  ServiceDeps,
-  "access" | "clock" | "identity" | "functionRules" | "group" | "keys"
-> {
+export interface SingleSignOnDeps
+  extends AdmissionDeps, Pick<ServiceDeps, "functionRules" | "keys"> {
   /** From the configuration. They take precedence over those in the records. */
   readonly clients: readonly SsoClient[];
   readonly redirectUri: string;
@@ -141,69 +129,38 @@ export class SingleSignOn {
         expectedNonce: attempt.nonce,
         idTokenExpected: true,
       });
-      const idToken = tokens.claims();
-      const subject = idToken?.sub ?? "";
-      // Some providers leave the groups and the address out of an ID token of the code flow.
-      const isThin =
-        client.stored !== undefined &&
-        !claimsIn({ ...idToken }).has(client.stored.groupsClaim) &&
-        configuration.serverMetadata().userinfo_endpoint !== undefined;
-      const more =
-        client.userInfo || isThin
-          ? await oidc.fetchUserInfo(configuration, tokens.access_token, subject)
-          : {};
-      const claims = claimsIn({ ...more, ...idToken });
+      const token = claimsIn({ ...tokens.claims() });
+      const subject = token.get("sub")?.[0] ?? "";
+      const more = await this.#userInfo(configuration, client, token, tokens.access_token);
+      const use = client.userInfo || client.stored !== undefined ? "all" : "verification";
       const expiresAt = epochMs(this.#deps.clock.now() + this.#deps.lifetimeMs);
-      const identity = { provider, claims, expiresAt };
-      return { principal: await this.#principalOf(identity, client, attempt.principal), subject };
+      const identity = { provider, claims: joinedClaims(token, more, use), expiresAt };
+      const admission = { ...client, chosen: attempt.principal };
+      return { principal: await admitPerson(this.#deps, identity, admission), subject };
     });
   }
 
-  /** A role is assumed as a session named after the person, so the audit log identifies them. */
-  async #principalOf(
-    identity: OutsideIdentity,
+  async #userInfo(
+    configuration: Configuration,
     client: SsoClient,
-    chosen?: string,
-  ): Promise<Principal> {
-    const { access, clock } = this.#deps;
-    const { account } = this.#deps.identity;
-    const { provider, claims, expiresAt } = identity;
-
-    const fullName = nameIn(claims, client.nameClaim);
-    const name = signOnName(fullName ?? "");
-    requireNotOffboarded(access, identity, name);
-    const { names, isKnown } = await signOnNames(this.#deps, identity, {
-      name: fullName,
-      groupsClaim: client.groupsClaim,
-    });
-    const candidates = new Map(
-      bindingsFor(identity, { isKnown }).flatMap((binding) => {
-        const only = { ...identity, provider: { ...provider, identities: [binding] } };
-        const principal = principalFor(only, { known: access.known, account });
-        const isWanted =
-          principal !== undefined && (chosen ?? binding.principal) === binding.principal;
-        return isWanted ? [[binding.principal, principal] as const] : [];
-      }),
-    );
-    const [first, second] = candidates;
-    if (first === undefined) throw ssoFailure("unbound", described(claims));
-    if (second !== undefined) throw ssoFailure("ambiguous", [...candidates.keys()].join(" "));
-    const [id, principal] = first;
-    const record = access.known.principal(id)?.record;
-    const person = principal.person && {
-      ...federatedPerson(access.known, { ...principal.person, name }),
-      signOn: { provider: provider.name, names },
-    };
-    if (record === undefined || !id.startsWith("role/")) return { ...principal, person };
-    const { uniqueId, sessionsEnded = 0 } = record;
-    const session = {
-      name,
-      role: { id, uniqueId, sessionsEnded },
-      issuedAt: clock.now(),
-      expiresAt,
-      person,
-    };
-    return sessionPrincipal(account, session, principal.credential ?? "");
+    token: Claims,
+    accessToken: string,
+  ): Promise<Claims> {
+    const { provider, userInfo } = client;
+    const oidc = await import("openid-client");
+    if (!userInfo && configuration.serverMetadata().userinfo_endpoint === undefined) {
+      return new Map();
+    }
+    try {
+      const [subject = ""] = token.get("sub") ?? [];
+      return claimsIn(await oidc.fetchUserInfo(configuration, accessToken, subject));
+    } catch (error) {
+      if (!(error instanceof Error) || isNeeded(client, token, error)) throw error;
+      this.#deps.log.warn(`The UserInfo endpoint of identity provider "${provider}" failed`, {
+        reason: reasonOf(error),
+      });
+      return new Map();
+    }
   }
 
   async #withProvider<Result>(
@@ -246,31 +203,8 @@ export class SingleSignOn {
   }
 }
 
-export function ssoFailure(
-  cause: ErrorDetailsByCode["sso_failed"]["cause"],
-  detail = "",
-): RefusedError {
-  return refuseCall("sso_failed", { cause, detail });
-}
-
-function requireNotOffboarded(
-  { known }: ServiceDeps["access"],
-  { provider, claims }: OutsideIdentity,
-  name: string,
-): void {
-  const person = { issuer: issuerOf(provider), subject: claims.get("sub")?.[0] ?? "", name };
-  if (known.isPersonDisabled(person)) throw ssoFailure("offboarded");
-}
-
-/** A person whom no binding matches gets the default one, if a grant or a rule names them. */
-function bindingsFor(
-  identity: OutsideIdentity,
-  { isKnown }: Pick<SignOnNames, "isKnown">,
-): readonly BoundIdentity[] {
-  const best = bestBindings(identity);
-  if (best.length > 0 || !isKnown) return best;
-  const claims = [{ key: "sub", value: identity.claims.get("sub")?.[0] ?? "" }];
-  return identity.provider.identities.filter(isDefaultBinding).map((each) => ({ ...each, claims }));
+function isRejection({ cause }: Error): boolean {
+  return cause instanceof Response && [401, 403].includes(cause.status);
 }
 
 async function clientSecretOf(
@@ -342,17 +276,8 @@ function reasonOf(error: Error): string {
   return parts.filter(Boolean).join(": ").slice(0, 300);
 }
 
-function nameIn(claims: OutsideIdentity["claims"], nameClaim: string): string | undefined {
-  const isUnverified = nameClaim === "email" && claims.get("email_verified")?.[0] === "false";
-  return ((isUnverified ? undefined : claims.get(nameClaim)) ?? claims.get("sub"))?.[0];
-}
-
-/** What an administrator needs in order to write the missing binding. */
-function described(claims: OutsideIdentity["claims"]): string {
-  const values = ["sub", "email", "groups"].flatMap((name) =>
-    (claims.get(name) ?? []).map((value) => `${name}=${value}`),
-  );
-  const isOverage = claims.has("/_claim_names/groups");
-  const cause = isOverage ? "the provider sent a link in place of too many groups; " : "";
-  return `${cause}claims: ${[...claims.keys()].join(" ")}; ${values.join(", ")}`.slice(0, 1_000);
+/** An endpoint that rejects the token has nothing to add. Another failure may hide the groups. */
+function isNeeded({ userInfo, stored }: SsoClient, token: Claims, failure: Error): boolean {
+  if (userInfo) return true;
+  return stored !== undefined && !token.has(stored.groupsClaim) && !isRejection(failure);
 }

@@ -65,10 +65,10 @@ export async function history(
     printWarning(`Changes before ${isoDate(response.completeSince)} may be missing.`, self);
   }
   const Entries = response.entries.map(
-    ({ date = 0, principal, person, changes, versionIds, labels, tagKeys, isMerged }) => ({
+    ({ date = 0, principal, changes, versionIds, labels, tagKeys, isMerged, ...by }) => ({
       Date: isoDate(date),
       Principal:
-        (person === undefined ? "" : `${person} as `) +
+        (by.person === undefined ? "" : `${by.personName ?? by.person} as `) +
         (principal?.replace(/^arn:aws:\w+::\d+:/, "") ?? "unknown"),
       Changes: changes.join(", ") + (isMerged === true ? " (merged)" : ""),
       Details: [

@@ -1,5 +1,5 @@
 // `holdfast access`: access keys, tokens, role sessions and identity providers.
-import { Option } from "commander";
+import { Option, type Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import {
   collect,
@@ -11,19 +11,29 @@ import {
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { readText, warnOfPolicy } from "../core/input.ts";
-import { reply } from "../core/output.ts";
+import { printWarning, reply } from "../core/output.ts";
 import { principalArgument } from "./access-policies.ts";
 import { signOnOptions, signOnRequest, type SignOnOptions } from "./access-sign-on.ts";
 import { seconds } from "../core/time.ts";
 
 type ProviderOptions = Partial<
   Record<"issuer" | "keys" | "keysUrl" | "authorities", string> &
-    Record<"audience" | "thumbprint", string[]>
+    Record<"audience" | "thumbprint", string[]> &
+    Record<"trustAddresses", boolean>
 >;
 
 type ProviderChanges = Partial<
   Record<"addAudience" | "removeAudience" | "thumbprint" | "removeTag", string[]>
-> & { readonly authorities?: string; readonly tag?: readonly KeyValue[] };
+> & {
+  readonly authorities?: string;
+  readonly tag?: readonly KeyValue[];
+  readonly trustAddresses?: boolean;
+};
+
+const trustOptions = [
+  new Option("--trust-addresses", "believe an email claim that is not marked as verified"),
+  new Option("--no-trust-addresses", "stop believing it; the default for a new provider"),
+];
 
 interface AssumeOptions {
   readonly sessionName: string;
@@ -161,6 +171,7 @@ export const credentialCommands = [
       "the CA bundle for client certificates, or for the issuer's TLS",
     )
     .option("--thumbprint <sha1>", "a certificate to trust for discovery; repeatable", collect)
+    .addOptions(trustOptions)
     .addOptions(signOnOptions)
     .call(async (client, name: string, options: ProviderOptions & SignOnOptions) => {
       const signOn = await signOnRequest(options);
@@ -175,6 +186,7 @@ export const credentialCommands = [
         keys,
         keysUrl,
         thumbprints: options.thumbprint,
+        trustAddresses: options.trustAddresses,
       };
       const message = await client.putIdentityProvider({ provider, authorities, ...tokens });
       if (signOn !== undefined) await client.setSingleSignOn({ provider, ...signOn });
@@ -199,7 +211,7 @@ export const credentialCommands = [
 
   command(
     "access provider update",
-    "change an OIDC provider's audiences, trusted certificates or tags",
+    "change an OIDC provider's audiences, what it is trusted with, or its tags",
     "kubernetes --add-audience sts.amazonaws.com --authorities cluster-ca.pem",
   )
     .argument(...providerArgument)
@@ -209,6 +221,7 @@ export const credentialCommands = [
     .option("--thumbprint <sha1>", "replaces the thumbprints; repeatable", collect)
     .option("--tag <key=value>", "a tag to add or replace; repeatable", collectTag)
     .option("--remove-tag <key>", "a tag to remove; repeatable", collect)
+    .addOptions(trustOptions)
     .call(async (client, name: string, options: ProviderChanges) => {
       const message = await client.updateIdentityProvider({
         provider: idOf("provider", name),
@@ -218,6 +231,7 @@ export const credentialCommands = [
         thumbprints: options.thumbprint,
         tags: options.tag,
         removeTags: options.removeTag,
+        trustAddresses: options.trustAddresses,
       });
       return reply("UpdateIdentityProviderResponse", message);
     }),
@@ -249,12 +263,16 @@ export const credentialCommands = [
     "corp dana@example.com",
   )
     .argument(...providerArgument)
-    .argument("<subject>", 'the subject or single sign-on name, as "audit search" shows it')
-    .call(async (client, name: string, subject: string) => {
+    .argument("<subject>", 'their address or subject, as "access people" shows it')
+    .call(async (client, ...[name, subject, , self]: [string, string, object, Command]) => {
       const principal = idOf("provider", name);
       const message = await client.endSessions({ principal, subject });
-      const text = `Revoked any sessions that ${principal} started for exactly this subject or name. New ones may start.`;
-      return reply("EndSessionsResponse", message, text);
+      const text = `Revoked any sessions that ${principal} started for ${subject}. New ones may start.`;
+      if (message.unmatched !== undefined) printWarning(message.unmatched, self);
+      return reply("EndSessionsResponse", message, {
+        text,
+        isFailure: message.unmatched !== undefined,
+      });
     }),
 
   command(

@@ -18,6 +18,10 @@ const whoArgument = [
   "user/NAME, role/NAME, group/NAME, PROVIDER:group/NAME or PROVIDER:person/EMAIL",
 ] as const;
 const prefixArgument = ["<prefix>", "a folder such as shop/dev/, or '*' for every secret"] as const;
+const targetArgument = [
+  "<prefix>",
+  "a folder such as shop/dev/, the name of one secret, or '*' for every secret",
+] as const;
 const idArgument = ["<id>", 'the request\'s ID, from "access requests"'] as const;
 const pollMs = 1_000;
 
@@ -69,11 +73,12 @@ export const grantCommands = [
     .details(
       "list: names and history. read: values. write: create, change and delete.\n" +
         "manage: rotate, replicate, delete permanently, and grant within the folder.\n" +
-        "It replaces the holder's grant on the same folder. With --for, a lasting one stays.",
+        "It replaces the holder's grant on the same folder. With --for, it is added to a permanent\n" +
+        "grant, which applies again afterwards.",
     )
     .argument(...whoArgument)
     .addArgument(levelArgument())
-    .argument(...prefixArgument)
+    .argument(...targetArgument)
     .option("--for <duration>", "such as 12h or 7d; by default until it is revoked", duration)
     .call(async (client, ...[holder, level, prefix, options, self]: GrantArguments) => {
       const message = await client.putGrant({
@@ -89,12 +94,15 @@ export const grantCommands = [
     }),
 
   command("access revoke", "revoke a holder's grants on a folder", "group/developers shop/dev/")
+    .details(
+      "It then names each other way in which the holder has access, and what it gave to others.",
+    )
     .argument(...whoArgument)
-    .argument(...prefixArgument)
+    .argument(...targetArgument)
     .call(async (client, holder: string, prefix: string, ...[, self]: [object, Command]) => {
       const message = await client.deleteGrant({ holder, prefix });
       for (const warning of message.warnings) printWarning(warning, self);
-      const text = `Revoked the grant of ${holder} on ${prefix}. Its other grants and policies still apply.`;
+      const text = `Revoked the grant of ${holder} on ${prefix}.`;
       return reply("DeleteGrantResponse", message, text);
     }),
 
@@ -130,19 +138,21 @@ export const grantCommands = [
     .option("--max <duration>", "the longest grant, up to 7d; 8h by default", duration)
     .option("--requesters <who...>", "who may request; every person by default")
     .option("--break-glass <who...>", "who gets up to an hour without approval")
-    .call(
-      async (
-        client,
-        prefix: string,
-        { max: maxSeconds, requesters = ["*"], ...rule }: RuleOptions,
-      ) => {
-        const { level, approvers, required, breakGlass } = rule;
-        const request = { prefix, level, approvers, required, maxSeconds, requesters, breakGlass };
-        const message = await client.putApprovalRule(request);
-        const text = `Requests to ${level} ${message.rule?.prefix} now go to ${approvers.join(", ")}.`;
-        return reply("PutApprovalRuleResponse", message, text);
-      },
-    ),
+    .call(async (client, prefix: string, ...[options, self]: [RuleOptions, Command]) => {
+      const {
+        max: maxSeconds,
+        requesters = ["*"],
+        level,
+        approvers,
+        required,
+        breakGlass,
+      } = options;
+      const request = { prefix, level, approvers, required, maxSeconds, requesters, breakGlass };
+      const message = await client.putApprovalRule(request);
+      for (const warning of message.warnings) printWarning(warning, self);
+      const text = `Requests to ${level} ${message.rule?.prefix} now go to ${approvers.join(", ")}.`;
+      return reply("PutApprovalRuleResponse", message, text);
+    }),
 
   command("access approval list", "list the rules that you manage or approve under", "")
     .option("--prefix <prefix>", "only those on this folder, and above and below it")
@@ -180,7 +190,7 @@ export const grantCommands = [
     'read shop/prod/ --for 1h --reason "Checkout fails" --wait',
   )
     .addArgument(levelArgument())
-    .argument(...prefixArgument)
+    .argument(...targetArgument)
     .requiredOption(
       "--for <duration>",
       "required: such as 30m or 2h, counted from the approval",
@@ -215,8 +225,10 @@ export const grantCommands = [
     "--state pending",
   )
     .option("--state <state>", "pending, approved, rejected, ended, expired, lapsed or cancelled")
-    .call(async (client, { state }: Pick<RequestOf<"ListAccessRequests">, "state">) => {
-      const page = (nextToken?: string) => client.listAccessRequests({ state, nextToken });
+    .option("--requester <who>", "only those of this user or person")
+    .call(async (client, { state, requester }: RequestOf<"ListAccessRequests">) => {
+      const page = (nextToken?: string) =>
+        client.listAccessRequests({ state, requester, nextToken });
       const columns = [
         "Id",
         "State",
@@ -250,9 +262,15 @@ export const grantCommands = [
 
   command("access end", "withdraw an access request, or end its grant now", "ID")
     .argument(...idArgument)
-    .call(async (client, id: string) =>
-      requestOutput((await client.endAccessRequest({ id })).request),
-    ),
+    .call(async (client, id: string, ...[, self]: [object, Command]) => {
+      const message = await client.endAccessRequest({ id });
+      for (const warning of message.warnings) printWarning(warning, self);
+      return reply(
+        "EndAccessRequestResponse",
+        message,
+        message.request && requestText(message.request),
+      );
+    }),
 
   command("access aws-credentials", "print AWS credentials for your single sign-on", "")
     .details(
@@ -291,8 +309,10 @@ function requestOutput(request: Request): Output {
 function requestText(request: AccessRequestDescription): string {
   const { id, state, requester, level, prefix, durationSeconds = 0, required = 0 } = request;
   const start = `Request ${id} of ${requester} to ${level} ${prefix} is ${state}`;
-  if (state === "approved") return `${start}${until(request.expiresDate)}.`;
-  if (state === "ended") return `${start}. Other requests and grants still apply.`;
+  const note = request.hasExceptions
+    ? " It leaves out the folders inside that have rules of their own."
+    : "";
+  if (state === "approved") return `${start}${until(request.expiresDate)}.${note}`;
   if (state !== "pending") return `${start}.`;
   const missing = required - request.approvedBy.length;
   return `${start}, for ${durationOf(durationSeconds)}. It needs ${missing} more approval(s): holdfast access approve ${id}`;

@@ -104,7 +104,10 @@ export const policyCommands = [
     "simulate a request and explain the decision",
     "user/alice secretsmanager:GetSecretValue prod/db",
   )
-    .argument(...principalArgument)
+    .argument(
+      "<principal>",
+      "user/NAME, role/NAME, group/NAME, PROVIDER:person/EMAIL or PROVIDER:group/NAME",
+    )
     .argument("<action>", "the action, such as secretsmanager:GetSecretValue")
     .argument("[resource]", "a secret's name or ARN, or another ARN")
     .option(

@@ -17,6 +17,7 @@ import { policyCommands, principalArgument } from "./access-policies.ts";
 import { grantCommands } from "./access-grants.ts";
 import { printEscaped } from "../../base/terminal.ts";
 import { seconds } from "../core/time.ts";
+import { peopleCommands } from "./access-people.ts";
 import { incidentCommands } from "./incidents.ts";
 
 const overview = `Examples:
@@ -42,6 +43,7 @@ export const commands = [
     async (client) => reply("WhoAmIResponse", await client.whoAmI({})),
   ),
 
+  ...peopleCommands,
   ...grantCommands,
   ...incidentCommands,
 

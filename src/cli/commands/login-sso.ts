@@ -1,11 +1,13 @@
 // `holdfast login --sso`. The node is the OpenID Connect client. It redirects the browser to a
 // loopback port of this process (RFC 8252) with a code that only this process can redeem (PKCE).
+// A browser on another machine shows that code instead, and the person pastes it.
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 
 import type { AddressInfo } from "node:net";
 import { rootCertificates } from "node:tls";
+import { HiddenPrompt } from "../../base/hidden-prompt.ts";
 import { printErr } from "../../base/terminal.ts";
 import { openBrowser } from "../core/browser.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
@@ -35,7 +37,10 @@ export function consoleOriginOf(url: string | undefined, endpoint: string): stri
 }
 
 /** Returns a token of the gRPC API. */
-export async function tokenBySingleSignOn(console: Console): Promise<string> {
+export async function tokenBySingleSignOn(
+  console: Console,
+  browser: "here" | "remote",
+): Promise<string> {
   const { sso = [], url } = await post<{ sso?: unknown[]; url: string }>(console, "session", {});
   if (sso.length === 0) {
     throw new CommandFailure(
@@ -46,6 +51,36 @@ export async function tokenBySingleSignOn(console: Console): Promise<string> {
   }
   const verifier = randomBytes(32).toString("base64url");
   const challenge = createHash("sha256").update(verifier).digest("base64url");
+  const attempt: Attempt = {
+    pageFor: (port) => `${consoleOriginOf(url, "")}/console/#cli=${port}.${challenge}`,
+    redeem: async (code) =>
+      (await post<{ token: string }>(console, "sso/token", { code, verifier })).token,
+  };
+  return browser === "here" ? byRedirect(attempt) : byPastedCode(attempt);
+}
+
+interface Attempt {
+  /** With port 0, the page shows the code. */
+  readonly pageFor: (port: number) => string;
+  readonly redeem: (code: string) => Promise<string>;
+}
+
+/** Over SSH, a browser can be started only if something forwards it. */
+export function isRemoteShell({ SSH_CONNECTION, BROWSER, DISPLAY } = process.env): boolean {
+  return Boolean(SSH_CONNECTION) && !BROWSER && !DISPLAY;
+}
+
+async function byPastedCode({ pageFor, redeem }: Attempt): Promise<string> {
+  printErr(`Sign in with a browser on any machine, at:\n  ${pageFor(0)}\n`);
+  using prompt = new HiddenPrompt();
+  const pasted = await prompt.ask("Paste the code that it shows (hidden): ");
+  // A node of release 0.3.0 shows no code, but leaves it in the browser's address.
+  const [, code] = /^(?:\S*[?#]code=)?([\w-]{1,6000})$/.exec(pasted) ?? [];
+  if (code !== undefined) return await redeem(code);
+  throw new CommandFailure("sso_failed", "That is not a code.", "Run the command again.");
+}
+
+async function byRedirect({ pageFor, redeem }: Attempt): Promise<string> {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   let timer: NodeJS.Timeout | undefined;
@@ -59,10 +94,10 @@ export async function tokenBySingleSignOn(console: Console): Promise<string> {
       response.setHeader("content-type", "text/plain; charset=utf-8");
       if (code === undefined) return void response.writeHead(204).end();
       // Any local process or web page can send a code, so a wrong one does not end the wait.
-      post<{ token: string }>(console, "sso/token", { code, verifier }).then(
+      redeem(code).then(
         (granted) =>
           response.setHeader("content-type", "text/html").end(signedInPage, () => {
-            resolve(granted.token);
+            resolve(granted);
           }),
         (error: unknown) => response.writeHead(400).end((failure = (error as Error).message)),
       );
@@ -70,7 +105,8 @@ export async function tokenBySingleSignOn(console: Console): Promise<string> {
   });
   try {
     const { port } = server.address() as AddressInfo;
-    const page = `${consoleOriginOf(url, "")}/console/#cli=${port}.${challenge}`;
+    const page = pageFor(port);
+    printErr("If your browser is on another machine, run this again with --no-browser.\n");
     printErr(`Sign in with your browser. If it does not open, go to:\n  ${page}\n`);
     void openBrowser(page);
     return await token;

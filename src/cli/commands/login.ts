@@ -20,7 +20,7 @@ import {
   requireProfile,
   type Profile,
 } from "../core/profiles.ts";
-import { consoleOriginOf, tokenBySingleSignOn } from "./login-sso.ts";
+import { consoleOriginOf, isRemoteShell, tokenBySingleSignOn } from "./login-sso.ts";
 
 const profileArgument = ["<profile>", "the profile's name"] as const;
 
@@ -39,6 +39,10 @@ export const commands = [
         "--sso [url]",
         "sign in with a browser, through the console at this URL",
       ).conflicts("tokenStdin"),
+    )
+    .option(
+      "--no-browser",
+      "with --sso: sign in on another machine, and paste a code; the default over SSH",
     )
     .run(login),
 
@@ -124,11 +128,12 @@ async function openPrivately(url: string): Promise<boolean> {
 interface LoginOptions {
   readonly tokenStdin?: true;
   readonly sso?: true | string;
+  readonly browser: boolean;
 }
 
 async function withToken(
   profile: Profile,
-  { tokenStdin, sso }: LoginOptions,
+  { tokenStdin, sso, browser }: LoginOptions,
   given: Settings,
 ): Promise<Profile> {
   if (sso === undefined) {
@@ -138,7 +143,8 @@ async function withToken(
   }
   const origin = consoleOriginOf(sso === true ? profile.console : sso, profile.endpoint);
   const { ca } = optionsFromEnvironment(settingsOf({ ...profile, token: "not yet known" }));
-  return { ...profile, console: origin, token: await tokenBySingleSignOn({ origin, ca }) };
+  const where = browser && !isRemoteShell() ? "here" : "remote";
+  return { ...profile, console: origin, token: await tokenBySingleSignOn({ origin, ca }, where) };
 }
 
 async function login(options: LoginOptions, self: Command): Promise<Output> {

@@ -1,5 +1,5 @@
 // How a command fails: one line, of text or JSON, that says what failed and what to do, and an
-// exit code.
+// exit code. A denial says what to do in a short line of its own, before the details.
 import type { Command } from "commander";
 import {
   oneLine,
@@ -9,6 +9,7 @@ import {
   withoutCredentials,
 } from "../../base/terminal.ts";
 import type { CallErrorCode, HoldfastError } from "../../client/call-errors.ts";
+import { splitDenial } from "../../contract/errors/denial-remedy.ts";
 
 export const exitCodes = { success: 0, failure: 1, usage: 2, unreachable: 3 } as const;
 
@@ -86,7 +87,8 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   transfer_failed: `${members} the leader and the active members.`,
   missing_authentication: "Provide an access token in HOLDFAST_TOKEN or --token-file.",
   unrecognized_client:
-    'Provide a valid access token in HOLDFAST_TOKEN or --token-file, or run "holdfast login".',
+    'Sign in again with "holdfast login", or provide a valid token in HOLDFAST_TOKEN or --token-file.',
+  credentials_expired: 'Sign in again with "holdfast login", or get a new token.',
   unreachable: "Check HOLDFAST_ENDPOINT or --endpoint, and HOLDFAST_CA_FILE.",
 };
 
@@ -112,8 +114,14 @@ export function reportFailure(error: unknown, command: Command): number {
   } else {
     const request = failure.RequestId === undefined ? "" : `, request ${failure.RequestId}`;
     const type = failure.Type === undefined ? "" : ` (${failure.Type}${request})`;
-    const what = styled("stderr", "red", oneLine(message));
-    void printEscaped("stderr", `${what} ${oneLine(`${failure.Hint}${type}`)}\n`);
+    const denial = splitDenial(failure.Code, message);
+    const what = styled(
+      "stderr",
+      "red",
+      oneLine(denial ? `Access denied. ${denial.remedy}` : message),
+    );
+    const details = denial ? `\n${oneLine(denial.details)}` : "";
+    void printEscaped("stderr", `${what}${details} ${oneLine(`${failure.Hint}${type}`)}\n`);
   }
   return failure.ExitCode;
 }
@@ -151,7 +159,8 @@ function failureOf(error: unknown, command: Command): Failure {
 
 function hintFor({ code, decisionId }: HoldfastError, command: Command): string {
   if (decisionId !== undefined) {
-    return `Run "holdfast access explain ${decisionId}" as an administrator to see why.`;
+    const why = `Run "holdfast access explain ${decisionId}" as an administrator to see why.`;
+    return [hints[code], why].filter(Boolean).join(" ");
   }
   if (code === "policy_malformed" && command.parent?.parent?.name() === "access") {
     return 'Run "holdfast access policy lint FILE" for details.';

@@ -12,7 +12,8 @@ import { queryClient, useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { Copyable } from "../ui/change-button.tsx";
 import { pairsIn, unlessEmpty, useForm, type InputProps } from "../ui/form.tsx";
-import { NameInput, PrincipalInput, SecretInput } from "../ui/name-inputs.tsx";
+import { HolderInput } from "../ui/holders.tsx";
+import { NameInput, SecretInput } from "../ui/name-inputs.tsx";
 import { Page } from "../ui/page.tsx";
 import { Properties, Panel } from "../ui/panels.tsx";
 import { useParameter } from "../ui/search.ts";
@@ -56,7 +57,7 @@ function Reasons({
 
 export function Simulator(): ReactNode {
   const form = useForm({
-    principal: { label: "Principal", input: PrincipalInput, initial: useParameter("principal")[0] },
+    principal: { label: "Principal", input: HolderInput, initial: useParameter("principal")[0] },
     action: { label: "Action", input: ActionInput, initial: "secretsmanager:GetSecretValue" },
     resource: {
       label: "Resource",

@@ -50,10 +50,12 @@ export function changeOf({ changes, labels, tagKeys }: Entry): ReactNode {
 /** Such as user/alice. */
 export function principalOf({
   principal = "Unknown",
-  person,
+  person: id,
+  personName: person = id,
 }: {
   readonly principal?: string;
   readonly person?: string;
+  readonly personName?: string;
 }): ReactNode {
   const name = principal.slice(principal.lastIndexOf(":") + 1);
   return <span title={principal}>{person === undefined ? name : `${person} as ${name}`}</span>;

@@ -8,13 +8,14 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { useMemo, useState, type ReactNode } from "react";
 import { Navigate, useLocation } from "react-router";
-import { secretNameIn } from "../../contract/audit-search.ts";
+import { isDryRun, secretNameIn } from "../../contract/audit-search.ts";
 import { csvText } from "../../contract/csv.ts";
 import type { AuditRecord } from "../../generated/public-contract.ts";
 import type { RequestOf, ResponseOf } from "../api.ts";
 import { read, usePaged } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { CsvButton } from "../ui/csv-button.tsx";
+import { breakable } from "../ui/breakable.tsx";
 import { href, secretPath } from "../ui/links.ts";
 import { notifyError } from "../ui/notifications.tsx";
 import { Page, PermittedPage } from "../ui/page.tsx";
@@ -124,10 +125,6 @@ const shortTime = new Intl.DateTimeFormat("en", {
 });
 
 /** Lets a long name wrap after its slashes. */
-function breakable(name: string): ReactNode {
-  return name.split(/(?<=\/)/).flatMap((part, at) => [part, <wbr key={at} />]);
-}
-
 function columnsOf(
   show: (record: AuditRecord) => void,
 ): TableProps.ColumnDefinition<AuditRecord>[] {
@@ -196,7 +193,14 @@ function secretCell({ secret, outcome, json = "{}" }: AuditRecord): ReactNode {
   );
 }
 
-function outcomeCell({ outcome, errorCode = "", decisionId }: AuditRecord): ReactNode {
+function outcomeCell({ outcome, errorCode = "", decisionId, json = "{}" }: AuditRecord): ReactNode {
+  if (outcome === "success" && isDryRun(JSON.parse(json) as Parameters<typeof isDryRun>[0])) {
+    return (
+      <StatusIndicator type="info" wrapText={false}>
+        Dry run
+      </StatusIndicator>
+    );
+  }
   if (outcome === "success") {
     return <StatusIndicator wrapText={false}>{outcomeLabels.success}</StatusIndicator>;
   }

@@ -10,6 +10,7 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import Table from "@cloudscape-design/components/table";
 import Toggle from "@cloudscape-design/components/toggle";
 import { useMemo, useState, type Dispatch, type ReactNode } from "react";
+import { breakable } from "../ui/breakable.tsx";
 import { nameProblem } from "../../base/import-plan.ts";
 import { useChecks } from "../ui/can.ts";
 import { href, secretPath } from "../ui/links.ts";
@@ -223,11 +224,11 @@ const verdicts = {
 };
 
 function nameOf({ suffix, key }: GridRow): ReactNode {
-  if (key !== undefined) return <div className="mono wrap indented">{key}</div>;
+  if (key !== undefined) return <div className="mono indented">{breakable(key)}</div>;
   return (
     <div className="row tight name">
       <Icon name="key" variant="subtle" />
-      <b className="wrap">{suffix.slice(1) || "(the prefix itself)"}</b>
+      <b>{breakable(suffix.slice(1) || "(the prefix itself)")}</b>
     </div>
   );
 }

@@ -1,5 +1,6 @@
 // What surrounds every screen: the top bar, the navigation, breadcrumbs, messages and shortcuts.
 import AppLayout from "@cloudscape-design/components/app-layout";
+import Badge from "@cloudscape-design/components/badge";
 import Box from "@cloudscape-design/components/box";
 import BreadcrumbGroup from "@cloudscape-design/components/breadcrumb-group";
 import Flashbar from "@cloudscape-design/components/flashbar";
@@ -10,12 +11,13 @@ import { Suspense, useEffect, useState, type ReactNode, type SetStateAction } fr
 import { Outlet, useLocation, useNavigate } from "react-router";
 import { signOut } from "../api.ts";
 import { useCall } from "../ui/calls.ts";
-import { useCan, useCanEach } from "../ui/can.ts";
+import { useCan, useCanEach, useChecks } from "../ui/can.ts";
 import { basename, href } from "../ui/links.ts";
 import { notifications, notifyError } from "../ui/notifications.tsx";
 import { breadcrumbs } from "../ui/page.tsx";
 import { Loading } from "../ui/states.tsx";
 import { UnsavedWarning } from "../ui/unsaved.tsx";
+import { useWholeList } from "../ui/whole-list.ts";
 import { useLiveChanges } from "./live.ts";
 import { Palette } from "./palette.tsx";
 import { useRegionBanner } from "./region-banner.ts";
@@ -138,7 +140,8 @@ const icons: Readonly<Record<string, IconProps.Name>> = {
   "/scan": "search",
   "/rotation": "refresh",
   "/regions": "globe",
-  "/access": "group",
+  "/access": "user-profile",
+  "/people": "group",
   "/keys": "key",
   "/audit": "history",
   "/usage": "list-view",
@@ -146,6 +149,7 @@ const icons: Readonly<Record<string, IconProps.Name>> = {
 
 function Navigation({ offered }: { readonly offered: readonly ScreenRow[] }): ReactNode {
   const [, first = ""] = useLocation().pathname.split("/");
+  const waiting = useRequestsToDecide(offered);
   return (
     <SideNavigation
       activeHref={href(first === "secret" ? "/secrets" : `/${first}`)}
@@ -154,9 +158,23 @@ function Navigation({ offered }: { readonly offered: readonly ScreenRow[] }): Re
         text: row.title ?? "",
         icon: <Icon name={icons[pathOf(row)] ?? "file"} />,
         href: href(pathOf(row)),
+        // oxlint-disable-next-line id-denylist -- The component names this property.
+        info: row.path === "/requests" && waiting > 0 && (
+          <span role="status" aria-label={`${waiting} waiting for your decision`}>
+            <Badge color="blue">{waiting}</Badge>
+          </span>
+        ),
       }))}
     />
   );
+}
+
+function useRequestsToDecide(offered: readonly ScreenRow[]): number {
+  const enabled = offered.some(({ path }) => path === "/requests");
+  const request = { state: "pending" } as const;
+  const pending = useWholeList("ListAccessRequests", { enabled, request, refetchMs: 30_000 });
+  const checks = (pending.data?.items ?? []).map(({ id }) => ["ApproveAccessRequest", id] as const);
+  return useChecks(checks).filter(Boolean).length;
 }
 
 function Breadcrumbs(): ReactNode {

@@ -23,6 +23,7 @@ export const screens: readonly ScreenRow[] = [
   { path: "/compare", title: "Compare", needs: ["ListSecrets"], load: () => import("../compare/screen.tsx") },
   { path: "/scan", title: "Scan", needs: ["ListSecrets"], load: () => import("../scan/screen.tsx") },
   { path: "/requests", title: "Access requests", needs: ["ListAccessRequests"], load: () => import("../grants/screen.tsx") },
+  { path: "/people", title: "People", needs: ["ListPeople"], load: () => import("../people/screen.tsx") },
 
   // Operations
   { path: "/rotation/*", title: "Rotation", needs: ["ListRotations", "RotateSecret"], load: () => import("../rotation/screen.tsx") },

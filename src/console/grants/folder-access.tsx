@@ -1,19 +1,17 @@
 // A folder's Access tab: the grants on it, above it and below it, and its approval rules.
-import Alert from "@cloudscape-design/components/alert";
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import { useState, type ReactNode } from "react";
-import type { ApprovalRuleDescription, GrantDescription } from "../../generated/public-contract.ts";
+import type { ReactNode } from "react";
+import type { ApprovalRuleDescription } from "../../generated/public-contract.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { useCan } from "../ui/can.ts";
 import type { Field } from "../ui/form.tsx";
+import { HoldersInput } from "../ui/holders.tsx";
 import { ListPanel } from "../ui/panels.tsx";
 import { Loaded } from "../ui/states.tsx";
-import { formatDuration, Time } from "../ui/time.tsx";
+import { formatDuration } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
-import { durationChoices, levelField } from "./grant-fields.ts";
-
-const holderForms =
-  "user/NAME, role/NAME, group/NAME, PROVIDER:group/NAME or PROVIDER:person/EMAIL";
+import { durationChoices, folderResource, levelField } from "./grant-fields.ts";
+import { GrantButton, GrantsPanel } from "./grants-panel.tsx";
 
 /** `folder`: empty for every secret. */
 export function FolderAccess({ folder }: { readonly folder: string }): ReactNode {
@@ -27,96 +25,21 @@ export function FolderAccess({ folder }: { readonly folder: string }): ReactNode
 }
 
 function Grants({ prefix }: { readonly prefix: string }): ReactNode {
-  const [warnings, setWarnings] = useState<readonly string[]>([]);
-  const grant = (
-    <ChangeButton
-      operation="PutGrant"
-      resource={folderResource(prefix)}
-      label="Grant access"
-      title={`Grant access to ${prefix}`}
-      fields={{
-        holder: { label: "To", description: holderForms, placeholder: "group/developers" },
-        level: levelField,
-        seconds: {
-          label: "For",
-          choices: [{ value: "0", label: "Until revoked" }, ...durationChoices()],
-        },
-      }}
-      request={({ holder, level, seconds }) => ({
-        prefix,
-        holder: holder.trim(),
-        level: level,
-        durationSeconds: seconds === "0" ? undefined : Number(seconds),
-      })}
-      success={(_, { holder, level }) => `${holder} may ${level} ${prefix}.`}
-      onSuccess={(response) => {
-        setWarnings(response.warnings);
-      }}
-    >
-      It replaces the holder's earlier grant on this folder. One that expires leaves a lasting one.
-    </ChangeButton>
-  );
   return (
     <Loaded query={useWholeList("ListGrants", { request: { prefix } })}>
       {(list) => (
-        <SpaceBetween size="s">
-          {warnings.map((warning) => (
-            <Alert key={warning} type="warning">
-              {warning}
-            </Alert>
-          ))}
-          <ListPanel
-            {...list}
-            items={list.items.toSorted((one, other) => nameOf(one).localeCompare(nameOf(other)))}
-            title="Grants"
-            description="Yours, and those on folders that you manage. Policies can allow or deny more."
-            actions={grant}
-            textOf={nameOf}
-            empty="There are none that you may see."
-            columns={{
-              Holder: ({ holder }) => <span className="wrap">{holder}</span>,
-              Level: ({ level }) => level,
-              Folder: (each) => <span className="wrap">{each.prefix}</span>,
-              Expires: ({ expiresDate }) => <Time at={expiresDate} />,
-              "Granted by": ({ grantedBy }) => <span className="wrap">{grantedBy}</span>,
-              Actions: (each) => <Revoke {...each} />,
-            }}
-          />
-        </SpaceBetween>
+        <GrantsPanel
+          {...list}
+          description="Yours, and those on folders that you manage. Policies can allow or deny more."
+          action={(onWarnings) => <GrantButton prefix={prefix} onWarnings={onWarnings} />}
+        />
       )}
     </Loaded>
   );
 }
 
-function nameOf({ prefix, holder, level, accessRequestId = "" }: GrantDescription): string {
-  return [prefix, holder, level, accessRequestId].join(" ");
-}
-
-/** A check without a resource would mean "on any folder", and `*` is no resource. */
-function folderResource(prefix: string): string {
-  return prefix === "*" ? "arn:aws:secretsmanager:::secret:*" : prefix;
-}
-
-function Revoke({ holder = "", prefix = "" }: GrantDescription): ReactNode {
-  return (
-    <ChangeButton
-      operation="DeleteGrant"
-      resource={folderResource(prefix)}
-      label="Revoke"
-      title={`Revoke the access of ${holder} to ${prefix}`}
-      variant="inline-link"
-      request={() => ({ holder, prefix })}
-      success={({ warnings }) =>
-        [`Revoked the grant of ${holder} on ${prefix}.`, ...warnings].join(" ")
-      }
-    >
-      It takes effect immediately. The holder's other grants and policies still apply.
-    </ChangeButton>
-  );
-}
-
 function holdersField(label: string, description: string, initial: readonly string[] = []): Field {
-  return { label, description, kind: "multiline", initial: initial.join("\n") };
+  return { label, description, input: HoldersInput, initial: initial.join("\n") };
 }
 
 function holdersIn(text: string): string[] {
@@ -145,7 +68,7 @@ function SetRule({
         : { label: "Add rule", title: `Add a rule for ${prefix}` })}
       fields={{
         level: { ...levelField, label: "Highest level", initial: level, when: () => !rule },
-        approvers: holdersField("Approvers", `One on each line: ${holderForms}`, rule?.approvers),
+        approvers: holdersField("Approvers", "People, groups, users or roles", rule?.approvers),
         required: { label: "Approvals needed", kind: "number", initial: String(required) },
         maxSeconds: { label: "Longest grant", choices: durations },
         requesters: {
@@ -170,7 +93,7 @@ function SetRule({
         requesters: holdersIn(values.requesters),
         breakGlass: holdersIn(values.breakGlass),
       })}
-      success="Saved the rule."
+      success={({ warnings }) => ["Saved the rule.", ...warnings].join(" ")}
     >
       It replaces the rule for that level, and cancels its pending requests.
     </ChangeButton>

@@ -1,5 +1,6 @@
 // The fields of grants and requests that several dialogs have.
 import type { Choice, Field } from "../ui/form.tsx";
+import { SecretInput } from "../ui/name-inputs.tsx";
 
 export const levelField: Field = {
   label: "Level",
@@ -28,4 +29,17 @@ export function durationChoices(belowSeconds = Infinity): Choice[] {
   return durations
     .filter(([, seconds]) => seconds < belowSeconds)
     .map(([label, seconds]) => ({ value: String(seconds), label }));
+}
+
+export const targetField: Field = {
+  label: "Folder or secret",
+  description: "The name of a folder ends with a slash",
+  input: SecretInput,
+};
+
+export const exceptionsNote = "Without the folders inside it that have rules of their own";
+
+/** A check without a resource would mean "on any folder", and `*` is no resource. */
+export function folderResource(prefix: string): string {
+  return prefix === "*" ? "arn:aws:secretsmanager:::secret:*" : prefix;
 }

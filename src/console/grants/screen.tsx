@@ -12,26 +12,31 @@ import { useParameter } from "../ui/search.ts";
 import { Loaded } from "../ui/states.tsx";
 import { formatDuration, Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
-import { durationChoices, levelField } from "./grant-fields.ts";
+import { durationChoices, exceptionsNote, levelField, targetField } from "./grant-fields.ts";
+import { useWarnings, type OnWarnings } from "./grants-panel.tsx";
 
 type Request = AccessRequestDescription;
 
 export function Screen(): ReactNode {
   const [id] = useParameter("id");
-  const query = useWholeList("ListAccessRequests", { refetchMs: 5_000 });
+  const [who] = useParameter("who");
+  const request = who === "" ? {} : { requester: who };
+  const query = useWholeList("ListAccessRequests", { request, refetchMs: 5_000 });
+  const [alerts, onWarnings] = useWarnings();
   return (
     <Page
       title="Access requests"
       description="An approved request is a grant that expires."
       actions={<NewRequest />}
     >
+      {alerts}
       <Loaded query={query}>
         {(list) => (
           <ListPanel
             {...list}
             items={list.items.filter((each) => id === "" || each.id === id).sort(byUrgency)}
-            title={id === "" ? "Requests" : `Request ${id}`}
-            description={id !== "" && <PageLink to="/requests">Show all requests</PageLink>}
+            title={id === "" ? `Requests${who && ` of ${who}`}` : `Request ${id}`}
+            description={id + who !== "" && <PageLink to="/requests">Show all requests</PageLink>}
             textOf={(each) => [each.id, each.requester, each.prefix, each.state].join(" ")}
             empty={
               id === ""
@@ -39,18 +44,29 @@ export function Screen(): ReactNode {
                 : "There is no such request, or you may not see it."
             }
             columns={{
-              Requester: ({ requester, createdDate }) => (
+              Requester: (each) => (
                 <>
-                  <span className="wrap">{requester}</span>
+                  <span className="wrap">{each.requester}</span>
                   <Secondary>
-                    <Time at={createdDate} />
+                    <Time at={each.createdDate} />
                   </Secondary>
                 </>
               ),
-              Access: (each) => <span className="wrap">{accessOf(each)}</span>,
-              Reason: ({ reason }) => <span className="wrap">{reason}</span>,
-              State: (each) => <State {...each} />,
-              Actions: (each) => <RequestActions {...each} />,
+              Access: (each) => (
+                <>
+                  <span className="wrap">{accessOf(each)}</span>
+                  {each.hasExceptions && <Secondary>{exceptionsNote}</Secondary>}
+                  <Secondary>Reason: {each.reason}</Secondary>
+                </>
+              ),
+              State: (each) => (
+                <>
+                  <State {...each} />
+                  <div className="row spaced">
+                    <RequestActions request={each} onWarnings={onWarnings} />
+                  </div>
+                </>
+              ),
             }}
           />
         )}
@@ -72,7 +88,12 @@ const indicators: Readonly<Record<string, StatusIndicatorProps.Type>> = {
   pending: "pending",
   approved: "success",
   rejected: "error",
+  "break-glass": "warning",
 };
+
+function Indicator({ state }: { readonly state: string }): ReactNode {
+  return <StatusIndicator type={indicators[state] ?? "stopped"}>{state}</StatusIndicator>;
+}
 
 function State({
   state = "",
@@ -82,15 +103,16 @@ function State({
   closedBy,
   expiresDate,
 }: Request): ReactNode {
+  const isAlarming = breakGlass === true && state === "approved";
   const notes = [
-    breakGlass === true && "Break-glass",
+    breakGlass === true && !isAlarming && "Break-glass",
     state === "pending" && `${approvedBy.length} of ${required} approvals`,
     approvedBy.length > 0 && `Approved by ${approvedBy.join(", ")}`,
     closedBy !== undefined && `Closed by ${closedBy}`,
   ];
   return (
     <>
-      <StatusIndicator type={indicators[state] ?? "stopped"}>{state}</StatusIndicator>
+      <Indicator state={isAlarming ? "break-glass" : state} />
       {state === "approved" && (
         <Secondary>
           Expires <Time at={expiresDate} />
@@ -103,13 +125,14 @@ function State({
 
 function NewRequest(): ReactNode {
   const mayBreakGlass = useCan("RequestAccess", undefined, { breakGlass: true }) === true;
+  const [initial] = useParameter("prefix");
   return (
     <ChangeButton
       operation="RequestAccess"
       label="Request access"
       variant="primary"
       fields={{
-        prefix: { label: "Folder", description: "Its name ends with a slash" },
+        prefix: { ...targetField, initial },
         level: levelField,
         seconds: { label: "For", choices: durationChoices(), initial: "3600" },
         reason: { label: "Reason", description: "The approvers see it. Never put a secret in it." },
@@ -127,12 +150,20 @@ function NewRequest(): ReactNode {
         durationSeconds: Number(seconds),
         breakGlass: breakGlass === "on",
       })}
-      success={({ request }) => `Your request is ${request?.state}.`}
+      success={({ request }) =>
+        request?.breakGlass === true
+          ? `You broke the glass, and have ${accessOf(request)}. ${request.hasExceptions ? `${exceptionsNote}.` : ""}`
+          : `Your request is ${request?.state}.`
+      }
     />
   );
 }
 
-function RequestActions(request: Request): ReactNode {
+function RequestActions(props: {
+  readonly request: Request;
+  readonly onWarnings: OnWarnings;
+}): ReactNode {
+  const { request, onWarnings } = props;
   const { id = "", state, requester, reason, durationSeconds = 0 } = request;
   const mayDecide = useCan("RejectAccessRequest", id) === true;
   const common = { resource: id, variant: "inline-link" } as const;
@@ -151,6 +182,9 @@ function RequestActions(request: Request): ReactNode {
         title={`${label} ${subject}`}
         request={() => ({ id })}
         success="Ended the request."
+        onSuccess={({ warnings }) => {
+          onWarnings(warnings);
+        }}
       >
         It takes effect immediately.
       </ChangeButton>

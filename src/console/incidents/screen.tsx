@@ -12,9 +12,11 @@ import { call } from "../api.ts";
 import { useCan } from "../ui/can.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { Choice } from "../ui/fields.tsx";
-import { PrincipalInput, SecretInput } from "../ui/name-inputs.tsx";
+import { WhoInput } from "../ui/holders.tsx";
+import { SecretInput } from "../ui/name-inputs.tsx";
 import { Actions, Page } from "../ui/page.tsx";
 import { PermittedTabs, type Tab } from "../ui/permitted-tabs.tsx";
+import { useParameter } from "../ui/search.ts";
 import { ErrorAlert, Loading } from "../ui/states.tsx";
 import { ReportView } from "./report.tsx";
 
@@ -80,7 +82,7 @@ export function Screen(): ReactNode {
 }
 
 function Form({ id, about, choice: [label, options, initial], run }: Question): ReactNode {
-  const [typed, setTyped] = useState("");
+  const [typed, setTyped] = useState(useParameter("name")[0]);
   const [choice, setChoice] = useState(initial);
   const [records, onProgress] = useState(0);
   const report = useMutation({
@@ -91,8 +93,7 @@ function Form({ id, about, choice: [label, options, initial], run }: Question): 
     },
   });
   const name = typed.trim();
-  const Input = about === "Secret" ? SecretInput : PrincipalInput;
-  const hint = about !== "Secret" && "user/NAME, role/NAME or PROVIDER:person/ADDRESS";
+  const Input = about === "Secret" ? SecretInput : WhoInput;
   const edit = (value: string): void => {
     // A report must not stay under another name, least of all beside the Offboard button.
     if (report.isPending) return;
@@ -108,7 +109,7 @@ function Form({ id, about, choice: [label, options, initial], run }: Question): 
         }}
       >
         <SpaceBetween size="s">
-          <FormField label={about} constraintText={hint}>
+          <FormField label={about}>
             <Input value={typed} onChange={edit} />
           </FormField>
           <FormField label={label}>
@@ -158,7 +159,7 @@ function OffboardButton({ who, since, start }: OffboardProps): ReactNode {
         <Dialog
           title={`Offboard ${who}`}
           action="Offboard"
-          phrase={who}
+          phrase={who.replace(/^[^:/]+:person\//, "")}
           onConfirm={confirm}
           onDismiss={toggle}
         >

@@ -72,7 +72,11 @@ function SecretPage({ name }: { readonly name: string }): ReactNode {
         </Alert>
       )}
       {mayDescribe === false && query.data === undefined ? (
-        <Permitted if={mayRead} to="see this secret" action={<RequestAccessLink />}>
+        <Permitted
+          if={mayRead}
+          to="see this secret"
+          action={<RequestAccessLink prefix={secret.name} />}
+        >
           <ValueTab secret={secret} />
         </Permitted>
       ) : (

@@ -194,7 +194,7 @@ function useMayCreateIn(folder: string): Permission {
 function NoSecrets({ folder }: { readonly folder: string }): ReactNode {
   if (useMayCreateIn(folder) !== true) {
     return (
-      <Empty title="No secrets here" action={<RequestAccessLink />}>
+      <Empty title="No secrets here" action={<RequestAccessLink prefix={folder} />}>
         If you expected some, ask an administrator for access.
       </Empty>
     );

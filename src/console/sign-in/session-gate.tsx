@@ -18,7 +18,8 @@ addEventListener("hashchange", () => {
 export function SessionGate({ children }: { readonly children: ReactNode }): ReactNode {
   const [{ arrival, session }, setState] = useState<{ arrival?: Arrival; session?: Session }>({});
   const [ending, setEnding] = useState<string>();
-  const isSignedIn = session?.state === "signed_in" && arrival?.cli === undefined;
+  const isSignedIn =
+    session?.state === "signed_in" && (arrival?.cli ?? arrival?.code) === undefined;
 
   useEffect(() => {
     void start.then(setState);

@@ -17,6 +17,8 @@ export interface Arrival {
   readonly requestId: string | undefined;
   /** From `holdfast login --sso`. */
   readonly cli: string | undefined;
+  /** To paste into `holdfast login --sso --no-browser`. */
+  readonly code: string | undefined;
   readonly provider: string | undefined;
   /** The users and roles to choose from. */
   readonly principals: readonly string[];
@@ -38,7 +40,7 @@ export async function signIn(token: string): Promise<void> {
 }
 
 export function isForSignIn(hash: string): boolean {
-  return /^#(?:link|notice|cli)=/.test(hash);
+  return /^#(?:link|notice|cli|code)=/.test(hash);
 }
 
 /** Removes the fragment from the address bar and the history, and spends its link, if any. */
@@ -52,6 +54,7 @@ export async function arrive(): Promise<Arrival> {
     notice: link === null ? field("notice", /^\w+$/) : await noticeOfLink(link),
     requestId: field("requestId", /^[\da-f-]{36}$/),
     cli: field("cli", /^\d+\.[\w-]+$/),
+    code: field("code", /^[\w-]{100,}$/),
     provider: field("provider", /.+/),
     principals: fragment.get("principals")?.match(/\b(?:role|user)\/[\w+=,.@-]{1,64}/g) ?? [],
   };

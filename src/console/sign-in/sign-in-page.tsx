@@ -3,6 +3,7 @@ import Alert, { type AlertProps } from "@cloudscape-design/components/alert";
 import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import Container from "@cloudscape-design/components/container";
+import CopyToClipboard from "@cloudscape-design/components/copy-to-clipboard";
 import FormField from "@cloudscape-design/components/form-field";
 import Header from "@cloudscape-design/components/header";
 import Input from "@cloudscape-design/components/input";
@@ -47,6 +48,14 @@ const notices = new Map<string | undefined, Notice>(
       "error",
       "Your account has no role in this region. Ask an administrator to give you or one of your groups access.",
     ],
+    sso_address_unverified: [
+      "error",
+      "Verify your address at the identity provider, or ask an administrator. Access was given to that address, but the provider does not say that it is yours.",
+    ],
+    sso_address_taken: [
+      "error",
+      "Ask an administrator to reassign your address to this account. Another account signed in with it first.",
+    ],
     sso_ambiguous: ["info", "Your account has several roles. Choose one."],
     sso_failed: ["error", "Single sign-on failed. Try again."],
   }),
@@ -65,7 +74,7 @@ export function SignInPage({ session, arrival, onSignedIn }: Props): ReactNode {
   const shown = [isAvailable ? leaderless : state, arrival.notice].filter((name) =>
     notices.has(name),
   );
-  const isForCli = arrival.cli !== undefined;
+  const isForCli = (arrival.cli ?? arrival.code) !== undefined;
   useEffect(() => {
     document.title = "Sign in · Holdfast";
   }, []);
@@ -98,17 +107,37 @@ export function SignInPage({ session, arrival, onSignedIn }: Props): ReactNode {
 
 function Methods({ session, arrival, onSignedIn }: Props): ReactNode {
   const hasSso = (session.sso ?? []).length > 0;
+  if (arrival.code !== undefined) return <Code code={arrival.code} />;
   return (
     <SpaceBetween size="l">
       {arrival.cli !== undefined && (
         <Box>
-          Continue only if you have just run <code>holdfast login --sso</code> on this computer.
+          Continue only if you have just run <code>holdfast login --sso</code>{" "}
+          {arrival.cli.startsWith("0.") ? "yourself" : "on this computer"}.
         </Box>
       )}
       {hasSso && <SignOnButtons session={session} arrival={arrival} />}
       {arrival.cli === undefined && (
         <TokenForm variant={hasSso ? "normal" : "primary"} onSignedIn={onSignedIn} />
       )}
+    </SpaceBetween>
+  );
+}
+
+function Code({ code }: { readonly code: string }): ReactNode {
+  return (
+    <SpaceBetween size="m">
+      <Box>
+        Paste this code into the waiting command within five minutes. Give it to nobody else: it
+        signs them in as you.
+      </Box>
+      <Input readOnly value={code} ariaLabel="Code" />
+      <CopyToClipboard
+        textToCopy={code}
+        copyButtonText="Copy the code"
+        copySuccessText="Copied"
+        copyErrorText="The browser did not allow copying"
+      />
     </SpaceBetween>
   );
 }

@@ -35,3 +35,8 @@ export function useSecretName(): string {
   const inPath = useParams()["*"];
   return useSearchParams()[0].get("name") ?? inPath ?? "";
 }
+
+/** `who` is such as `company:person/dana@example.com`. */
+export function personPath(who: string): string {
+  return withQuery("/people", { who });
+}

@@ -7,10 +7,11 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { UseQueryResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
+import { splitDenial } from "../../contract/errors/denial-remedy.ts";
 import { ApiError } from "../api.ts";
 import { codeOf } from "./calls.ts";
 import { useCan, type Permission } from "./can.ts";
-import { decisionPath, href } from "./links.ts";
+import { decisionPath, href, withQuery } from "./links.ts";
 
 export function Loading({ children = "Loading" }: { readonly children?: string }): ReactNode {
   return (
@@ -59,11 +60,11 @@ export function Permitted({ if: permission, to, action, children }: PermittedPro
   );
 }
 
-/** Only for a user whom an approval rule names. */
-export function RequestAccessLink(): ReactNode {
+/** Only for a user whom an approval rule names. `prefix`: the folder or secret for the form. */
+export function RequestAccessLink({ prefix }: { readonly prefix?: string | undefined }): ReactNode {
   return (
     useCan("RequestAccess") && (
-      <Link variant="primary" href={href("/requests")}>
+      <Link variant="primary" href={href(withQuery("/requests", { prefix }))}>
         Request access
       </Link>
     )
@@ -110,10 +111,16 @@ interface ErrorDetailsProps {
 /** The message, the request ID, and for a denial the link to its explanation. */
 export function ErrorDetails({ error, color = "normal" }: ErrorDetailsProps): ReactNode {
   const { decisionId, requestId }: Partial<ApiError> = error instanceof ApiError ? error : {};
+  const message = error instanceof Error ? error.message : String(error);
+  const { remedy, details = message } = splitDenial(codeOf(error) ?? "", message) ?? {};
   return (
     <span className="wrap">
-      {error instanceof Error ? error.message : String(error)}{" "}
-      {decisionId !== undefined && <WhyLink decisionId={decisionId} color={color} />}
+      {remedy !== undefined && (
+        <Box variant="strong" color="inherit" display="block">
+          {remedy}
+        </Box>
+      )}
+      {details} {decisionId !== undefined && <WhyLink decisionId={decisionId} color={color} />}
       {requestId !== undefined && (
         <Box fontSize="body-s" color="inherit" variant="span" display="block">
           Request {requestId}

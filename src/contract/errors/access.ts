@@ -58,12 +58,16 @@ export interface Entity {
   name: string;
 }
 
-const ssoCauses = {
+export const ssoCauses = {
   unconfigured: "console.sso or the region has no OIDC provider of this name",
   expired: "the attempt has expired, or was started in another browser",
   denied: "the identity provider denied it",
   provider: "the identity provider did not respond correctly; see the node's log",
   unbound: "the identity is not bound to an enabled principal",
+  address_unverified:
+    'the identity provider does not say that the address is verified. If it never does, and its users cannot edit their addresses, set "holdfast access provider put --trust-addresses"',
+  address_taken:
+    'the address belongs to another account of this provider. An administrator can pass it on with "holdfast access reassign"',
   offboarded: "this person has been offboarded",
   ambiguous: "the identity is bound to several principals",
 };

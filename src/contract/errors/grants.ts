@@ -12,6 +12,8 @@ const requestDenials = {
   no_break_glass: "No approval rule lets you break the glass for this level on this folder",
   unknown: "There is no such access request in this region, or you may not do this to it",
   own: "You made this request, so another person must decide it",
+  limited:
+    "Leave this request to another approver, or have a narrower one made. A Deny or a boundary keeps a part of what it asks for from you",
   twice: "You have approved this request already",
 };
 
@@ -19,13 +21,24 @@ export const grantErrors = {
   grant_exceeds_own: error<Decided>(
     accessDenied,
     ({ decision }) =>
-      "You can grant only what you have: a manage grant on the folder that lasts at least as long, " +
-      `is not from an access request, and is not limited by a Deny or a boundary${decisionNote(decision)}.`,
+      "Name a narrower folder or a shorter time, or ask an administrator. You can grant only what you have: " +
+      "a manage grant that lasts at least as long, is not from an access request, and is not limited " +
+      `anywhere in the folder by a boundary, or by a Deny in your policies or those of its secrets and keys${decisionNote(decision)}.`,
   ),
-  grant_not_found: error<{ holder: string; prefix: string }>(
+  grant_to_self: error<Decided>(
+    accessDenied,
+    ({ decision }) =>
+      `Ask another manager or an administrator for this grant. You have its access while you manage the folder, and a grant to yourself would outlast that${decisionNote(decision)}.`,
+  ),
+  denied_inside_folder: error<Decided & { action: string }>(
+    accessDenied,
+    ({ action, decision }) =>
+      `Name a narrower folder or one secret. A policy denies you ${action} on a part of this folder${decisionNote(decision)}.`,
+  ),
+  grant_not_found: error<{ holder: string; prefix: string; hint?: string }>(
     notFound,
-    ({ holder, prefix }) =>
-      `${holder} has no grant on ${prefix} itself. "holdfast access grants" lists the grants; break-glass is listed only in its own region.`,
+    ({ holder, prefix, hint }) =>
+      `${holder} has no grant on ${prefix} itself. ${hint ?? '"holdfast access grants" lists the grants; break-glass is listed only in its own region.'}`,
   ),
   approval_rule_not_found: error<{ level: string; prefix: string }>(
     notFound,
@@ -38,7 +51,7 @@ export const grantErrors = {
   access_request_too_wide: error<{ prefix: string }>(
     invalidState,
     ({ prefix }) =>
-      `A folder inside ${prefix} has approval rules of its own. Request a narrower folder.`,
+      `Request a narrower folder or one secret. Folders inside ${prefix} have approval rules of their own.`,
   ),
   access_request_too_long: error<{ maxSeconds: number }>(
     invalidState,

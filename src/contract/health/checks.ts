@@ -17,6 +17,7 @@ export interface RegionCheck extends Check {
     | "ListRegions"
     | "CheckReadiness"
     | "ListLeases"
+    | "ListIdentityProviders"
     | "ListExposures";
   /** An error means that applications fail now or after a restart: the region cannot take over. */
   readonly stopsApplications?: true;
@@ -267,6 +268,19 @@ const leader = {
       summary: "A webhook cannot deliver.",
       runbook:
         "Run `holdfast webhook list`, then `webhook show` and `webhook test` on the failing one.",
+    },
+  },
+  addresses: {
+    title: "Addresses",
+    finds: "An identity provider of an earlier release whose unverified addresses are believed",
+    needs: "ListIdentityProviders",
+    alert: {
+      name: "HoldfastAddressesUnverified",
+      severity: "warning",
+      after: "7d",
+      summary: "An identity provider's addresses are believed although it may not verify them.",
+      runbook:
+        "Repeat `holdfast access provider put` with `--no-trust-addresses` or `--trust-addresses`, as `holdfast doctor` says.",
     },
   },
   exposure: {

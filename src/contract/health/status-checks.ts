@@ -270,7 +270,13 @@ function backupProblem(backup: BackupStatus | undefined, age: string): Problem |
       'Start every node with --backup-to, or add a "backup" section. See docs/backup-restore.md.',
     );
   }
-  const { failing, lastFailure = "", ageSeconds, intervalSeconds, destination = "" } = backup;
+  const {
+    failing,
+    lastFailure = "",
+    ageSeconds,
+    intervalSeconds,
+    destination = "the destination",
+  } = backup;
   if (failing === true) {
     return errorOf(
       `The last backup failed: ${withoutPeriod(lastFailure)}.`,

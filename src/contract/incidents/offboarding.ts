@@ -29,6 +29,8 @@ interface Findings {
   readonly revoked: Map<string, Row>;
   readonly remaining: Map<string, Row>;
   isKnown: boolean;
+  isRecorded: boolean;
+  unmatched?: string | undefined;
 }
 
 export async function offboard(
@@ -38,18 +40,22 @@ export async function offboard(
 ): Promise<Report> {
   const { dryRun, since } = options;
   const names = new Set([who]);
-  const found: Findings = { names, revoked: new Map(), remaining: new Map(), isKnown: false };
+  const found: Findings = {
+    names,
+    revoked: new Map(),
+    remaining: new Map(),
+    isKnown: false,
+    isRecorded: false,
+  };
   let activities: readonly RegionActivity[] = [];
   for (const name of names) {
     await revoke(inquiry, found, { who: name, dryRun });
     const own = await inquiry.activities({ who: name, since, view: "exposure" });
     activities = activities.concat(own);
-    // An address can pass to another person, so the aliases of an alias are not followed.
-    if (name === who) for (const alias of aliasesIn(who, own)) names.add(alias);
+    if (name !== who || found.isRecorded) continue;
+    for (const alias of await formerAliases(inquiry, who, own)) names.add(alias);
   }
-  if (!found.isKnown && activities.length === 0) {
-    inquiry.problems.add(`No grant, request or audit record names ${who}. Check the spelling.`);
-  }
+  if (!found.isKnown && activities.length === 0) inquiry.problems.add(unknown(who, found, options));
   const secrets = [];
   for (const exposure of await exposures(inquiry, activities)) {
     secrets.push(exposureRow(exposure, await rotation(inquiry, exposure, options)));
@@ -70,6 +76,13 @@ export async function offboard(
   ]);
 }
 
+function unknown(who: string, { unmatched }: Findings, { dryRun }: OffboardOptions): string {
+  if (unmatched === undefined) {
+    return `No grant, request or audit record names ${who}. Check the spelling.`;
+  }
+  return dryRun ? unmatched : `${unmatched} The name is blocked, in case they sign in later.`;
+}
+
 async function revoke(
   inquiry: Inquiry,
   found: Findings,
@@ -79,15 +92,14 @@ async function revoke(
   const send = async (named: string, more: { readonly withoutSource?: true } = {}) => {
     const response = await inquiry.call(named, "Offboard", { ...request, ...more });
     const Region = named || inquiry.nearest;
-    const add = (rows: Map<string, Row>, scope: string, { kind = "", name = "" }: Holding) => {
-      const key = `${scope}${kind} ${name}`;
-      if (!rows.has(key)) rows.set(key, { Kind: kind, Name: name, Region });
-    };
-    for (const each of response.revoked) add(found.revoked, "", each);
-    for (const each of response.remaining) add(found.remaining, Region, each);
-    for (const each of response.aliases) found.names.add(each);
-    found.isKnown ||=
-      response.isKnown === true || response.revoked.some(({ kind }) => kind === "grant");
+    noteFindings(found, Region, response);
+    // An address can pass to another person, so the aliases of an alias are not followed.
+    const [first] = found.names;
+    for (const each of request.who === first ? response.aliases : []) found.names.add(each);
+    const open = request.dryRun ? [] : response.remaining.filter((each) => each.givesAccess);
+    for (const { name, command } of open) {
+      inquiry.problems.add(`They still have access as ${name}. Run: ${command}`);
+    }
     noteProblems(inquiry, Region, response);
     if (response.isPending) pending.add(Region);
     else pending.delete(Region);
@@ -103,20 +115,52 @@ async function revoke(
   });
 }
 
+function noteFindings(found: Findings, Region: string, response: Response<"Offboard">): void {
+  for (const { kind: Kind = "", name: Name = "" } of response.revoked) {
+    const key = `${Kind} ${Name}`;
+    if (!found.revoked.has(key)) found.revoked.set(key, { Kind, Name, Region });
+  }
+  for (const each of response.remaining) noteRemaining(found, Region, each);
+  found.isKnown ||= response.isKnown === true;
+  found.isRecorded ||= response.isRecorded === true;
+  found.unmatched ??= response.unmatched;
+}
+
+function noteRemaining(
+  { remaining }: Findings,
+  Region: string,
+  { kind: Kind = "", name: Name = "", command: Command = "" }: Holding,
+): void {
+  // Only webhooks differ between regions that share identities.
+  const key = `${Kind === "webhook" ? Region : ""} ${Kind} ${Name}`;
+  if (!remaining.has(key)) remaining.set(key, { Kind, Name, Region, Command });
+}
+
 function noteProblems({ problems }: Inquiry, region: string, response: Response<"Offboard">): void {
   if (response.isPartial) problems.add("Their webhooks need holdfast:ListWebhooks.");
   if (!response.hasStuckLeases) return;
   problems.add(`${region}: A database may still have their login. See "holdfast lease list".`);
 }
 
-/** A person has a subject and a name, and a grant or a token may have only one of them. */
-function aliasesIn(who: string, activities: readonly RegionActivity[]): readonly string[] {
+/**
+ * A person who has not signed in since release 0.3.0 has no record, so their other name comes from
+ * the audit log. That release replaced some characters of an address, which may make it another's.
+ */
+async function formerAliases(
+  inquiry: Inquiry,
+  who: string,
+  activities: readonly RegionActivity[],
+): Promise<readonly string[]> {
   const prefix = /^[^:/]+:person\//.exec(who)?.[0];
   const { person = "", personName } = activities.findLast((each) => each.personName) ?? {};
   if (prefix === undefined || personName === undefined) return [];
-  return [person.slice(person.indexOf("#") + 1), personName]
-    .map((name) => prefix + name)
-    .filter((name) => name.toLowerCase() !== who.toLowerCase());
+  const [subject = "", address = ""] = [person.slice(person.indexOf("#") + 1), personName].map(
+    (name) => prefix + name,
+  );
+  const isNew = (name: string): boolean => name.toLowerCase() !== who.toLowerCase();
+  if (!isNew(address)) return [subject].filter(isNew);
+  const { isRecorded } = await inquiry.call("", "Offboard", { who: address, dryRun: true });
+  return (isRecorded ? [subject] : [subject, address]).filter(isNew);
 }
 
 interface Exposure {
@@ -185,14 +229,28 @@ async function rotation(
   }
 }
 
-const createdKinds: Readonly<Record<string, string>> = {
-  CreateAccessKey: "access key",
-  CreateToken: "token",
-  BindIdentity: "binding",
-  CreateBackup: "backup",
-  RotateSecret: "rotation",
-  CreateLeasedSecret: "leased secret (take it over with lease update)",
-  UpdateLeasedSecret: "leased secret (take it over with lease update)",
+type Created = readonly [kind: string, command: (target: string, id?: string) => string];
+
+const leasedSecret: Created = [
+  "leased secret (take it over with lease update)",
+  (name) => `holdfast lease update ${name}`,
+];
+
+const createdKinds: Readonly<Record<string, Created>> = {
+  CreateAccessKey: ["access key", (owner, id) => `holdfast access key delete ${owner} ${id}`],
+  CreateToken: ["token", (owner, id) => `holdfast access token delete ${owner} ${id}`],
+  BindIdentity: [
+    "binding",
+    (to, id) => `holdfast access provider unbind PROVIDER ${to} --id ${id}`,
+  ],
+  CreateBackup: ["backup", () => ""],
+  RotateSecret: ["rotation", (name) => `holdfast rotation cancel ${name}`],
+  RegisterRotationFunction: [
+    "rotation function",
+    (name) => `holdfast rotation function remove ${name}`,
+  ],
+  CreateLeasedSecret: leasedSecret,
+  UpdateLeasedSecret: leasedSecret,
 };
 
 async function creations(
@@ -203,11 +261,11 @@ async function creations(
   const rows = new Map<string, Row>();
   for (const activity of activities) {
     const { operation = "", target, id, region: Region } = activity;
-    const Kind = createdKinds[operation] ?? `access change (${operation})`;
+    const [Kind, command] = createdKinds[operation] ?? [`access change (${operation})`, () => ""];
     if (valueOperations.includes(operation) || target === undefined || names.has(target)) continue;
     if (await isGone(inquiry, activity)) continue;
     const Name = id === undefined ? target : `${id} of ${target}`;
-    rows.set(Kind + Name, { Kind, Name, Region });
+    rows.set(Kind + Name, { Kind, Name, Region, Command: command(target, id) });
   }
   return [...rows.values()];
 }

@@ -31,6 +31,7 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { decidingRegion } from "../../services/regions/identity-home.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
+import { nameVisibleTo } from "../../services/listing/visible-secrets.ts";
 import type { Handler, Handlers, OperationCall } from "../../services/operation-call.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
@@ -235,7 +236,10 @@ function compareRegion({
       repairReplicas({ call, wire, clusterId }, known, { undecided }),
     );
     links.noteComparison(region, found);
-    return found;
+    const isVisible = nameVisibleTo(call);
+    const shown = (name: string): string =>
+      isVisible(name) ? name : "(a secret that you may not see)";
+    return { ...found, stranded: found.stranded.map(shown), undecided: found.undecided.map(shown) };
   };
 }
 

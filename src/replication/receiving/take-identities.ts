@@ -10,6 +10,7 @@ import { PlannedRecords } from "../../services/change-records.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
+import { unsentPeople } from "../unsent-people.ts";
 import { isForgottenTime } from "../forgotten-times.ts";
 import {
   afterLearningOf,
@@ -50,7 +51,7 @@ export async function cursorFor(
   const { region, epoch, revision, digest, lent } = home;
   const format = offer.identityFormat ?? 0;
   const isCurrentSource = home.heardFrom === sourceOf(from, format);
-  const standing = {
+  const cursor = {
     region,
     epoch,
     lent,
@@ -58,8 +59,9 @@ export async function cursorFor(
     ...(isCurrentSource && { revision, digest }),
   };
   const term = { region: from.region, epoch: counterOf(offer.identityEpoch, "an epoch") };
-  const willSend = term.epoch > 0 && !isLater(home, term);
-  if (!willSend || !isUnsettled(home, from, format)) return standing;
+  if (term.epoch === 0 || isLater(home, term)) return cursor;
+  const standing = { ...cursor, people: await unsentPeople(view, format) };
+  if (!isUnsettled(home, from, format)) return standing;
   const fence = fenceOf(view);
   const revocations: Uint8Array[] = [];
   for await (const { content } of recordsOf(view, revocation.name)) revocations.push(content);
@@ -188,8 +190,13 @@ async function takePiece(
   const revived = added.filter(
     (place) => isRestored || (home.deposed === true && !isIn(revocable, place)),
   );
+  const unlisted = [revocation, recordTables.sessionKey, recordTables.person];
   return [...changed, ...revived].filter(
-    (place) => !isIn([revocation.name, recordTables.sessionKey.name], place),
+    (place) =>
+      !isIn(
+        unlisted.map(({ name }) => name),
+        place,
+      ),
   );
 }
 
@@ -274,9 +281,11 @@ async function removeOthers(
   for (const table of linkedTables.filter(({ since = 0 }) => since <= (piece.format ?? 0))) {
     for await (const { id, content } of recordsOf(view, table.name)) {
       const place = placeOf({ table, id });
-      if (present.has(place) || !table.isRemovable(target, content)) continue;
-      target.records.remove(table, id);
-      removed.push(place);
+      if (present.has(place)) continue;
+      if (table.isRemovable(target, content)) {
+        target.records.remove(table, id);
+        removed.push(place);
+      } else table.onKept?.(target, id);
     }
   }
   return removed;

@@ -26,6 +26,7 @@ import type { Keyring } from "../../crypto/keyring.ts";
 import type { PushDeps } from "./push-documents.ts";
 import { shareSessionKey } from "./session-key.ts";
 import { isRebuilt, putGaps } from "../peer-gaps.ts";
+import { mergePeople } from "../unsent-people.ts";
 import { recordsOf } from "../../services/all-records.ts";
 
 /** A batch exceeds this by one change at most. */
@@ -53,6 +54,7 @@ export async function identitiesFor(
   if (!(await isSourceFor(call, to, { theirs, home }))) return undefined;
   const term = termFor(home, to);
   await mergeRevocations(call, standing);
+  await mergePeople(call, standing.people ?? []);
   await shareSessionKey(deps, follower);
   await mergeRetained(call, to, standing);
   const listing = await linkedRows(group.view);

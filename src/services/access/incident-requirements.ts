@@ -1,5 +1,6 @@
 // What the operations of incidents/ require: the rights of the data that each result is made from.
 import type { OperationName, OperationOf } from "../../contract/operations.ts";
+import { personForm } from "../authorization/persons.ts";
 import { entityId, entityNamed, type EntityName } from "../entity-names.ts";
 import {
   isMet,
@@ -15,8 +16,6 @@ import { secretResource } from "../secrets/requirements.ts";
 import { toGrant } from "./delegation.ts";
 import { onEntity } from "./entity-resource.ts";
 import { invalid } from "./provider-check.ts";
-
-export const personForm = /^([^:/]+):person\/(.+)$/s;
 
 /** For a person, their provider. Looks nothing up. Throws `validation_failed`. */
 export function entityOfWho({ deps }: Pick<CallerInState, "deps">, text: string): EntityName {

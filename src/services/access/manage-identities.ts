@@ -3,7 +3,7 @@ import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { BoundIdentity, IdentityProvider } from "../../generated/record-types.ts";
-import { requireSupport } from "../../machine/feature-level.ts";
+import { requireSupport, supports } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
@@ -42,7 +42,8 @@ export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, 
     if (holder !== undefined && holder.provider !== name) {
       throw refuseCall("entity_exists", { kind: "provider", name: holder.provider });
     }
-    const put = { name, ...described, ...carriedOver(before, request, now) };
+    const trustsAddresses = request.trustAddresses ?? usualTrust(call, before);
+    const put = { name, ...described, ...carriedOver(before, request, now), trustsAddresses };
     requireUpgraded(call, put);
     records.put(recordTables.identityProvider, name, put);
     records.put(recordTables.identityIssuer, issuerId(described.issuer), { provider: name });
@@ -50,6 +51,12 @@ export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, 
   });
   return { provider: providerView(call, provider) };
 };
+
+/** A node of an earlier release trusts every address, so nothing else is stored beside one. */
+function usualTrust({ deps }: OperationCall, before?: IdentityProvider): boolean | undefined {
+  if (before !== undefined) return before.trustsAddresses;
+  return supports(deps.group.view, "people") ? false : undefined;
+}
 
 function carriedOver(
   before: IdentityProvider | undefined,
@@ -78,10 +85,14 @@ export const updateIdentityProvider: Handler<"UpdateIdentityProvider"> = async (
     const before = needProvider(records, target.name);
     if (before.kind !== "oidc") throw invalid("provider", "be an OIDC provider");
     const trust = changedTrust(before, request);
+    const { trustAddresses: trustsAddresses = before.trustsAddresses } = request;
+    // Sessions that were named by an unverified address end with the trust in it.
+    const endsTrust = trustsAddresses === false && before.trustsAddresses !== false;
     // A change of tags alone does not interrupt the provider's callers.
-    const isSame = JSON.stringify(trust) === JSON.stringify(changedTrust(before, {}));
+    const isSame = !endsTrust && JSON.stringify(trust) === JSON.stringify(changedTrust(before, {}));
     const changedAt = isSame ? before.changedAt : Math.max(now, before.changedAt + 1);
-    const changed = { ...before, ...trust, changedAt, tags: changedTags(before.tags, request) };
+    const tags = changedTags(before.tags, request);
+    const changed = { ...before, ...trust, trustsAddresses, changedAt, tags };
     records.put(recordTables.identityProvider, target.name, changed);
     return changed;
   });
@@ -199,6 +210,7 @@ function providerView({ deps }: OperationCall, provider: IdentityProvider): Prov
     audiences: audiencesOf(provider),
     thumbprints: provider.thumbprints,
     tags: provider.tags,
+    trustAddresses: provider.kind === "oidc" ? (provider.trustsAddresses ?? true) : undefined,
     issuer,
     keysUrl,
     audience: audience === "" ? undefined : audience,

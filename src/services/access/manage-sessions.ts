@@ -1,4 +1,4 @@
-// Operations that start role sessions and revoke them.
+// Operations that start role sessions.
 import type { ContextTag } from "../../access/access-attributes.ts";
 import { recordNamed } from "../../access/policy-principal.ts";
 import {
@@ -9,31 +9,19 @@ import {
   shareOf,
   type SignIn,
   federatedPersonOf,
-  personId,
-  foldedAddress,
 } from "../../access/principal.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { PrincipalRecord, SessionKey } from "../../generated/record-types.ts";
 import { supports, requireSupport } from "../../machine/feature-level.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { changeAccess } from "./change-access.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
-import {
-  entityId,
-  entityNamed,
-  parseEntity,
-  type EntityName,
-  needPrincipal,
-} from "../entity-names.ts";
+import { entityId, entityNamed, parseEntity, type EntityName } from "../entity-names.ts";
 import { sessionCredentials, sessionPrincipal } from "./session-credentials.ts";
 import { withSessionClaims } from "./web-session.ts";
-import { bindingIn, federatedPerson, issuerOf } from "../authorization/outside-identity.ts";
-import { endPersonSessions, nextMark } from "./revocations.ts";
-import { providerNamed } from "./entity-resource.ts";
+import { bindingIn } from "../authorization/outside-identity.ts";
 import { isOnHold } from "../../storage/recovery-hold.ts";
 import { iamName } from "../../base/arn.ts";
 import { without } from "../../base/objects.ts";
@@ -52,9 +40,10 @@ export const assumeRoleWithWebIdentity: Handler<"AssumeRoleWithWebIdentity"> = a
   call,
   request,
 ) => {
-  const { arn, token } = call.caller.principal;
+  const { arn, token, person } = call.caller.principal;
   const claimed = withSessionClaims(request, token?.claims ?? new Map());
   const begun = await beginSession(call, claimed);
+  call.deps.access.sightings.noteToken(person, recordNamed(begun.assumedRoleArn ?? ""));
   const { subject, audience } = token?.identity ?? {};
   return { ...begun, subject, audience, provider: arn };
 };
@@ -135,10 +124,7 @@ function newSession(call: OperationCall, role: PrincipalRecord, request: Session
     sourceIdentity,
     webIdentity: principal.token?.identity ?? principal.session?.webIdentity,
     signIn: signInOf(principal),
-    person:
-      principal.token === undefined
-        ? person && without(person, "signOn")
-        : federatedPerson(call.deps.access.known, principal.token.identity),
+    person: person && without(person, "signOn"),
   };
 }
 
@@ -224,28 +210,6 @@ function usableRole(known: KnownPrincipals, target: EntityName): PrincipalRecord
   const record = known.principal(entityId(target))?.record;
   return record?.disabled === false ? record : undefined;
 }
-
-/** Revokes all sessions of a role, or those that a user or a provider's subject started. */
-export const endSessions: Handler<"EndSessions"> = async (call, { principal, subject }) => {
-  const target =
-    subject === undefined
-      ? parseEntity(call.deps.identity.account, "principal", principal)
-      : providerNamed(call, principal);
-  await changeAccess(call, (records, { now }) => {
-    if (subject !== undefined) {
-      const provider = records.get(recordTables.identityProvider, target.name);
-      if (provider === undefined) throw refuseCall("entity_not_found", target);
-      for (const each of new Set([subject, foldedAddress(subject)])) {
-        endPersonSessions(records, personId({ issuer: issuerOf(provider), subject: each }), now);
-      }
-      return;
-    }
-    const record = needPrincipal(records, entityId(target));
-    const sessionsEnded = nextMark(record.sessionsEnded, now);
-    records.put(recordTables.principal, entityId(target), { ...record, sessionsEnded });
-  });
-  return {};
-};
 
 /** The caller and the principals before it in the chain. Revoking any of them ends the session. */
 function initiatorsOf(

@@ -8,6 +8,7 @@ import {
   type RequestOf,
 } from "../../contract/operations.ts";
 import { owningServiceOf, owningServiceTag } from "../../secrets/owning-service.ts";
+import { providerOfHolder } from "../authorization/grant-holders.ts";
 import type { Resource } from "../authorization/resource.ts";
 import {
   nothing,
@@ -311,5 +312,12 @@ export const accessRequirements: RequirementTable<AccessOperationName> = {
   ReleaseSecret: releaseSecret,
   ExplainDecision: onRegion,
   CheckPermissions: nothing,
-  TestAccess: onPrincipal,
+  TestAccess: (scope, { principal }) => {
+    const provider = providerOfHolder(principal ?? "");
+    const target =
+      provider === undefined
+        ? entity(scope, /(?:^|:)group\//.test(principal ?? "") ? "group" : "principal", principal)
+        : entity(scope, "provider", `provider/${provider}`);
+    return [onEntity(scope, target)];
+  },
 };

@@ -21,6 +21,7 @@ import { asIfAbsent, checksToDescribe, type Resource, checksForContext } from ".
 import { nodeRows } from "../../contract/operation-table.ts";
 import { levelFor } from "../../access/grant-policy.ts";
 import { requestableFolder } from "./grant-holders.ts";
+import { Sightings } from "./sightings.ts";
 
 /** The caller, with the options for evaluating one permission. */
 export interface Requester extends Pick<
@@ -55,6 +56,7 @@ export type Authorize = (
 export interface AuthorizationDeps {
   readonly known: KnownPrincipals;
   readonly uses: CredentialUses;
+  readonly sightings: Sightings;
   /** Stores each denial with its reasons. */
   readonly decisions: Decisions;
   readonly region: string;
@@ -75,7 +77,8 @@ export function accessOn(setting: AccessSetting): {
   const { view, nodeId, entropy, region, clock } = setting;
   const known = new KnownPrincipals(view);
   const uses = new CredentialUses(clock, known);
-  const access = { known, uses, decisions: new Decisions(nodeId, entropy), region, clock };
+  const [sightings, decisions] = [new Sightings(clock, known), new Decisions(nodeId, entropy)];
+  const access = { known, uses, sightings, decisions, region, clock };
   return { access, authorize: authorization(access) };
 }
 

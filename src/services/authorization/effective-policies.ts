@@ -20,7 +20,6 @@ import {
 } from "../../access/principal.ts";
 import type { WebIdentity } from "../../access/web-identity.ts";
 import type { KnownPrincipal, KnownPrincipals, GrantedPolicy } from "./known-principals.ts";
-import { signOnHolders } from "./grant-holders.ts";
 
 export interface EffectivePolicies {
   /** With the grants that are in force. */
@@ -58,7 +57,7 @@ export function effectivePolicies(
   known: KnownPrincipals,
   now: EpochMs,
 ): EffectivePolicies | InvalidPrincipal {
-  const person = federatedPersonOf(principal) ?? principal.token?.identity;
+  const person = federatedPersonOf(principal);
   if (person !== undefined && known.isPersonDisabled(person)) return "revoked";
   const end = principal.console && grantEndReason(principal.console, principal, known, now);
   return end ?? policiesByKind(principal, known, now);
@@ -136,13 +135,21 @@ function userPolicies(
   known: KnownPrincipals,
   now: EpochMs,
 ): EffectivePolicies | InvalidPrincipal {
-  const { credential, userId } = principal;
-  const id = credential === undefined ? recordIdOf(principal.arn) : known.holderOf(credential, now);
-  const found = id === undefined ? undefined : known.principal(id);
-  if (found === undefined || found.record.uniqueId !== userId) return "revoked";
+  const found = userOf(principal, known, now);
+  if (found === undefined || found.record.uniqueId !== principal.userId) return "revoked";
   if (found.record.disabled) return "revoked";
   const { boundary, record } = found;
   return { identity: withGrants(found, principal, known, now), boundary, tags: record.tags };
+}
+
+function userOf(
+  { arn, credential, memberOf }: Principal,
+  known: KnownPrincipals,
+  now: EpochMs,
+): KnownPrincipal | undefined {
+  if (memberOf !== undefined) return known.memberOf(memberOf);
+  const id = credential === undefined ? recordIdOf(arn) : known.holderOf(credential, now);
+  return id === undefined ? undefined : known.principal(id);
 }
 
 /** Grants from access requests come last, so a decision names one only if it depends on it. */
@@ -152,9 +159,9 @@ function withGrants(
   known: KnownPrincipals,
   now: EpochMs,
 ): EffectivePolicies["identity"] {
-  const holders = signOnHolders(principal);
-  if (own.length + holders.length === 0) return identity;
-  const grants = [...own, ...holders.flatMap((name) => known.grantsOf(name))];
+  const signedOn = known.signOnGrants(federatedPersonOf(principal));
+  const grants = signedOn.length === 0 ? own : [...own, ...signedOn];
+  if (grants.length === 0) return identity;
   const all: (AttachedPolicy | GrantedPolicy)[] = [...identity];
   for (const isRequested of [false, true]) {
     for (const each of grants) {

@@ -1,14 +1,17 @@
 // Who can hold a grant or be named in an approval rule, and which rule applies to a folder.
-import { prefixText, rankOf } from "../../access/grant-policy.ts";
+import { rankOf } from "../../access/grant-policy.ts";
+import { prefixText } from "../../access/grant-scope.ts";
 import {
   federatedPersonOf,
   recordIdOf,
+  type FederatedPerson,
   type Principal,
   foldedAddress,
 } from "../../access/principal.ts";
 import { digestOf } from "../../crypto/digest.ts";
 import type { ApprovalRule, GrantHolder } from "../../generated/record-types.ts";
 import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
+import { ownerOf, personHolder, personNamed, personRecord, shownPerson } from "./persons.ts";
 
 /** In a rule's list of requesters: every person. */
 export const everyPerson: GrantHolder = { name: "*", id: "*" };
@@ -41,17 +44,70 @@ function markOf(records: RecordReader, name: string): string | number | undefine
     : records.get(recordTables.principal, name)?.uniqueId;
 }
 
-/** The holders that a principal is by single sign-on. */
-export function signOnHolders(principal: Principal): readonly string[] {
-  const signOn = federatedPersonOf(principal)?.signOn;
-  return signOn === undefined ? [] : signOn.names.map((name) => `${signOn.provider}:${name}`);
+/**
+ * The holder that gets what is granted to a name. A person who has signed in holds it by subject,
+ * so it stays theirs when their address changes. Undefined as for `holderNamed`.
+ */
+export function granteeNamed(records: RecordReader, name: string): GrantHolder | undefined {
+  const { provider, grantee } = personNamed(records, name) ?? {};
+  if (provider === undefined || grantee === undefined) return holderNamed(records, name);
+  const holder = holderNamed(records, personHolder(provider, grantee.subject));
+  return holder && holder.name.toLowerCase() !== name.toLowerCase()
+    ? { ...holder, isByAddress: true }
+    : holder;
 }
 
-/** The IDs of a caller as a holder: its user or role, their groups, and its single sign-on. */
-export function holderIdsOf(records: RecordReader, principal: Principal): ReadonlySet<string> {
+/** Every holder from which a revocation under this name takes. */
+export function holdersNamed(records: RecordReader, name: string): readonly GrantHolder[] {
+  const person = personNamed(records, name);
+  const names = person
+    ? [...person.names].map((each) => personHolder(person.provider, each))
+    : [name];
+  return names.flatMap((each) => holderNamed(records, each) ?? []);
+}
+
+/** A person by their address, if they have signed in with one. Any other name is unchanged. */
+export function byAddress(records: RecordReader, name: string): string {
+  const { provider, grantee } = personNamed(records, name) ?? {};
+  return provider && grantee ? shownPerson(records, provider, grantee) : name;
+}
+
+/** The holder in the form in which it was named. */
+export function holderText(
+  records: RecordReader,
+  { name, isByAddress }: Omit<GrantHolder, "id">,
+): string {
+  return isByAddress === true ? byAddress(records, name) : name;
+}
+
+/** The holders that a person is by single sign-on. An address may have passed to another since. */
+export function signOnHolders(
+  records: RecordReader,
+  person: FederatedPerson | undefined,
+): readonly string[] {
+  if (person?.signOn === undefined) return [];
+  const { issuer, subject, signOn } = person;
+  const isOwn = (name: string): boolean => {
+    const address = /^person\/(.*)/s.exec(name)?.[1];
+    if (address === undefined || address === foldedAddress(subject)) return true;
+    return (ownerOf(records, issuer, address)?.subject ?? subject) === subject;
+  };
+  const recorded = signOn.hasRecordedGroups && personRecord(records, person)?.signOn?.groups;
+  const groups = (recorded ?? []).map((each) => `group/${each}`);
+  return [...signOn.names.filter(isOwn), ...groups].map((name) => `${signOn.provider}:${name}`);
+}
+
+/** The names of a caller as a holder: its user or role, their groups, and its single sign-on. */
+export function holderNamesOf(records: RecordReader, principal: Principal): readonly string[] {
+  if (principal.memberOf !== undefined) return [`group/${principal.memberOf}`];
   const own = principal.session?.role.id ?? recordIdOf(principal.arn);
   const groups = records.get(recordTables.principal, own)?.groups ?? [];
-  const names = [own, ...groups.map((name) => `group/${name}`), ...signOnHolders(principal)];
+  const signedOn = signOnHolders(records, federatedPersonOf(principal));
+  return [own, ...groups.map((name) => `group/${name}`), ...signedOn];
+}
+
+export function holderIdsOf(records: RecordReader, principal: Principal): ReadonlySet<string> {
+  const names = holderNamesOf(records, principal);
   return new Set([
     everyPerson.id,
     ...names.flatMap((name) => holderNamed(records, name)?.id ?? []),
@@ -65,7 +121,7 @@ export function requesterName(principal: Principal): string | undefined {
     return id.startsWith("user/") ? id : undefined;
   }
   const { signOn, subject = "" } = principal.session.person ?? {};
-  return signOn && `${signOn.provider}:person/${foldedAddress(subject)}`;
+  return signOn && personHolder({ name: signOn.provider }, subject);
 }
 
 export function isAmong(holders: readonly GrantHolder[], ids: ReadonlySet<string>): boolean {

@@ -1,5 +1,4 @@
-// Caches the region's access records for authorization, with their policies compiled. Any record
-// change invalidates the cached records. Compiled policies are keyed by their text, so they stay.
+// The region's access records for authorization, cached and with their policies compiled.
 import { compilePolicy, type CompiledPolicy } from "../../access/compiled-policy.ts";
 import type { AttachedPolicy } from "../../access/decide.ts";
 import type { PolicyKind } from "../../access/policy-parse.ts";
@@ -12,6 +11,7 @@ import type {
   ConsoleRevocations,
   IdentityProvider,
   NamedPolicy,
+  Person,
   PrincipalRecord,
   SessionKey,
   SharedPolicy,
@@ -27,11 +27,20 @@ import {
 } from "../../storage/codecs/record-table.ts";
 import { holdPlace } from "../../storage/new-cluster.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
-import { sessionKeyId, trustedSessionKey } from "./session-key.ts";
+import { RecordCache, type Cached, type TrackedView } from "./record-cache.ts";
+import { trustedSessionKey } from "./session-key.ts";
 import { personId, type FederatedPerson, foldedAddress } from "../../access/principal.ts";
 import { digestOf } from "../../crypto/digest.ts";
-import { holderId, holderNamed } from "./grant-holders.ts";
-import { grantPolicy, prefixText } from "../../access/grant-policy.ts";
+import { holderId, holderNamed, signOnHolders } from "./grant-holders.ts";
+import {
+  namesOf,
+  ownerOf,
+  personRecord,
+  type PersonIdentity,
+  type PersonNames,
+} from "./persons.ts";
+import { compileGrant } from "../../access/grant-policy.ts";
+import { prefixText } from "../../access/grant-scope.ts";
 import { readyMadePolicy } from "../../access/ready-made-policies.ts";
 
 type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
@@ -61,40 +70,63 @@ const maxCachedProviders = 100;
 
 export class KnownPrincipals {
   readonly #view: () => RecordsView;
-  /** The record revision at which the cached records were read. */
-  #revision: number | undefined;
-  readonly #principals = new LruCache<string, KnownPrincipal | "none">(maxCachedRecords);
-  readonly #keys = new LruCache<string, AccessKeyRecord | "none">(maxCachedRecords);
-  readonly #tokens = new LruCache<string, AccessTokenRecord | "none">(maxCachedRecords);
-  readonly #providers = new LruCache<string, IdentityProvider | "none">(maxCachedProviders);
-  readonly #policies = new LruCache<string, SharedPolicy | "none">(maxCachedRecords);
-  readonly #revocations = new LruCache<string, ConsoleRevocations | "none">(maxCachedProviders);
-  readonly #persons = new LruCache<string, number | "none">(maxCachedRecords);
-  readonly #grants = new LruCache<string, readonly GrantedPolicy[] | "none">(maxCachedRecords);
-  #standsInFor: readonly string[] | undefined;
-  #isOnHold: boolean | undefined;
-  readonly #sessionKeys = new LruCache<string, SessionKey | "none">(2);
+  readonly #principals: Cached<KnownPrincipal | undefined>;
+  readonly #keys: Cached<AccessKeyRecord | undefined>;
+  readonly #tokens: Cached<AccessTokenRecord | undefined>;
+  readonly #providers: Cached<IdentityProvider | undefined>;
+  readonly #policies: Cached<SharedPolicy | undefined>;
+  readonly #revocations: Cached<ConsoleRevocations | undefined>;
+  readonly #persons: Cached<Person | undefined>;
+  readonly #owners: Cached<string | undefined>;
+  readonly #personCounts: Cached<number>;
+  readonly #signOnGrants: Cached<readonly GrantedPolicy[]>;
+  readonly #grants: Cached<readonly GrantedPolicy[]>;
+  readonly #standsInFor: Cached<readonly string[]>;
+  readonly #isOnHold: Cached<boolean>;
+  readonly #sessionKey: Cached<SessionKey | undefined>;
+  /** By their text, so they outlive a change of their record. */
   readonly #compiled = new LruCache<string, CompiledPolicy>(maxCompiledPolicies);
 
   constructor(view: () => RecordsView) {
+    const cache = new RecordCache(view);
     this.#view = view;
+    this.#principals = cache.section(maxCachedRecords);
+    this.#keys = cache.section(maxCachedRecords);
+    this.#tokens = cache.section(maxCachedRecords);
+    this.#providers = cache.section(maxCachedProviders);
+    this.#policies = cache.section(maxCachedRecords);
+    this.#revocations = cache.section(maxCachedRecords);
+    this.#persons = cache.section(maxCachedRecords);
+    this.#owners = cache.section(maxCachedRecords);
+    this.#signOnGrants = cache.section(maxCachedRecords);
+    this.#personCounts = cache.section(4 * maxCachedRecords);
+    this.#grants = cache.section(maxCachedRecords);
+    this.#standsInFor = cache.section(2);
+    this.#isOnHold = cache.section(2);
+    this.#sessionKey = cache.section(2);
   }
 
   /** Looks up a principal by ID, such as `user/alice`. */
   principal(id: string): KnownPrincipal | undefined {
-    return this.#cached(this.#principals, id, (view) => {
+    return this.#principals(id, (view) => {
       const record = readRecord(view, recordTables.principal, id);
       return record && this.#known(view, record);
     });
   }
 
+  /** For a prediction: see `Principal.memberOf`. */
+  memberOf(group: string): KnownPrincipal {
+    const lists = { tags: [], policies: [], attachedPolicies: [], accessKeys: [], tokens: [] };
+    const record = { kind: "user", name: "", arn: "", uniqueId: "", createdAt: 0, disabled: false };
+    return this.#known(this.#view(), { ...record, ...lists, groups: [group] });
+  }
+
   accessKey(id: string): AccessKeyRecord | undefined {
-    return this.#cached(this.#keys, id, (view) => readRecord(view, recordTables.accessKey, id));
+    return this.#keys(id, (view) => readRecord(view, recordTables.accessKey, id));
   }
 
   managedPolicy(name: string): SharedPolicy | undefined {
-    return this.#cached(
-      this.#policies,
+    return this.#policies(
       name,
       (view) => readRecord(view, recordTables.policy, name) ?? readyMadePolicy(name),
     );
@@ -102,11 +134,11 @@ export class KnownPrincipals {
 
   /** The grants to one holder, by its name. */
   grantsOf(name: string): readonly GrantedPolicy[] {
-    const read = (view: RecordsView): readonly GrantedPolicy[] => {
+    const read = (view: TrackedView): readonly GrantedPolicy[] => {
       const holder = holderNamed(recordsIn(view), name);
       return holder === undefined ? [] : this.#readGrants(view, holder.id);
     };
-    return this.#cached(this.#grants, name, read) ?? [];
+    return this.#grants(name, read);
   }
 
   /** The current records, without a cache. */
@@ -115,9 +147,7 @@ export class KnownPrincipals {
   }
 
   identityProvider(name: string): IdentityProvider | undefined {
-    return this.#cached(this.#providers, name, (view) =>
-      readRecord(view, recordTables.identityProvider, name),
-    );
+    return this.#providers(name, (view) => readRecord(view, recordTables.identityProvider, name));
   }
 
   /** Looks up a provider by the issuer that its tokens or certificates name. */
@@ -127,36 +157,58 @@ export class KnownPrincipals {
   }
 
   accessToken(id: string): AccessTokenRecord | undefined {
-    return this.#cached(this.#tokens, id, (view) => readRecord(view, recordTables.accessToken, id));
+    return this.#tokens(id, (view) => readRecord(view, recordTables.accessToken, id));
   }
 
   /** The revoked console credentials of a principal. `id` is the principal's `shareOf`. */
   consoleRevocations(id: string): ConsoleRevocations | undefined {
-    return this.#cached(this.#revocations, id, (view) =>
-      readRecord(view, recordTables.consoleRevocations, id),
+    return this.#revocations(id, (view) => readRecord(view, recordTables.consoleRevocations, id));
+  }
+
+  person(identity: PersonIdentity): Person | undefined {
+    return this.#persons(personId(identity), (view) => personRecord(recordsIn(view), identity));
+  }
+
+  /** The subject of the person who owns an address. */
+  ownerOfName(issuer: string, name: string): string | undefined {
+    return this.#owners(
+      personId({ issuer, subject: name }),
+      (view) => ownerOf(recordsIn(view), issuer, name)?.subject,
     );
   }
 
-  /** A counter that increases when a person's sessions are revoked, by subject or by name. */
-  sessionsEndedOfPerson({ issuer, subject, name }: Omit<FederatedPerson, "sessionsEnded">): number {
-    const names = name === undefined ? [subject] : [subject, name];
-    return names
+  /** The grants that a person has by single sign-on, expired ones included. */
+  signOnGrants(person: FederatedPerson | undefined): readonly GrantedPolicy[] {
+    if (person?.signOn === undefined) return [];
+    const { provider, names, hasRecordedGroups } = person.signOn;
+    const key = JSON.stringify([person.issuer, person.subject, provider, names, hasRecordedGroups]);
+    return this.#signOnGrants(key, (view) =>
+      signOnHolders(recordsIn(view), person).flatMap((name) => this.grantsOf(name)),
+    );
+  }
+
+  /** A counter that increases when a person's sessions are revoked, under any of their names. */
+  sessionsEndedOfPerson(person: PersonNames): number {
+    const { issuer, subject, name, claimed = [] } = person;
+    return [subject, ...(name === undefined ? [] : [name]), ...claimed]
       .flatMap((each) => [...new Set([each, foldedAddress(each)])])
       .reduce((sum, each) => sum + this.#personCount("person-sessions-ended", issuer, each), 0);
   }
 
-  /** Whether the person was offboarded, by subject or by name. */
-  isPersonDisabled({ issuer, subject, name }: Omit<FederatedPerson, "sessionsEnded">): boolean {
-    const isDisabled = (each: string): boolean =>
-      this.#personCount("person-disabled", issuer, foldedAddress(each)) % 2 === 1;
-    return isDisabled(subject) || (name !== undefined && isDisabled(name));
+  /** Whether the person was offboarded, under any of their names. */
+  isPersonDisabled(person: PersonNames): boolean {
+    return namesOf(person).some(
+      (each) => this.#personCount("person-disabled", person.issuer, foldedAddress(each)) % 2 === 1,
+    );
   }
 
   #personCount(kind: PersonRevocation, issuer: string, subject: string): number {
     const id = personId({ issuer, subject });
-    const read = (view: RecordsView): number | undefined =>
-      readRecord(view, recordTables.revocation, personRevocation(id, kind).id)?.count;
-    return this.#cached(this.#persons, `${kind} ${id}`, read) ?? 0;
+    return this.#personCounts(
+      `${kind} ${id}`,
+      (view) =>
+        readRecord(view, recordTables.revocation, personRevocation(id, kind).id)?.count ?? 0,
+    );
   }
 
   /** Whether another principal has taken over from the configuration file's administrator. */
@@ -166,24 +218,20 @@ export class KnownPrincipals {
 
   /** The other regions for which this region accepts requests, as their stand-in. */
   standsInFor(): readonly string[] {
-    const view = this.#view();
-    this.#invalidateIfStale(view.counters().recordRevision ?? 0);
-    this.#standsInFor ??= readRecord(view, recordTables.standIn, standInId)?.regions ?? [];
-    return this.#standsInFor;
+    return this.#standsInFor(
+      "",
+      (view) => readRecord(view, recordTables.standIn, standInId)?.regions ?? [],
+    );
   }
 
   /** The shared key with which this region verifies other regions' sessions, if there is one. */
   sessionKey(): SessionKey | undefined {
-    return this.#cached(this.#sessionKeys, sessionKeyId, (view) =>
-      trustedSessionKey(recordsIn(view)),
-    );
+    return this.#sessionKey("", (view) => trustedSessionKey(recordsIn(view)));
   }
 
   /** Checked for every response, so it is cached with the other records. */
   isOnHold(): boolean {
-    const view = this.#view();
-    this.#invalidateIfStale(view.counters().recordRevision ?? 0);
-    return (this.#isOnHold ??= view.record(holdPlace) !== undefined);
+    return this.#isOnHold("", (view) => view.record(holdPlace) !== undefined);
   }
 
   /** Looks up a secret by its complete ARN in this region. */
@@ -226,31 +274,7 @@ export class KnownPrincipals {
     return { name, policy };
   }
 
-  #cached<Found>(
-    cache: LruCache<string, Found | "none">,
-    id: string,
-    read: (view: RecordsView) => Found | undefined,
-  ): Found | undefined {
-    const view = this.#view();
-    this.#invalidateIfStale(view.counters().recordRevision ?? 0);
-    const known = cache.get(id);
-    if (known !== undefined) return known === "none" ? undefined : known;
-    const found = read(view);
-    cache.set(id, found ?? "none");
-    return found;
-  }
-
-  #invalidateIfStale(revision: number): void {
-    if (this.#revision === revision) return;
-    this.#revision = revision;
-    this.#standsInFor = undefined;
-    this.#isOnHold = undefined;
-    const caches = [this.#principals, this.#keys, this.#tokens, this.#providers, this.#policies];
-    const others = [this.#revocations, this.#persons, this.#sessionKeys, this.#grants];
-    for (const cache of [...caches, ...others]) cache.clear();
-  }
-
-  #known(view: RecordsView, record: PrincipalRecord): KnownPrincipal {
+  #known(view: TrackedView, record: PrincipalRecord): KnownPrincipal {
     const groups = record.groups.flatMap(
       (name) => readRecord(view, recordTables.group, name) ?? [],
     );
@@ -275,7 +299,7 @@ export class KnownPrincipals {
     };
   }
 
-  #readGrants(view: RecordsView, id: string): readonly GrantedPolicy[] {
+  #readGrants(view: TrackedView, id: string): readonly GrantedPolicy[] {
     return [recordTables.grants, recordTables.breakGlassGrants]
       .flatMap((table) => readRecord(view, table, id)?.grants ?? [])
       .flatMap((grant) => this.granted(grant) ?? []);
@@ -311,9 +335,4 @@ function denyingAll(kind: PolicyKind): CompiledPolicy {
   const compilation = compilePolicy(JSON.stringify({ Statement: statement }), kind);
   assert(compilation.ok, "the policy that denies everything is one");
   return compilation.policy;
-}
-
-function compileGrant(grant: Grant): CompiledPolicy | undefined {
-  const compilation = compilePolicy(grantPolicy(grant) ?? "", "identity");
-  return compilation.ok ? compilation.policy : undefined;
 }

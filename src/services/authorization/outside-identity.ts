@@ -5,8 +5,10 @@ import type { Principal, SignIn, FederatedPerson } from "../../access/principal.
 import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { utf8 } from "../../base/bytes.ts";
 import { epochMs, type EpochMs } from "../../base/ids.ts";
-import type { BoundIdentity, IdentityProvider } from "../../generated/record-types.ts";
+import type { AccessTag, BoundIdentity, IdentityProvider } from "../../generated/record-types.ts";
+import { claimedNames, nameProblem } from "./claimed-names.ts";
 import type { KnownPrincipals } from "./known-principals.ts";
+import { issuerOf } from "./persons.ts";
 
 /** An identity verified by a provider that the region trusts. */
 export interface OutsideIdentity {
@@ -36,7 +38,7 @@ export function principalFor(
   { known, account }: { readonly known: KnownPrincipals; readonly account: string },
 ): Principal | undefined {
   const { provider, expiresAt } = identity;
-  const [best, next] = bestBindings(identity);
+  const [best, next] = bestBindings(identity, known);
   if (best === undefined || next !== undefined) return undefined;
   const record = known.principal(best.principal)?.record;
   if (record?.uniqueId !== best.uniqueId || record.disabled) return undefined;
@@ -44,6 +46,7 @@ export function principalFor(
   const person = federatedPerson(known, {
     issuer: issuerOf(provider),
     subject: subjectOf(identity, best),
+    ...claimedNames(known, identity),
   });
   if (known.isPersonDisabled(person)) return undefined;
   return { arn: record.arn, kind: "user", userId: record.uniqueId, account, credential, person };
@@ -54,17 +57,11 @@ function subjectOf({ claims }: OutsideIdentity, binding: BoundIdentity): string 
   return claims.get("sub")?.[0] ?? binding.claims[0]?.value ?? "";
 }
 
-/** The issuer as it appears in a person's ID. A CA's name has one line per attribute. */
-export function issuerOf({ issuer }: IdentityProvider): string {
-  return withoutScheme(issuer).replaceAll("\n", ",");
-}
-
 export function federatedPerson(
   known: KnownPrincipals,
-  { issuer, subject, name }: Omit<FederatedPerson, "sessionsEnded">,
+  person: Omit<FederatedPerson, "sessionsEnded">,
 ): FederatedPerson {
-  const sessionsEnded = known.sessionsEndedOfPerson({ issuer, subject, name });
-  return { issuer, subject, ...(name !== undefined && { name }), sessionsEnded };
+  return { ...person, sessionsEnded: known.sessionsEndedOfPerson(person) };
 }
 
 export function audiencesOf({ audience, moreAudiences }: IdentityProvider): string[] {
@@ -72,7 +69,10 @@ export function audiencesOf({ audience, moreAudiences }: IdentityProvider): stri
 }
 
 /** The principal for the holder of a verified OIDC token, regardless of bindings. */
-export function webIdentityOf({ provider, claims }: OutsideIdentity, account: string): Principal {
+export function webIdentityOf(
+  { provider, claims }: OutsideIdentity,
+  { known, account }: { readonly known: KnownPrincipals; readonly account: string },
+): Principal {
   const accepted = audiencesOf(provider);
   const identity = {
     provider: provider.name,
@@ -82,14 +82,22 @@ export function webIdentityOf({ provider, claims }: OutsideIdentity, account: st
     audience: claims.get("aud")?.find((each) => accepted.includes(each)) ?? "",
   };
   const arn = oidcProviderArn(account, provider.issuer);
-  return { arn, account, kind: "web_identity", token: { identity, claims } };
+  const { issuer, subject } = identity;
+  const names = claimedNames(known, { provider, claims });
+  const person = federatedPerson(known, { issuer, subject, ...names });
+  return { arn, account, kind: "web_identity", token: { identity, claims }, person };
 }
 
-/** The matching bindings that have the most claims. */
-export function bestBindings({ provider, claims }: OutsideIdentity): readonly BoundIdentity[] {
-  const matching = provider.identities.filter((bound) =>
-    bound.claims.every(({ key, value }) => claims.get(key)?.includes(value) === true),
-  );
+/** The matching bindings that have the most claims. An address matches only its person. */
+export function bestBindings(
+  identity: OutsideIdentity,
+  known: KnownPrincipals,
+): readonly BoundIdentity[] {
+  const { provider, claims } = identity;
+  const isProven = ({ key, value }: AccessTag): boolean =>
+    claims.get(key)?.includes(value) === true &&
+    (key !== "email" || nameProblem(known, identity) === undefined);
+  const matching = provider.identities.filter((bound) => bound.claims.every(isProven));
   const limit = Math.max(1, ...matching.map((bound) => bound.claims.length));
   return matching.filter((bound) => bound.claims.length === limit);
 }

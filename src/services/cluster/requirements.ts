@@ -37,7 +37,7 @@ type Name =
     >
   | StreamName
   | "Status"
-  | Exclude<keyof typeof nodeRows, "IssueLease">;
+  | Exclude<keyof typeof nodeRows, "IssueLease" | "NotePeople">;
 
 export const clusterRequirements: RequirementTable<Name> = {
   Status: nothing,

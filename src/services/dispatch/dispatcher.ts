@@ -253,10 +253,12 @@ function requireTokenAndName(operation: OperationName, request: object): void {
 
 /** Throws `upgrade_under_way` if the request needs a feature level that the region lacks. */
 function requireFeatureLevel({ view }: RaftGroup, operation: OperationName, draft: object): void {
-  const { since, newFields } = operations[operation];
-  if (since === undefined || featureLevel(view) >= since) return;
-  const isNew = newFields?.some((field) => Reflect.get(draft, field) !== undefined) ?? true;
-  if (isNew) throw refuseCall("upgrade_under_way", {});
+  const { since, newFields, laterFields = {} } = operations[operation];
+  if (since === undefined) return;
+  const isSet = (field: string): boolean => Reflect.get(draft, field) !== undefined;
+  const later = Object.entries(laterFields).map(([field, level = 0]) => (isSet(field) ? level : 0));
+  const needed = Math.max((newFields?.some(isSet) ?? true) ? since : 0, ...later);
+  if (featureLevel(view) < needed) throw refuseCall("upgrade_under_way", {});
 }
 
 /**

@@ -9,7 +9,10 @@ import {
   type RequestOf,
   type CallName,
 } from "../../contract/operations.ts";
-import { entityId, parseEntity } from "../entity-names.ts";
+import type { Principal } from "../../access/principal.ts";
+import { unmatchedHolders } from "../access/unmatched-names.ts";
+import { holderName, needHolder } from "../grants/folders.ts";
+import { callersNamed } from "../prediction/callers.ts";
 import { roleResource } from "../access/requirements.ts";
 import type { Authorize, Simulation } from "../authorization/authorization.ts";
 import type { Reasons } from "../authorization/decisions.ts";
@@ -43,17 +46,25 @@ export const explainDecision: Handler<"ExplainDecision"> = async (call, { decisi
   };
 };
 
+/** A person who can sign in as several principals is allowed what one of them is. */
 export const testAccess: Handler<"TestAccess"> = async (call, query) => {
-  const {
-    access,
-    identity: { account },
-  } = call.deps;
-  const target = parseEntity(account, "principal", query.principal);
-  const record = access.known.principal(entityId(target))?.record;
-  if (record === undefined) throw refuseCall("entity_not_found", target);
-  const { arn } = record;
-  if (record.disabled) return { allowed: false, reasons: [`${arn} is disabled.`] };
-  const principal = { arn, account, kind: "user", userId: record.uniqueId } as const;
+  const { known, clock } = call.deps.access;
+  const holder = holderName(call, query.principal);
+  const { name } = needHolder(call, known.records, query.principal);
+  const notes = await unmatchedHolders(call, [holder]);
+  const results = [];
+  for (const principal of callersNamed(call.deps, name)) {
+    const isDisabled = typeof effectivePolicies(principal, known, clock.now()) === "string";
+    const disabled = { allowed: false, reasons: [`${principal.arn} is disabled.`] };
+    results.push(isDisabled ? disabled : await tested(call, principal, query));
+  }
+  const unbound = { allowed: false, reasons: [`No binding lets ${holder} sign in.`] };
+  const { allowed, reasons } = results.find((each) => each.allowed) ?? results[0] ?? unbound;
+  return { allowed, reasons: [...notes, ...reasons] };
+};
+
+async function tested(call: OperationCall, principal: Principal, query: AccessQuery) {
+  const { arn } = principal;
   const { requestId, deadlineMs } = call.caller;
   const decisions: { first?: Reasons; denial?: Reasons } = {};
   const denial = await simulate(
@@ -69,7 +80,7 @@ export const testAccess: Handler<"TestAccess"> = async (call, query) => {
     allowed: denial === undefined,
     reasons: await explanation(call, { ...decisions, headline }, denial),
   };
-};
+}
 
 interface Simulated {
   readonly headline: string;

@@ -3,6 +3,7 @@
 // those of replication/, are returned by a function of their module instead.
 import { publicOperationNames, type PublicOperationName } from "../../contract/operations.ts";
 import * as explainAccess from "./explain-access.ts";
+import * as endSessions from "../access/end-sessions.ts";
 import * as manageCredentials from "../access/manage-credentials.ts";
 import * as manageGroups from "../access/manage-groups.ts";
 import * as manageIdentities from "../access/manage-identities.ts";
@@ -17,6 +18,7 @@ import * as signOnClients from "../access/sign-on-clients.ts";
 import * as accessRequests from "../grants/access-requests.ts";
 import * as approvalRules from "../grants/approval-rules.ts";
 import * as manageGrants from "../grants/manage-grants.ts";
+import * as managePeople from "../people/manage-people.ts";
 import * as keyAliases from "../keys/key-aliases.ts";
 import * as keyLife from "../keys/key-lifecycle.ts";
 import * as manageKeys from "../keys/manage-keys.ts";
@@ -51,6 +53,7 @@ export function handlersIn(...modules: readonly Exports[]): Handlers {
 
 export const serviceHandlers = handlersIn(
   explainAccess,
+  endSessions,
   manageCredentials,
   manageGroups,
   manageIdentities,
@@ -65,6 +68,7 @@ export const serviceHandlers = handlersIn(
   accessRequests,
   approvalRules,
   manageGrants,
+  managePeople,
   keyAliases,
   keyLife,
   manageKeys,

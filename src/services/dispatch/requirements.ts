@@ -5,7 +5,13 @@ import { incidentRequirements } from "../access/incident-requirements.ts";
 import { orphanRequirements } from "../cluster/orphan-requirements.ts";
 import { clusterRequirements } from "../cluster/requirements.ts";
 import { keyRequirements } from "../keys/requirements.ts";
-import type { PendingRequirements, RequirementTable } from "../requirements.ts";
+import { peopleRequirements } from "../people/requirements.ts";
+import {
+  required,
+  type CallerInState,
+  type PendingRequirements,
+  type RequirementTable,
+} from "../requirements.ts";
 import { rotationRequirements } from "../rotation/requirements.ts";
 import { secretRequirements } from "../secrets/requirements.ts";
 import { grantRequirements } from "../grants/requirements.ts";
@@ -19,6 +25,16 @@ export const requirements: RequirementTable<CallName | OperationName, PendingReq
   ...keyRequirements,
   ...leaseRequirements,
   ...orphanRequirements,
+  ...peopleRequirements,
   ...rotationRequirements,
   ...secretRequirements,
 };
+
+/** For a request that is only simulated. */
+export function requirementsOf(
+  call: CallerInState,
+  operation: CallName,
+  request: object,
+): PendingRequirements {
+  return required<CallName, PendingRequirements>(requirements, call, operation, request);
+}

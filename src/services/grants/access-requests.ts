@@ -1,19 +1,21 @@
 // The operations on access requests. Who may call them is decided in requirements.ts.
-import { prefixText } from "../../access/grant-policy.ts";
+import { exceptionsOf, prefixText, withExceptions } from "../../access/grant-scope.ts";
 import { assert } from "../../base/assert.ts";
 import { hex } from "../../base/bytes.ts";
 import { optionalTime } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { AccessRequest, AccessRequestStep } from "../../generated/record-types.ts";
-import { recordsIn, recordTables } from "../../storage/codecs/record-table.ts";
+import { supports } from "../../machine/feature-level.ts";
+import { recordsIn, recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
 import { changeShared } from "../access/change-access.ts";
 import { invalid } from "../access/provider-check.ts";
 import { contentsOf, readPage } from "../all-records.ts";
-import { requesterName, rulesId } from "../authorization/grant-holders.ts";
+import { holdersNamed, requesterName, rulesId } from "../authorization/grant-holders.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import type { AuthorizedCall, Handler, OperationCall } from "../operation-call.ts";
-import { addGrant, mayOnFolder, needHolder, parsePrefix } from "./folders.ts";
+import { addGrant, holderName, mayOnFolder, needHolder } from "./folders.ts";
+import { remainingAccess } from "./remaining-access.ts";
 import {
   allTables,
   closeRequest,
@@ -26,24 +28,27 @@ import {
   tablesOf,
 } from "./request-records.ts";
 import { partyOf, ruleFor } from "./requirements.ts";
+import { lapsedApprovals } from "./standing-approvals.ts";
+import { targetOf } from "./targets.ts";
 
 const maxBreakGlassSeconds = 3_600;
 const maxPending = 10;
 const maxDaily = 100;
+const maxExceptions = 50;
 
 type Response = ResponseOf<"DescribeAccessRequest">;
 
 export const requestAccess: Handler<"RequestAccess"> = async (call, wanted) => {
   const { deps, caller } = call;
   const { level, reason, durationSeconds: seconds, breakGlass: isBreakGlass = false } = wanted;
-  const prefix = parsePrefix(wanted.prefix);
+  const { prefix, named } = await targetOf(call, wanted);
   if (reason.trim() === "") throw invalid("reason", "not be blank");
-  await requireOneRule(call, prefix);
+  const exceptions = await innerFolders(call, prefix);
   await requireFewRequests(call, { isBreakGlass });
   const requested = stepOf(call);
   const id = `${idAt(requested.at)}-${hex(deps.entropy.bytes(4))}`;
   return change(call, { isBreakGlass }, (records) => {
-    const rule = ruleFor({ records, caller }, wanted);
+    const rule = ruleFor({ records, caller }, { ...wanted, prefix });
     requireAtMost(
       seconds,
       Math.min(rule.maxSeconds, isBreakGlass ? maxBreakGlassSeconds : Infinity),
@@ -52,6 +57,7 @@ export const requestAccess: Handler<"RequestAccess"> = async (call, wanted) => {
       id,
       level,
       prefix,
+      named,
       seconds,
       requestedSeconds: seconds,
       reason,
@@ -64,18 +70,27 @@ export const requestAccess: Handler<"RequestAccess"> = async (call, wanted) => {
       required: isBreakGlass ? 0 : rule.required,
       approvals: [],
     };
-    return store(records, request, requested);
+    return store(records, request, requested, exceptions);
   });
 };
 
 export const approveAccessRequest: Handler<"ApproveAccessRequest"> = async (call, approval) => {
   const found = needRequest(call, approval.id);
-  await requireOneRule(call, found.prefix);
+  const exceptions = await innerFolders(call, found.prefix);
+  const lapsed = await lapsedApprovals(call, found);
   return changeIn(call, found, ["pending"], (records, request) => {
     const { durationSeconds: seconds = request.seconds } = approval;
     requireAtMost(seconds, request.seconds);
     const step = stepOf(call);
-    return store(records, { ...request, seconds, approvals: [...request.approvals, step] }, step);
+    const standing = request.approvals.filter(
+      ({ name, at }) => !lapsed.some((each) => each.name === name && each.at === at),
+    );
+    return store(
+      records,
+      { ...request, seconds, approvals: [...standing, step] },
+      step,
+      exceptions,
+    );
   });
 };
 
@@ -84,10 +99,15 @@ export const rejectAccessRequest: Handler<"RejectAccessRequest"> = (call, { id }
     closeRequest(records, request, { state: "rejected", closed: stepOf(call) }),
   );
 
-export const endAccessRequest: Handler<"EndAccessRequest"> = (call, { id }) =>
-  changeIn(call, needRequest(call, id), ["pending", "approved"], (records, request) =>
+export const endAccessRequest: Handler<"EndAccessRequest"> = async (call, { id }) => {
+  const found = needRequest(call, id);
+  const response = await changeIn(call, found, ["pending", "approved"], (records, request) =>
     closeRequest(records, request, { state: "ended", closed: stepOf(call) }),
   );
+  const { holder, prefix, expiresAt } = needRequest(call, id);
+  if (holder === undefined || expiresAt === undefined) return response;
+  return { ...response, warnings: await remainingAccess(call, { holder: holder.name, prefix }) };
+};
 
 export const describeAccessRequest: Handler<"DescribeAccessRequest"> = async (call, { id }) => ({
   request: requestView(call, needRequest(call, id)),
@@ -98,11 +118,14 @@ export const listAccessRequests: Handler<"ListAccessRequests"> = async (call, re
   const { state } = request;
   const records = recordsIn(deps.group.view);
   const party = partyOf({ deps, caller, records });
+  const requester = request.requester && holderName(call, request.requester);
+  const ids = requester && new Set(holdersNamed(records, requester).map(({ id }) => id));
   const tables = allTables.map((each) => each.requests);
   const page = await readPage(call, "ListAccessRequests", tables, {
     nextToken: request.nextToken,
-    filter: { state },
+    filter: { state, requester },
     matches: (each) =>
+      (!ids || ids.has(each.holder?.id ?? "")) &&
       (party(each) !== undefined || mayOnFolder(call, "ListAccessRequests", each.prefix)) &&
       (state === undefined || state === stateOf(records, each, deps.clock.now())),
   });
@@ -117,8 +140,10 @@ function store(
   records: PlannedRecords,
   request: AccessRequest,
   last: AccessRequestStep,
+  exceptions: readonly string[],
 ): AccessRequest {
-  const { id, level, prefix, holder, seconds, approvals, required } = request;
+  const prefix = withExceptions(request.prefix, exceptions);
+  const { id, level, holder, seconds, approvals, required } = request;
   const tables = tablesOf(request);
   const expiresAt = last.at + seconds * 1_000;
   const isApproved = approvals.length >= required;
@@ -165,11 +190,18 @@ function requireAtMost(seconds: number, max: number): void {
   if (seconds > max) throw refuseCall("access_request_too_long", { maxSeconds: max });
 }
 
-/** A grant on a wide folder must not get round the rule of a folder inside it. */
-async function requireOneRule({ deps }: OperationCall, prefix: string): Promise<void> {
+/**
+ * The outermost folders inside this one that have rules of their own, which the grant leaves out.
+ * Throws `access_request_too_wide`.
+ */
+async function innerFolders({ deps }: OperationCall, prefix: string): Promise<readonly string[]> {
+  const { view } = deps.group;
   const id = rulesId(prefix);
-  const range = { table: recordTables.approvalRules.name, prefix: id, after: id, limit: 1 };
-  if ((await deps.group.view.records(range)).length === 0) return;
+  const inner: string[] = [];
+  for await (const [each] of contentsOf(view, recordTables.approvalRules, id, id)) {
+    if (!inner.some((outer) => each.prefix.startsWith(outer))) inner.push(each.prefix);
+  }
+  if (inner.length <= (supports(view, "narrowGrants") ? maxExceptions : 0)) return inner;
   throw refuseCall("access_request_too_wide", { prefix: prefixText(prefix) });
 }
 
@@ -196,19 +228,28 @@ async function requireFewRequests(
   throw refuseCall("access_limit", { what: "pending_requests", limit: maxPending });
 }
 
+function hasExceptions(records: RecordReader, request: AccessRequest): boolean {
+  const { grants = [] } = records.get(tablesOf(request).grants, request.holder?.id ?? "") ?? {};
+  return grants.some(({ id, prefix }) => id === request.id && exceptionsOf(prefix).length > 0);
+}
+
 function requestView(
-  { deps }: OperationCall,
+  call: OperationCall,
   request: AccessRequest,
 ): NonNullable<Response["request"]> {
   const { id, level, reason, required, requested, approvals, closed } = request;
+  const records = recordsIn(call.deps.group.view);
+  // Until the requester has access, whether the name is a secret's is not theirs to know.
+  const isHidden = request.expiresAt === undefined && isByCaller(call, requested);
   return {
     id,
     level,
     reason,
     required,
-    state: stateOf(recordsIn(deps.group.view), request, deps.clock.now()),
+    state: stateOf(records, request, call.deps.clock.now()),
     requester: requested?.name,
-    prefix: prefixText(request.prefix),
+    prefix: (isHidden ? request.named : undefined) ?? prefixText(request.prefix),
+    hasExceptions: hasExceptions(records, request) || undefined,
     durationSeconds: request.seconds,
     breakGlass: request.isBreakGlass,
     createdDate: optionalTime(requested?.at),

@@ -1,13 +1,22 @@
 // PutApprovalRule, DeleteApprovalRule and ListApprovalRules.
-import { overlaps, prefixText, rankOf } from "../../access/grant-policy.ts";
+import { rankOf } from "../../access/grant-policy.ts";
+import { overlaps, prefixText } from "../../access/grant-scope.ts";
 import { hex } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { ApprovalRule, GrantHolder } from "../../generated/record-types.ts";
-import { recordsIn, recordTables } from "../../storage/codecs/record-table.ts";
+import { recordsIn, recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
 import { changeShared } from "../access/change-access.ts";
+import { unmatchedHolders } from "../access/unmatched-names.ts";
 import { allOf, contentsOf, readPage } from "../all-records.ts";
-import { everyPerson, holderIdsOf, isAmong, rulesId } from "../authorization/grant-holders.ts";
+import {
+  everyPerson,
+  holderIdsOf,
+  holderText,
+  isAmong,
+  rulesFor,
+  rulesId,
+} from "../authorization/grant-holders.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { mayOnFolder, needHolder, parsePrefix } from "./folders.ts";
@@ -28,8 +37,11 @@ export const putApprovalRule: Handler<"PutApprovalRule"> = async (call, request)
     if (isFull && before === undefined) {
       throw refuseCall("access_limit", { what: "approval_rules", limit: maxFolders });
     }
-    const holders = (names: readonly string[] = []): GrantHolder[] =>
-      [...new Set(names)].map((name) => needHolder(call, records, name));
+    const holders = (names: readonly string[] = []): GrantHolder[] => [
+      ...new Map(
+        names.map((name) => needHolder(call, records, name)).map((each) => [each.id, each]),
+      ).values(),
+    ];
     const added: ApprovalRule = {
       id: hex(entropy.bytes(10)),
       level,
@@ -49,8 +61,25 @@ export const putApprovalRule: Handler<"PutApprovalRule"> = async (call, request)
     closeCancelled(call, records, pending);
     return added;
   });
-  return { rule: ruleView(prefix, rule) };
+  const { records } = call.deps.access.known;
+  const { approvers = [], breakGlass = [] } = request;
+  const unmatched = await unmatchedHolders(call, [...approvers, ...requesters, ...breakGlass]);
+  const warnings = [...unmatched, ...lostBreakGlass(call, prefix)];
+  return { rule: ruleView(records, prefix, rule), warnings };
 };
+
+/** The rules of a folder replace those of the folder around it. */
+function lostBreakGlass(call: OperationCall, prefix: string): readonly string[] {
+  const { records } = call.deps.access.known;
+  const hasAny = ({ rules }: ReturnType<typeof rulesFor>): boolean =>
+    rules.some(({ breakGlass }) => breakGlass.length > 0);
+  const outer = rulesFor(records, prefix.slice(0, -1), "list");
+  const isLost = hasAny(outer) && !hasAny(rulesFor(records, prefix, "list"));
+  if (!isLost || !mayOnFolder(call, "ListApprovalRules", prefix)) return [];
+  return [
+    `Those who may break the glass on ${prefixText(outer.prefix)} cannot do so on ${prefix}, which has rules of its own. Name them in this rule to let them.`,
+  ];
+}
 
 export const deleteApprovalRule: Handler<"DeleteApprovalRule"> = async (call, request) => {
   const { level } = request;
@@ -114,7 +143,8 @@ function closeCancelled(
 /** A requester is not shown the rules, whose folders it may otherwise not know of. */
 export const listApprovalRules: Handler<"ListApprovalRules"> = async (call, request) => {
   const wanted = parsePrefix(request.prefix ?? "*");
-  const ids = holderIdsOf(recordsIn(call.deps.group.view), call.caller.principal);
+  const stored = recordsIn(call.deps.group.view);
+  const ids = holderIdsOf(stored, call.caller.principal);
   const { records, nextToken } = await readPage(call, "ListApprovalRules", table, {
     nextToken: request.nextToken,
     maxResults: 10,
@@ -124,15 +154,19 @@ export const listApprovalRules: Handler<"ListApprovalRules"> = async (call, requ
       (rules.some(({ approvers }) => isAmong(approvers, ids)) ||
         mayOnFolder(call, "ListApprovalRules", prefix.length > wanted.length ? prefix : wanted)),
   });
-  const rules = records.flatMap((each) => each.rules.map((rule) => ruleView(each.prefix, rule)));
+  const rules = records.flatMap((each) =>
+    each.rules.map((rule) => ruleView(stored, each.prefix, rule)),
+  );
   return { rules, nextToken };
 };
 
 function ruleView(
+  records: RecordReader,
   prefix: string,
   rule: ApprovalRule,
 ): NonNullable<ResponseOf<"PutApprovalRule">["rule"]> {
-  const names = (holders: readonly GrantHolder[]): string[] => holders.map(({ name }) => name);
+  const names = (holders: readonly GrantHolder[]): string[] =>
+    holders.map((each) => holderText(records, each));
   return {
     prefix: prefixText(prefix),
     level: rule.level,

@@ -1,5 +1,5 @@
 // The folders and holders that a request names, and the records of grants.
-import { folderPrefix } from "../../access/grant-policy.ts";
+import { folderPrefix, secretOf } from "../../access/grant-scope.ts";
 import {
   federatedPersonOf,
   personOf,
@@ -12,7 +12,7 @@ import { policyAction, type OperationName } from "../../contract/operations.ts";
 import type { Grant, GrantHolder, HolderGrants } from "../../generated/record-types.ts";
 import type { RecordReader, RecordTable } from "../../storage/codecs/record-table.ts";
 import { invalid } from "../access/provider-check.ts";
-import { holderNamed, providerOfHolder } from "../authorization/grant-holders.ts";
+import { granteeNamed, providerOfHolder } from "../authorization/grant-holders.ts";
 import type { Resource } from "../authorization/resource.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { entityId, entityNamed, notFound, type EntityName } from "../entity-names.ts";
@@ -24,13 +24,19 @@ type Deps = Pick<CallerInState, "deps">;
 export function parsePrefix(text: string): string {
   const prefix = folderPrefix(text);
   if (prefix !== undefined) return prefix;
-  throw invalid("prefix", "be a folder such as shop/dev/, or * for every secret");
+  throw invalid("prefix", "be a folder such as shop/dev/, a secret's name, or * for every secret");
 }
 
-/** A folder is authorized as the ARN of a secret that has its prefix for a name, without suffix. */
+/**
+ * A folder is authorized as the ARN of a secret that has its prefix for a name, without suffix. The
+ * denial of one secret names the folder of that name, so it does not reveal that the secret exists.
+ */
 export function folderResource({ deps }: Deps, prefix: string): Resource {
-  const arn = unmintedArn(deps.identity, prefix).replace(/-\?+$/, "");
-  return { named: arn, arn };
+  const name = secretOf(prefix);
+  const named = unmintedArn(deps.identity, name ? `${name}/` : prefix).replace(/-\?+$/, "");
+  if (name === undefined) return { named, arn: named };
+  const arn = deps.group.view.secret(name)?.arn ?? unmintedArn(deps.identity, name);
+  return { named, arn, arnIfAbsent: named };
 }
 
 /** Whether the caller is allowed the operation's action on a folder. */
@@ -57,7 +63,7 @@ export function entityOfHolder({ deps }: Deps, text: string): EntityName {
 /** Throws `validation_failed` and `entity_not_found`. */
 export function needHolder(call: Deps, records: RecordReader, text: string): GrantHolder {
   const entity = entityOfHolder(call, text);
-  const holder = holderNamed(records, holderName(call, text));
+  const holder = granteeNamed(records, holderName(call, text));
   if (holder === undefined) throw notFound(entity.kind, entity.name);
   return holder;
 }
@@ -73,6 +79,10 @@ export function displayName(principal: Principal): string {
   return federatedPersonOf(principal)?.name ?? personOf(principal);
 }
 
+export function isInForce({ expiresAt = Infinity }: Grant, now: number): boolean {
+  return expiresAt > now;
+}
+
 const maxGrants = 200;
 
 /** Throws `access_limit`. */
@@ -83,7 +93,7 @@ export function addGrant(
   grant: Grant,
 ): void {
   const before = records.get(table, holder.id)?.grants ?? [];
-  const inForce = before.filter(({ expiresAt = Infinity }) => expiresAt > grant.createdAt);
+  const inForce = before.filter((each) => isInForce(each, grant.createdAt));
   if (inForce.length >= maxGrants) {
     throw refuseCall("access_limit", { what: "grants", limit: maxGrants });
   }

@@ -1,58 +1,86 @@
 // PutGrant, DeleteGrant and ListGrants.
-import { overlaps, prefixText, rankOf } from "../../access/grant-policy.ts";
+import { rankOf } from "../../access/grant-policy.ts";
+import {
+  exceptionsOf,
+  overlaps,
+  prefixText,
+  secretPrefix,
+  withoutExceptions,
+} from "../../access/grant-scope.ts";
 import { hex } from "../../base/bytes.ts";
 import { epochMs, optionalTime } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
-import type { Grant, HolderGrants } from "../../generated/record-types.ts";
-import { recordsIn, recordTables } from "../../storage/codecs/record-table.ts";
+import type { Grant, GrantHolder, HolderGrants } from "../../generated/record-types.ts";
+import { recordsIn, recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
 import { changeShared } from "../access/change-access.ts";
 import { removeGrants } from "../access/plan-entities.ts";
+import { unmatchedHolders } from "../access/unmatched-names.ts";
 import { readPage } from "../all-records.ts";
-import { holderIdsOf, holderNamed } from "../authorization/grant-holders.ts";
+import {
+  byAddress,
+  holderIdsOf,
+  holderNamed,
+  holdersNamed,
+  holderText,
+} from "../authorization/grant-holders.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import type { Handler } from "../operation-call.ts";
 import {
   addGrant,
   displayName,
   holderName,
-  mayOnFolder,
+  isInForce,
   needHolder,
   parsePrefix,
 } from "./folders.ts";
-import { rulesNaming, warningsFor } from "./grant-warnings.ts";
+import { makerTest, maySeeGrant } from "./given-grants.ts";
+import { warningsFor } from "./grant-warnings.ts";
+import { remainingAccess } from "./remaining-access.ts";
 import { allTables, closeRequest, stepOf } from "./request-records.ts";
+import { manageGrantOf } from "./requirements.ts";
+import { revokedPrefix, targetOf } from "./targets.ts";
 
 export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const { level, durationSeconds } = request;
-  const prefix = parsePrefix(request.prefix);
-  const { holder, grant, earlier } = await changeShared(call, (records, { now, entropy }) => {
+  const { prefix } = await targetOf(call, request);
+  const { view, grant, earlier } = await changeShared(call, (records, { now, entropy }) => {
     const to = needHolder(call, records, request.holder);
     const terms = { level, prefix, expiresAt: durationSeconds && now + durationSeconds * 1_000 };
     const isHere = (each: Grant): boolean => !each.isRequested && each.prefix === prefix;
-    const before = records.get(recordTables.grants, to.id)?.grants.filter(isHere) ?? [];
-    const replaced = removeGrants(
-      records,
-      recordTables.grants,
-      to.id,
-      (each) => isHere(each) && isReplacedBy(each, terms),
-    );
+    const aliases = aliasesOf(records, to);
+    const before = aliases.flatMap(({ id }) => records.get(recordTables.grants, id)?.grants ?? []);
+    const kept = records.get(recordTables.grants, to.id)?.grants ?? [];
     // A new ID would revoke the old one, also in a region that never receives the new grant.
-    const widened = replaced.filter((each) => covers(terms, each));
+    const widened = kept.filter(
+      (each) => isHere(each) && isReplacedBy(each, terms) && covers(terms, each),
+    );
+    const isReplaced = (each: Grant): boolean => isHere(each) && isReplacedBy(each, terms);
+    const replaced = aliases.flatMap(({ id }) =>
+      removeGrants(records, recordTables.grants, id, isReplaced),
+    );
     const added: Grant = {
       ...terms,
       id: (widened.find((each) => !each.expiresAt) ?? widened[0])?.id ?? hex(entropy.bytes(10)),
       grantedBy: displayName(call.caller.principal),
       createdAt: now,
       isRequested: false,
+      isByAddress: to.isByAddress,
+      madeUnder: manageGrantOf(call, prefix, now)?.id,
     };
+    removeSelfMade(
+      records,
+      to.name,
+      replaced.filter((each) => !covers(added, each)),
+    );
     addGrant(records, recordTables.grants, to, added);
     return {
-      holder: to.name,
+      view: grantView(records, to.name, added),
       grant: added,
-      earlier: before.filter((each) => isInForce(each, now)),
+      earlier: before.filter((each) => isHere(each) && isInForce(each, now)),
     };
   });
+  const { holder = "" } = view;
   const notes = earlier
     .filter((each) => !covers(grant, each))
     .map((each) =>
@@ -60,9 +88,31 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
         ? `This replaces a wider or longer grant of ${each.level} to ${holder}.`
         : `${holder} also keeps a grant of ${each.level} that does not expire.`,
     );
-  const warnings = [...notes, ...(await warningsFor(call, holder, grant))];
-  return { grant: grantView(holder, grant), warnings };
+  const unmatched = await unmatchedHolders(call, [holderName(call, request.holder)]);
+  return {
+    grant: view,
+    warnings: [...unmatched, ...notes, ...(await warningsFor(call, holder, grant))],
+  };
 };
+
+/** A person may also hold grants under an address, made before their first sign-in. */
+function aliasesOf(records: RecordReader, holder: GrantHolder): readonly GrantHolder[] {
+  const shown = byAddress(records, holder.name);
+  const other = shown === holder.name ? undefined : holderNamed(records, shown);
+  return other === undefined ? [holder] : [holder, other];
+}
+
+/** Release 0.3.0 let a manager grant to itself. That ends with the grant under which it did. */
+function removeSelfMade(records: PlannedRecords, holder: string, ended: readonly Grant[]): void {
+  const managed = ended.filter(({ level, isRequested }) => level === "manage" && !isRequested);
+  if (managed.length === 0) return;
+  const isMaker = makerTest(records, holder);
+  const isSelfMade = ({ grantedBy, prefix, isRequested }: Grant): boolean =>
+    !isRequested && isMaker(grantedBy) && managed.some((each) => prefix.startsWith(each.prefix));
+  for (const { id } of holdersNamed(records, holder)) {
+    removeGrants(records, recordTables.grants, id, isSelfMade);
+  }
+}
 
 type Terms = Pick<Grant, "level" | "expiresAt">;
 
@@ -79,49 +129,55 @@ function covers(one: Terms, other: Terms): boolean {
 /** Break-glass is revoked in its own region, also if another manages identities. */
 export const deleteGrant: Handler<"DeleteGrant"> = async (call, request) => {
   const { group, clock } = call.deps;
-  const prefix = parsePrefix(request.prefix);
   const stored = recordsIn(group.view);
-  const holder = needHolder(call, stored, request.holder);
+  needHolder(call, stored, request.holder);
+  const holder = holderName(call, request.holder);
+  const prefix = revokedPrefix(call, stored, request);
+  const ids = holdersNamed(stored, holder).map(({ id }) => id);
   const isMeant = (grant: Grant): boolean =>
-    grant.prefix === prefix && isInForce(grant, clock.now());
+    withoutExceptions(grant.prefix) === prefix && isInForce(grant, clock.now());
   const revokeIn = (tables: (typeof allTables)[number]) => (records: PlannedRecords) => {
-    const removed = removeGrants(records, tables.grants, holder.id, isMeant);
+    const removed = ids.flatMap((id) => removeGrants(records, tables.grants, id, isMeant));
     for (const each of removed.flatMap(({ id }) => records.get(tables.requests, id) ?? [])) {
       closeRequest(records, each, { state: "ended", closed: stepOf(call) });
     }
-    return removed.length;
+    removeSelfMade(records, holder, removed);
+    return removed;
   };
   const [shared, regional] = allTables;
   const ended = await changeRecords(call, revokeIn(regional));
-  const hasShared = stored.get(shared.grants, holder.id)?.grants.some(isMeant) === true;
-  const revoked = ended > 0 && !hasShared ? 0 : await changeShared(call, revokeIn(shared));
-  if (ended + revoked === 0) {
-    throw refuseCall("grant_not_found", { holder: holder.name, prefix: prefixText(prefix) });
+  const hasShared = ids.some((id) => stored.get(shared.grants, id)?.grants.some(isMeant));
+  const grants = ended.length > 0 && !hasShared ? [] : await changeShared(call, revokeIn(shared));
+  if (ended.length + grants.length === 0) {
+    const [hint] = await unmatchedHolders(call, [holder]);
+    throw refuseCall("grant_not_found", {
+      holder,
+      prefix: prefixText(prefix),
+      ...(hint && { hint }),
+    });
   }
-  return { warnings: await rulesNaming(call, holder, prefix) };
+  return { warnings: await remainingAccess(call, { holder, prefix, grants }) };
 };
 
-/** A caller who may list a folder's grants also sees those that it inherits from above. */
 export const listGrants: Handler<"ListGrants"> = async (call, request) => {
   const { group, clock } = call.deps;
   const records = recordsIn(group.view);
   const name = request.holder && holderName(call, request.holder);
+  const wanted = name && new Set(holdersNamed(records, name).map(({ id }) => id));
   const prefix = parsePrefix(request.prefix ?? "*");
+  const secret = secretPrefix(request.prefix ?? "");
   const ownIds = holderIdsOf(records, call.caller.principal);
   const visibleIn = ({ holder, grants }: HolderGrants, id: string): readonly Grant[] => {
     // The record of a deleted holder stays until the next sweep.
-    if ((name ?? holder) !== holder || holderNamed(records, holder)?.id !== id) return [];
-    return grants
-      .filter((grant) => isInForce(grant, clock.now()) && overlaps(grant.prefix, prefix))
-      .filter(
-        (grant) =>
-          ownIds.has(id) ||
-          mayOnFolder(
-            call,
-            "ListGrants",
-            grant.prefix.length > prefix.length ? grant.prefix : prefix,
-          ),
+    if ((wanted && !wanted.has(id)) || holderNamed(records, holder)?.id !== id) return [];
+    return grants.filter((grant) => {
+      const isOnSecret = grant.prefix === secret;
+      return (
+        isInForce(grant, clock.now()) &&
+        (isOnSecret || overlaps(withoutExceptions(grant.prefix), prefix)) &&
+        (ownIds.has(id) || maySeeGrant(call, grant, isOnSecret ? secret : prefix))
       );
+    });
   };
   const grants: GrantView[] = [];
   const tables = allTables.map((each) => each.grants);
@@ -131,24 +187,21 @@ export const listGrants: Handler<"ListGrants"> = async (call, request) => {
     filter: { name, prefix },
     matches: (record, id) => {
       const visible = visibleIn(record, id);
-      grants.push(...visible.map((grant) => grantView(record.holder, grant)));
+      grants.push(...visible.map((grant) => grantView(records, record.holder, grant)));
       return visible.length > 0;
     },
   });
   return { grants, nextToken };
 };
 
-function isInForce({ expiresAt = Infinity }: Grant, now: number): boolean {
-  return expiresAt > now;
-}
-
 type GrantView = NonNullable<ResponseOf<"PutGrant">["grant"]>;
 
-function grantView(holder: string, grant: Grant): GrantView {
+export function grantView(records: RecordReader, name: string, grant: Grant): GrantView {
   return {
-    holder,
+    holder: holderText(records, { name, isByAddress: grant.isByAddress ?? grant.isRequested }),
     level: grant.level,
     prefix: prefixText(grant.prefix),
+    hasExceptions: exceptionsOf(grant.prefix).length > 0 || undefined,
     expiresDate: optionalTime(grant.expiresAt),
     grantedBy: grant.grantedBy,
     createdDate: epochMs(grant.createdAt),

@@ -1,20 +1,26 @@
 // Who may grant, set approval rules, request access and decide. Nobody grants what they could not
 // give themselves: the caller either manages the folder, or may write the holder's policies.
-import { actionsOfLevel } from "../../access/grant-policy.ts";
-import { hasSessionPolicy, personIdsOf } from "../../access/principal.ts";
-import { couldDeny } from "../../access/statement-prefixes.ts";
+import {
+  hasSessionPolicy,
+  personIdsOf,
+  personOf,
+  federatedPersonOf,
+  type Principal,
+} from "../../access/principal.ts";
 import {
   refuseCall,
   type ErrorDetailsByCode,
   type RefusedError,
 } from "../../contract/errors/errors.ts";
 import type { OperationOf, RequestOf } from "../../contract/operations.ts";
-import type { AccessRequest, ApprovalRule } from "../../generated/record-types.ts";
+import type { AccessRequest, ApprovalRule, Grant } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { toChangePolicy, toGrantAll } from "../access/delegation.ts";
 import { contentsOf } from "../all-records.ts";
 import { effectivePolicies } from "../authorization/effective-policies.ts";
 import { holderIdsOf, isAmong, requesterName, rulesFor } from "../authorization/grant-holders.ts";
+import { isNamedBy, personNamed } from "../authorization/persons.ts";
+import { callersNamed } from "../prediction/callers.ts";
 import {
   isMet,
   own,
@@ -28,15 +34,33 @@ import {
   type RequirementTable,
   type Scope,
 } from "../requirements.ts";
-import { entityOfHolder, folderResource, mayOnFolder, parsePrefix } from "./folders.ts";
+import { entityOfHolder, folderResource, holderName, mayOnFolder, parsePrefix } from "./folders.ts";
+import { isCircumvention, isDeniedInside } from "./giver-limits.ts";
 import { findRequest, isByCaller } from "./request-records.ts";
+import { revokedPrefix, targetOf } from "./targets.ts";
 
+/** `prefix` is in its stored form. */
 function onFolder(scope: Scope, prefix: string | undefined): Permission {
-  return own(scope, prefix === undefined ? undefined : folderResource(scope, parsePrefix(prefix)));
+  return own(scope, prefix === undefined ? undefined : folderResource(scope, prefix));
+}
+
+function folderIn({ prefix }: { readonly prefix?: string | undefined }): string | undefined {
+  return prefix === undefined ? undefined : parsePrefix(prefix);
+}
+
+async function targetIn(scope: Scope, request: { readonly prefix?: string | undefined }) {
+  return request.prefix === undefined ? undefined : (await targetOf(scope, request)).prefix;
+}
+
+/** A folder stands for every secret in it, so a Deny of the action on a part of it applies. */
+function requireAllOf(scope: Scope, folder: Parameters<typeof isDeniedInside>[2]): void {
+  const permission = onFolder(scope, folder.prefix);
+  if (!isDeniedInside(scope, permission, folder)) return;
+  throw refuseCall("denied_inside_folder", { action: permission.action });
 }
 
 interface Delegation {
-  readonly prefix?: string | undefined;
+  readonly prefix: string | undefined;
   /** Absent: an approval rule, which can grant to any holder. */
   readonly holder?: string | undefined;
   readonly level?: string | undefined;
@@ -44,10 +68,24 @@ interface Delegation {
   readonly until: number;
 }
 
-function* toDelegate(scope: Scope, delegation: Delegation): Generator<Requirement> {
-  const { prefix, holder } = delegation;
+async function toDelegate(scope: Scope, delegation: Delegation): Promise<Iterable<Requirement>> {
+  const { prefix, holder, level = "list", until } = delegation;
+  const isManager =
+    prefix !== undefined &&
+    manageGrantOf(scope, prefix, until) !== undefined &&
+    !(await isCircumvention(scope, { prefix, level, to: soleCaller(scope, holder) }));
+  return delegating(scope, delegation, isManager ? "manager" : "administrator");
+}
+
+function* delegating(
+  scope: Scope,
+  { prefix, holder }: Delegation,
+  part: "manager" | "administrator",
+): Generator<Requirement> {
   yield onFolder(scope, prefix);
-  if (prefix !== undefined && isManager(scope, parsePrefix(prefix), delegation)) {
+  if (prefix !== undefined) requireAllOf(scope, { prefix });
+  const isOwn = holder !== undefined && isCaller(scope, holderName(scope, holder));
+  if (part === "manager" && !isOwn) {
     yield { grantsAccessTo: holder ?? "*" };
     return;
   }
@@ -56,33 +94,45 @@ function* toDelegate(scope: Scope, delegation: Delegation): Generator<Requiremen
     isEntity
       ? required({ PutPolicy: toChangePolicy }, scope, "PutPolicy", { holder })
       : toGrantAll(scope);
-  if (!isMet(scope, asAdministrator())) throw refuseCall("grant_exceeds_own", {});
+  if (!isMet(scope, asAdministrator())) {
+    throw refuseCall(part === "manager" ? "grant_to_self" : "grant_exceeds_own", {});
+  }
   yield* asAdministrator();
 }
 
-/**
- * Whether the caller has all of the level on the folder, for long enough, by a manage grant. What
- * limits only the caller would not limit those it grants to, so no limit may apply.
- */
-function isManager(
-  { deps: { access }, caller: { principal } }: Scope,
+/** The grant by which the caller manages the folder for long enough, and without a boundary. */
+export function manageGrantOf(
+  { deps: { access }, caller: { principal } }: CallerInState,
   prefix: string,
-  { level = "list", until }: Delegation,
-): boolean {
+  until: number,
+): Grant | undefined {
   const effective = effectivePolicies(principal, access.known, access.clock.now());
-  if (typeof effective === "string" || effective.boundary || hasSessionPolicy(principal)) {
-    return false;
-  }
-  const grants = effective.identity.flatMap((each) => ("grant" in each ? each.grant : []));
-  return (
-    grants.some(
+  if (typeof effective === "string" || effective.boundary) return undefined;
+  return effective.identity
+    .flatMap((each) => ("grant" in each ? each.grant : []))
+    .find(
       (grant) =>
         grant.level === "manage" &&
         !grant.isRequested &&
         prefix.startsWith(grant.prefix) &&
         (grant.expiresAt ?? Infinity) >= until,
-    ) && !actionsOfLevel(level).some((action) => couldDeny(effective.identity, action, prefix))
-  );
+    );
+}
+
+/** Whether the holder is the caller itself, and not a group or a role that it shares. */
+function isCaller({ records, caller: { principal } }: Scope, holder: string): boolean {
+  const person = personNamed(records, holder);
+  if (person !== undefined) return isNamedBy(person, federatedPersonOf(principal));
+  const [first = personOf(principal)] = personIdsOf(principal);
+  return holder === first;
+}
+
+/** Undefined if several callers stand behind the holder, whose limits may differ. */
+function soleCaller(call: CallerInState, holder: string | undefined): Principal | undefined {
+  if (holder === undefined || !/^(?:user|[^:/]+:person)\//.test(holder)) return undefined;
+  const person = personNamed(call.deps.access.known.records, holder);
+  const [only, other] = person && !person.grantee ? [] : callersNamed(call.deps, holder);
+  return other === undefined ? only : undefined;
 }
 
 function denied(cause: ErrorDetailsByCode["access_request_denied"]["cause"]): RefusedError {
@@ -97,6 +147,7 @@ function requirePerson({ caller: { principal } }: CallerInState): void {
   }
 }
 
+/** `prefix` is in its stored form. */
 type Wanted = Pick<RequestOf<"RequestAccess">, "level" | "prefix" | "breakGlass">;
 
 /** The rule under which the caller may make the request. Throws `access_request_denied`. */
@@ -105,7 +156,7 @@ export function ruleFor(
   { level, prefix, breakGlass }: Wanted,
 ): ApprovalRule {
   const ids = holderIdsOf(records, caller.principal);
-  const rule = rulesFor(records, parsePrefix(prefix), level).rules.find((each) =>
+  const rule = rulesFor(records, prefix, level).rules.find((each) =>
     isAmong(breakGlass === true ? each.breakGlass : each.requesters, ids),
   );
   if (rule === undefined) throw denied(breakGlass === true ? "no_break_glass" : "no_rule");
@@ -176,33 +227,66 @@ function* toDecide(scope: Scope, id: string | undefined): Generator<Permission, 
   return request;
 }
 
+/** Whether a Deny or a boundary keeps the caller from approving the request. */
+async function isBeyond(scope: Scope, { prefix, level, holder }: AccessRequest): Promise<boolean> {
+  return isCircumvention(scope, { prefix, level, to: soleCaller(scope, holder?.name) });
+}
+
+/** As if the caller had not approved yet. */
+export async function toApprove(
+  scope: Scope,
+  { id }: PartialRequest<"ApproveAccessRequest">,
+): Promise<Iterable<Requirement>> {
+  const found = id === undefined ? undefined : findRequest(scope.records, id);
+  const isLimited = found && partyOf(scope)(found) === "approver" && (await isBeyond(scope, found));
+  return (function* () {
+    const request = yield* toDecide(scope, id);
+    requireAllOf(scope, request);
+    if (isLimited) throw denied("limited");
+    yield { grantsAccessTo: request.holder?.name ?? "" };
+  })();
+}
+
 /** The handler returns only what the caller may see. */
-function toListOwn(scope: Scope, { prefix }: PartialRequest<"ListGrants">): readonly Permission[] {
-  return [unlessDenied(onFolder(scope, prefix))];
+function toListOwn(scope: Scope, request: PartialRequest<"ListGrants">): readonly Permission[] {
+  return [unlessDenied(onFolder(scope, folderIn(request)))];
 }
 
 export const grantRequirements: RequirementTable<OperationOf<"Grants">, PendingRequirements> = {
-  PutGrant: (scope, { durationSeconds = Infinity, ...grant }) =>
-    toDelegate(scope, { ...grant, until: scope.deps.clock.now() + durationSeconds * 1_000 }),
+  PutGrant: async (scope, request) => {
+    const { holder, level, durationSeconds = Infinity } = request;
+    const until = scope.deps.clock.now() + durationSeconds * 1_000;
+    return toDelegate(scope, { prefix: await targetIn(scope, request), holder, level, until });
+  },
   // A grant only allows, so revoking one gives nobody anything.
-  DeleteGrant: (scope, { prefix }) => [onFolder(scope, prefix)],
+  DeleteGrant: (scope, { holder, prefix }) => [
+    onFolder(scope, prefix && revokedPrefix(scope, scope.records, { holder, prefix })),
+  ],
   ListGrants: toListOwn,
-  PutApprovalRule: (scope, { prefix, level }) =>
-    toDelegate(scope, { prefix, level, until: Infinity }),
+  PutApprovalRule: (scope, request) =>
+    toDelegate(scope, { prefix: folderIn(request), level: request.level, until: Infinity }),
   // The rules of the enclosing folder then apply.
-  DeleteApprovalRule: (scope, { prefix }) =>
-    toDelegate(scope, { prefix, level: "manage", until: Infinity }),
+  DeleteApprovalRule: (scope, request) =>
+    toDelegate(scope, { prefix: folderIn(request), level: "manage", until: Infinity }),
   ListApprovalRules: toListOwn,
-  RequestAccess: (scope, { level = "list", prefix, breakGlass }) =>
-    prefix === undefined
-      ? toRequestAny(scope, { breakGlass })
-      : toRequestIf(scope, prefix, () => ruleFor(scope, { level, prefix, breakGlass })),
+  RequestAccess: async (scope, request) => {
+    const { level = "list", breakGlass } = request;
+    const prefix = await targetIn(scope, request);
+    if (prefix === undefined) return toRequestAny(scope, { breakGlass });
+    return toRequestIf(scope, prefix, () => {
+      ruleFor(scope, { level, prefix, breakGlass });
+      requireAllOf(scope, { prefix, level });
+    });
+  },
   ListAccessRequests: (scope) => toListOwn(scope, {}),
   DescribeAccessRequest: (scope, { id }) => onRequest(scope, id, "ListAccessRequests"),
-  *ApproveAccessRequest(scope, { id }) {
-    const { approvals, holder } = yield* toDecide(scope, id);
-    if (approvals.some((step) => isByCaller(scope, step))) throw denied("twice");
-    yield { grantsAccessTo: holder?.name ?? "" };
+  ApproveAccessRequest: async (scope, request) => {
+    const requirements = await toApprove(scope, request);
+    return (function* () {
+      yield* requirements;
+      const { approvals = [] } = findRequest(scope.records, request.id ?? "") ?? {};
+      if (approvals.some((step) => isByCaller(scope, step))) throw denied("twice");
+    })();
   },
   RejectAccessRequest: (scope, { id }) => toDecide(scope, id),
   EndAccessRequest: (scope, { id }) => onRequest(scope, id, "DeleteGrant"),

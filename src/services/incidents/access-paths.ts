@@ -4,16 +4,22 @@ import type { CallName } from "../../contract/operations.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
 import { maxChainLength } from "../access/manage-sessions.ts";
 import { checksToDescribe } from "../authorization/resource.ts";
+import { requirementsOf } from "../dispatch/requirements.ts";
 import type { OperationCall } from "../operation-call.ts";
+import { allowSources } from "../prediction/allow-sources.ts";
+import { asSession } from "../prediction/callers.ts";
+import { predicting, type Step } from "../prediction/predict.ts";
 import { isMet } from "../requirements.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import { asSession, predicting, requirementsOf, statementNames, type Step } from "./prediction.ts";
 
 export interface AccessPath {
   readonly through: readonly string[];
   readonly reasons: readonly string[];
   readonly conditions: readonly string[];
 }
+
+/** A caller's name, which is unique, and how to find its paths. */
+export type Candidate = readonly [string, (paths: AccessPaths) => Promise<readonly AccessPath[]>];
 
 export interface WantedCall {
   readonly operation: CallName;
@@ -26,6 +32,7 @@ export class AccessPaths {
   readonly #slices: WorkSlices;
   /** The best path from a session of each role that has one. It starts with that role. */
   #roles = new Map<string, AccessPath>();
+  #namedSessions: readonly (readonly [role: string, name: string])[] = [];
 
   constructor(call: OperationCall, wanted: WantedCall) {
     this.#call = call;
@@ -33,13 +40,19 @@ export class AccessPaths {
     this.#slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
   }
 
+  /** A session of the role, and one for each name that policies give its sessions. */
+  sessionsOf(role: PrincipalRecord): readonly Principal[] {
+    const names = this.#namedSessions
+      .filter(([each]) => each === role.name)
+      .map(([, name]) => name);
+    return [undefined, ...new Set(names)].map((name) => asSession(this.#call.deps, role, name));
+  }
+
   /** `policies` may name sessions. A caller chooses its session's name, so those are tried too. */
   async followRoles(roles: readonly PrincipalRecord[], policies: string): Promise<void> {
-    const named = [...policies.matchAll(/:assumed-role\/([^/"]+)\/([^"]+)/g)];
-    const sessions = roles.flatMap((role) => {
-      const names = named.filter(([, each]) => each === role.name).map(([, , name]) => name);
-      return [undefined, ...new Set(names)].map((name) => asSession(this.#call.deps, role, name));
-    });
+    const named = policies.matchAll(/:assumed-role\/([^/"]+)\/([^"]+)/g);
+    this.#namedSessions = Array.from(named, ([, role = "", name = ""]) => [role, name]);
+    const sessions = roles.flatMap((role) => this.sessionsOf(role));
     for (let length = 0, isGrowing = true; isGrowing && length < maxChainLength; length += 1) {
       const next = new Map(this.#roles);
       for (const session of sessions) await this.#extend(next, session);
@@ -65,15 +78,20 @@ export class AccessPaths {
     return paths;
   }
 
+  /** For one of `sessionsOf`. */
+  async ofSession(session: Principal): Promise<readonly AccessPath[]> {
+    const { name = "-" } = session.session ?? {};
+    const named = name === "-" ? [] : [`if the session is named ${name}`];
+    const paths = await this.of(session);
+    return paths.map((path) => ({ ...path, conditions: [...path.conditions, ...named] }));
+  }
+
   async #extend(paths: Map<string, AccessPath>, session: Principal): Promise<void> {
     const role = recordIdOf(session.arn);
     if (paths.get(role)?.conditions.length === 0) return;
-    const { name = "-" } = session.session ?? {};
-    for (const path of await this.of(session)) {
-      const conditions = [...path.conditions];
-      if (name !== "-") conditions.push(`if the session is named ${name}`);
-      if (conditions.length >= (paths.get(role)?.conditions.length ?? Infinity)) continue;
-      paths.set(role, { ...path, conditions, through: [role, ...path.through] });
+    for (const path of await this.ofSession(session)) {
+      if (path.conditions.length >= (paths.get(role)?.conditions.length ?? Infinity)) continue;
+      paths.set(role, { ...path, through: [role, ...path.through] });
     }
   }
 
@@ -86,10 +104,10 @@ export class AccessPaths {
       return isMet(call, await requirementsOf(call, wanted.operation, wanted.request));
     };
     if (!(await isAllowed("caller"))) return undefined;
-    const names = statementNames(deps, principal);
+    const sources = allowSources(deps, principal);
     const reasons = (steps[0]?.applying ?? []).flatMap(({ source, policy, place, statement }) => {
       if (source === "resource") return [`${policy}, statement ${place + 1}`];
-      return names.filter(([each]) => each === statement).map(([, name]) => name);
+      return sources.filter((each) => each.statement === statement).map(({ name }) => name);
     });
     const isCertain = await isAllowed("policy");
     const conditions = isCertain ? [] : steps.flatMap((step) => this.#conditionsOf(step));

@@ -1,6 +1,6 @@
 // Offboard and Reinstate. Offboarding only revokes, so it is safe to repeat, and a region that is
 // cut off from the source of its identities may do it too.
-import { prefixText } from "../../access/grant-policy.ts";
+import { prefixText } from "../../access/grant-scope.ts";
 import { foldedAddress, personId } from "../../access/principal.ts";
 import type { AccessRequest } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
@@ -13,16 +13,18 @@ import {
   recordRevocations,
   setPersonState,
 } from "../access/revocations.ts";
+import { nobodyNamed } from "../access/unmatched-names.ts";
 import { allOf, contentsOf } from "../all-records.ts";
-import { holderNamed } from "../authorization/grant-holders.ts";
+import { holdersNamed } from "../authorization/grant-holders.ts";
+import { personRevocation } from "../authorization/known-principals.ts";
+import { personHolder, shownPerson, type NamedPerson } from "../authorization/persons.ts";
 import { changeRecords, PlannedRecords } from "../change-records.ts";
 import { revokeJoinToken, tokensCreatedBy } from "../cluster/join-tokens.ts";
 import { needPrincipal } from "../entity-names.ts";
 import { allTables, closeRequest, stateOf, stepOf } from "../grants/request-records.ts";
 import type { AuthorizedCall, Handler } from "../operation-call.ts";
-import { decodePrincipal } from "../principal-codec.ts";
 import { decidesHere, resetIdentityCursor } from "../regions/identity-home.ts";
-import { isMet, own } from "../requirements.ts";
+import { leftBehind } from "./left-behind.ts";
 import { allRegions, isBehind, parseWho, type Who } from "./who.ts";
 
 type Holdings = readonly { readonly kind: string; readonly name: string }[];
@@ -38,7 +40,7 @@ const { accessKey, accessToken, identityProvider, principal: principals } = reco
 const [shared, regional] = allTables;
 
 export const offboard: Handler<"Offboard"> = async (call, request) => {
-  const { group, identity, access, clock } = call.deps;
+  const { group, identity, clock } = call.deps;
   const { dryRun = false, withoutSource = false } = request;
   const who = parseWho(call, request.who);
   if (!dryRun) requireOther(call, who);
@@ -57,14 +59,12 @@ export const offboard: Handler<"Offboard"> = async (call, request) => {
   const tokens = await tokensCreatedBy(call.deps, (creator) => isBehind(who, creator));
   for (const tokenId of dryRun ? [] : tokens) await revokeJoinToken(call, { tokenId });
   const { leases, isStuck } = await revokeLeases(leaver, { dryRun });
-  const holders = new Set(leaver.requests.map(({ holder }) => holder?.name ?? ""));
   return {
     revoked: [...revoked, ...named("join token", tokens), ...named("lease", leases)],
     hasStuckLeases: isStuck,
-    ...(await webhooksOf(leaver)),
+    ...(await leftBehind(call, who)),
     isPending: !dryRun && revokeShared(new PlannedRecords(group.view), leaver).length > 0,
-    isKnown: access.known.principal(who.holder) !== undefined || holders.size > 0,
-    aliases: [...holders].filter((name) => name.startsWith(`${who.entity.name}:`)),
+    ...(await identitiesOf(leaver)),
     regions: await allRegions(call),
   };
 };
@@ -76,11 +76,45 @@ export const reinstate: Handler<"Reinstate"> = async (call, request) => {
       records.put(principals, holder, { ...needPrincipal(records, holder), disabled: false });
       return;
     }
-    const changed = idsOf(person).filter((id) => setPersonState(records, id, "enabled", now));
-    if (changed.length === 0) throw invalid("who", "be a name under which a person was offboarded");
+    const { issuer, name } = person;
+    const subject = onlySubject(person);
+    const own = parseWho(call, personHolder(person.provider, subject)).person?.names ?? [];
+    const ids = idsOf({ issuer, names: new Set([foldedAddress(name), ...own]) });
+    const wasOffboarded = (id: string): boolean =>
+      records.get(recordTables.revocation, personRevocation(id, "person-disabled").id) !==
+      undefined;
+    if (!ids.some(wasOffboarded)) {
+      throw invalid("who", "be a name under which a person was offboarded");
+    }
+    for (const id of ids) setPersonState(records, id, "enabled", now);
   });
   return {};
 };
+
+/** Throws `validation_failed`. */
+function onlySubject({ name, grantee, persons }: NamedPerson): string {
+  if (grantee === undefined && persons.length > 1) {
+    throw invalid("who", "name one person, and several have claimed this address: give a subject");
+  }
+  return (grantee ?? persons[0])?.subject ?? name;
+}
+
+/** Whom the name has found. A person of release 0.3.0 may be known only from their requests. */
+async function identitiesOf({ call, holder, person, requests }: Leaver) {
+  const { known } = call.deps.access;
+  const holders = requests.map((each) => each.holder?.name ?? "");
+  if (person === undefined) {
+    return { isKnown: known.principal(holder) !== undefined || holders.length > 0 };
+  }
+  const recorded = [...person.names].map((each) => personHolder(person.provider, each));
+  const isKnown = person.persons.length + holders.length > 0;
+  return {
+    isKnown,
+    isRecorded: person.persons.length > 0,
+    aliases: [...new Set([...recorded, ...holders])].filter((each) => each !== holder),
+    unmatched: isKnown ? undefined : await nobodyNamed(call, person),
+  };
+}
 
 async function revokeLeases(leaver: Leaver, options: { readonly dryRun: boolean }) {
   const { deps, caller } = leaver.call;
@@ -100,9 +134,8 @@ function named(kind: string, names: readonly string[]): Holdings {
   return names.map((name) => ({ kind, name }));
 }
 
-function idsOf({ issuer, subject, name }: NonNullable<Who["person"]>): readonly string[] {
-  const spellings = new Set([subject, name].map(foldedAddress));
-  return [...spellings].map((each) => personId({ issuer, subject: each }));
+function idsOf({ issuer, names }: Pick<NamedPerson, "issuer" | "names">): readonly string[] {
+  return [...names].map((subject) => personId({ issuer, subject }));
 }
 
 async function findLeaver(call: AuthorizedCall, who: Who): Promise<Leaver> {
@@ -117,12 +150,15 @@ async function findLeaver(call: AuthorizedCall, who: Who): Promise<Leaver> {
   return { ...who, call, requests, providers };
 }
 
-/** A person's request is held by their subject, which the caller may not know. */
-function isRequestOf(who: Who, { holder, requested }: AccessRequest): boolean {
+/** A request is held by a subject. Only its own record has the address of an unrecorded person. */
+function isRequestOf({ holder: own, person }: Who, { holder, requested }: AccessRequest): boolean {
   const { name = "" } = holder ?? {};
-  if (name === who.holder) return true;
-  if (who.person === undefined || !name.startsWith(`${who.entity.name}:`)) return false;
-  return foldedAddress(requested?.name ?? "") === foldedAddress(who.person.name);
+  if (person === undefined || !name.startsWith(personHolder(person.provider, ""))) {
+    return name === own;
+  }
+  const byAddress = person.persons.length === 0 ? [requested?.name ?? ""] : [];
+  const subject = name.slice(name.indexOf("/") + 1);
+  return [subject, ...byAddress].some((each) => person.names.has(foldedAddress(each)));
 }
 
 function revokeShared(records: PlannedRecords, leaver: Leaver): Holdings {
@@ -132,7 +168,9 @@ function revokeShared(records: PlannedRecords, leaver: Leaver): Holdings {
   const now = call.deps.clock.now();
   const disabled = idsOf(person).filter((id) => setPersonState(records, id, "disabled", now));
   for (const id of disabled) endPersonSessions(records, id, now);
-  return [...named("sign-in and sessions", disabled.length > 0 ? [holder] : []), ...grants];
+  const found = person.persons.map((each) => shownPerson(records, person.provider, each));
+  const names = found.length > 0 ? found : [holder];
+  return [...named("sign-in and sessions", disabled.length > 0 ? names : []), ...grants];
 }
 
 function revokeUser(records: PlannedRecords, { holder, call, providers }: Leaver): Holdings {
@@ -168,19 +206,10 @@ function revokeGrants(
     .flatMap(({ id }) => records.get(tables.requests, id) ?? [])
     .filter((each) => ["pending", "approved"].includes(stateOf(records, each, now)));
   for (const each of open) closeRequest(records, each, { state: "ended", closed: stepOf(call) });
-  const id = holderNamed(records, holder)?.id;
-  const grants = id === undefined ? [] : removeGrants(records, tables.grants, id, () => true);
+  const grants = holdersNamed(records, holder).flatMap(({ id }) =>
+    removeGrants(records, tables.grants, id, () => true),
+  );
   const terms = ({ level, prefix }: Pick<AccessRequest, "level" | "prefix">): string =>
     `${level} ${prefixText(prefix)}`;
   return [...named("access request", open.map(terms)), ...named("grant", grants.map(terms))];
-}
-
-async function webhooksOf(leaver: Leaver): Promise<{ remaining: Holdings; isPartial: boolean }> {
-  const { call } = leaver;
-  const isPartial = !isMet(call, [own({ operation: "ListWebhooks", context: {} })]);
-  const webhooks = isPartial ? [] : await allOf(call.deps.group.view, recordTables.webhook);
-  const names = webhooks
-    .filter(([{ creator }]) => isBehind(leaver, decodePrincipal(creator)))
-    .map(([{ name, origin }]) => `${name} to ${origin}`);
-  return { remaining: named("webhook", names), isPartial };
 }

@@ -1,35 +1,32 @@
 // ListSecretAccess: tries the call as every kind of caller that the region can authenticate.
-import { levelFor, prefixText } from "../../access/grant-policy.ts";
+import { levelFor } from "../../access/grant-policy.ts";
+import { prefixText, secretPrefix } from "../../access/grant-scope.ts";
 import { operations } from "../../contract/operations.ts";
-import type {
-  GrantHolder,
-  IdentityProvider,
-  PrincipalRecord,
-} from "../../generated/record-types.ts";
+import type { GrantHolder, PrincipalRecord } from "../../generated/record-types.ts";
+import { keyIdOf } from "../../secrets/data-keys.ts";
 import { isHolder } from "../../secrets/placement.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { keyRefsOf } from "../../secrets/versions.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { accessRequirements } from "../access/requirements.ts";
 import { invalid } from "../access/provider-check.ts";
-import { isDefaultBinding } from "../access/sign-on-clients.ts";
 import { allOf } from "../all-records.ts";
-import { holderNamed, providerOfHolder, rulesFor } from "../authorization/grant-holders.ts";
-import { webIdentityOf } from "../authorization/outside-identity.ts";
+import { byAddress, holderNamed, rulesFor } from "../authorization/grant-holders.ts";
+import { personNamed } from "../authorization/persons.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { operationOf, simulatedRequest } from "../dispatch/simulated-request.ts";
 import { entityId } from "../entity-names.ts";
 import { mayOnFolder } from "../grants/folders.ts";
-import { allTables } from "../grants/request-records.ts";
+import { manageGrantOf } from "../grants/requirements.ts";
+import { chosenKey } from "../keys/key-use.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
-import { isMet, required } from "../requirements.ts";
+import { asItself } from "../prediction/callers.ts";
+import { isMet, own, required, unlessDenied, type Requirement } from "../requirements.ts";
 import { findSecret } from "../secrets/find-secret.ts";
-import { AccessPaths, type AccessPath } from "./access-paths.ts";
-import { asItself, asSession, asSignedOn } from "./prediction.ts";
-import { allRegions, parseWho } from "./who.ts";
-import { personForm } from "../access/incident-requirements.ts";
-
-/** A caller's name, which is unique, and how to find its paths. */
-type Candidate = readonly [string, (paths: AccessPaths) => Promise<readonly AccessPath[]>];
+import { AccessPaths, type AccessPath, type Candidate } from "./access-paths.ts";
+import { outsiders } from "./outside-callers.ts";
+import { allRegions } from "./who.ts";
 
 const maxPage = { entries: 1_000, ms: 1_000 };
 
@@ -42,14 +39,15 @@ export const listSecretAccess: Handler<"ListSecretAccess"> = async (call, reques
   const listing = { operation: "ListSecretAccess", query: [secret.arn, action] } as const;
   const after = (openPosition(call, listing, request.nextToken) ?? "") as string;
   const all = (await allOf(view, recordTables.principal)).map(([each]) => each);
-  const principals = all.filter((each) => mayTest(call, each));
+  const sight = sightOf(call, secret.name, all);
+  const principals = all.filter(sight.sees);
   const wanted = simulatedRequest(deps, operation, { action, resource: secret.name });
   const paths = new AccessPaths(call, { operation, request: wanted.request });
   const roles = principals.filter(({ trustPolicy }) => trustPolicy !== undefined);
-  const policies = [view.resourcePolicy(secret.name), ...roles.map((each) => each.trustPolicy)];
+  const policies = [...policiesOf(call, secret), ...roles.map((each) => each.trustPolicy)];
   await paths.followRoles(roles, policies.join());
 
-  const seesHolders = maySeeHolders(call, secret.name);
+  const { seesHolders } = sight;
   const left = principals
     .map((each): Candidate => [entityId(each), () => paths.of(asItself(deps, each))])
     .concat(seesHolders ? await outsiders(deps, principals) : [])
@@ -59,7 +57,8 @@ export const listSecretAccess: Handler<"ListSecretAccess"> = async (call, reques
   const endMs = deps.clock.monotonicMs() + maxPage.ms;
   let nextToken: string | undefined;
   for (const [principal, find] of left) {
-    entries.push(...distinct(await find(paths)).map((path) => ({ principal, ...path })));
+    const found = distinct((await find(paths)).map(sight.shown));
+    entries.push(...found.map((path) => ({ principal, ...path })));
     if (entries.length < maxPage.entries && deps.clock.monotonicMs() < endMs) continue;
     nextToken = sealPosition(call, listing, principal);
     break;
@@ -75,81 +74,48 @@ function secretOperation(action = "GetSecretValue") {
   throw invalid("action", "be an action on one secret, such as secretsmanager:PutSecretValue");
 }
 
-function mayTest(call: OperationCall, record: PrincipalRecord): boolean {
-  const principal = entityId(record);
-  return isMet(call, required(accessRequirements, call, "TestAccess", { principal }));
+function toTest(call: OperationCall, record: PrincipalRecord): readonly Requirement[] {
+  return [...required(accessRequirements, call, "TestAccess", { principal: entityId(record) })];
 }
 
-function maySeeHolders(call: OperationCall, name: string): boolean {
-  return (
-    isMet(call, required(accessRequirements, call, "ListIdentityProviders", {})) &&
-    mayOnFolder(call, "ListGrants", name) &&
-    mayOnFolder(call, "ListApprovalRules", name)
-  );
+function policiesOf(call: OperationCall, secret: SecretRecord): readonly (string | undefined)[] {
+  const keys = [secret.kmsKeyId, ...keyRefsOf(secret.versions).map(keyIdOf)];
+  const ofKeys = keys.map((each) => chosenKey(call, each)?.policy);
+  return [call.deps.group.view.resourcePolicy(secret.name), ...ofKeys];
+}
+
+/** The secret's manager sees everyone whom no Deny hides from it, but not their policies. */
+function sightOf(call: OperationCall, name: string, all: readonly PrincipalRecord[]) {
+  const prefix = secretPrefix(name);
+  const isManager = manageGrantOf(call, prefix, 0) !== undefined;
+  const may = (needed: readonly Requirement[]): boolean =>
+    isMet(
+      call,
+      isManager ? needed.map((each) => ("action" in each ? unlessDenied(each) : each)) : needed,
+    );
+  const toSeeProviders = own({ operation: "ListIdentityProviders", context: {} });
+  const isRedacted =
+    isManager && !isMet(call, [toSeeProviders, ...all.flatMap((each) => toTest(call, each))]);
+  return {
+    sees: (record: PrincipalRecord) => may(toTest(call, record)),
+    seesHolders:
+      may([toSeeProviders]) &&
+      mayOnFolder(call, "ListGrants", prefix) &&
+      mayOnFolder(call, "ListApprovalRules", prefix),
+    shown: (path: AccessPath) => (isRedacted ? redacted(path) : path),
+  };
+}
+
+function redacted({ through, reasons, conditions }: AccessPath): AccessPath {
+  return {
+    through,
+    reasons: [...new Set(reasons.map((each) => (each.startsWith("policy ") ? "a policy" : each)))],
+    conditions: conditions.length === 0 ? [] : ["under a condition"],
+  };
 }
 
 function distinct(paths: readonly AccessPath[]): readonly AccessPath[] {
   return [...new Map(paths.map((path) => [JSON.stringify(path), path])).values()];
-}
-
-async function outsiders(
-  deps: ServiceDeps,
-  principals: readonly PrincipalRecord[],
-): Promise<readonly Candidate[]> {
-  const { view } = deps.group;
-  const holders = new Set<string>();
-  for (const { grants } of allTables) {
-    for (const [{ holder }] of await allOf(view, grants)) holders.add(holder);
-  }
-  const byId = new Map(principals.map((each) => [each.uniqueId, each]));
-  return (await allOf(view, recordTables.identityProvider)).flatMap(([provider]) => {
-    const own = [...holders].filter((name) => providerOfHolder(name) === provider.name);
-    return federated(deps, provider, own, byId);
-  });
-}
-
-/** The holders of a provider's tokens, its bindings, and its persons and groups with grants. */
-function federated(
-  deps: ServiceDeps,
-  provider: IdentityProvider,
-  holders: readonly string[],
-  principals: ReadonlyMap<string, PrincipalRecord>,
-): readonly Candidate[] {
-  const bindings = provider.identities.flatMap((binding) => {
-    const record = principals.get(binding.uniqueId);
-    return record?.disabled === false ? [{ binding, record }] : [];
-  });
-  const bound: Candidate[1] = async (paths) => {
-    const token = { provider, claims: new Map(), expiresAt: deps.clock.now() };
-    const found = [...(await paths.of(webIdentityOf(token, deps.identity.account)))];
-    for (const { binding, record } of bindings) {
-      const claims = binding.claims.map(({ key, value }) => `${key} is ${value}`).join(" and ");
-      const condition = `if ${claims || "a grant or an approval rule names the person"}`;
-      const sessions = record.kind === "role" ? await paths.of(asSession(deps, record)) : [];
-      for (const path of [...(await paths.of(asItself(deps, record))), ...sessions]) {
-        const through = [entityId(record), ...path.through];
-        found.push({ ...path, through, conditions: [condition, ...path.conditions] });
-      }
-    }
-    return found;
-  };
-  const usualFirst = bindings.toSorted(
-    (one, other) => Number(isDefaultBinding(other.binding)) - Number(isDefaultBinding(one.binding)),
-  );
-  const records = new Set(usualFirst.map(({ record }) => record));
-  const granted = async (holder: string, paths: AccessPaths): Promise<readonly AccessPath[]> => {
-    const name = holder.slice(provider.name.length + 1);
-    for (const record of records) {
-      const direct = await paths.direct(asSignedOn(deps, record, provider, name));
-      const reasons = direct?.reasons.filter((each) => each.endsWith(` to ${holder}`)) ?? [];
-      if (direct !== undefined && reasons.length > 0) return [{ ...direct, reasons }];
-    }
-    return [];
-  };
-  return [
-    [`provider/${provider.name}`, bound],
-    ...holders.map((holder): Candidate => [holder, (paths) => granted(holder, paths)]),
-  ];
 }
 
 /** These holders can give themselves a grant without an approval. */
@@ -164,14 +130,14 @@ function breakGlass(
   const { prefix, rules } = rulesFor(known.records, name, level);
   const isActive = (holder: GrantHolder): boolean => {
     if (holderNamed(known.records, holder.name)?.id !== holder.id) return holder.id === "*";
-    const { person } = personForm.test(holder.name) ? parseWho({ deps }, holder.name) : {};
+    const person = personNamed(known.records, holder.name);
     return !(person
-      ? known.isPersonDisabled(person)
+      ? known.isPersonDisabled(person.grantee ?? { issuer: person.issuer, subject: person.name })
       : known.principal(holder.name)?.record.disabled);
   };
   return rules.flatMap((rule) =>
     rule.breakGlass.filter(isActive).map((holder) => ({
-      principal: holder.name,
+      principal: byAddress(known.records, holder.name),
       through: [],
       reasons: [`approval rule ${rule.level} ${prefixText(prefix)}`],
       conditions: ["if they break the glass"],

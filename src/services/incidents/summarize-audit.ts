@@ -8,14 +8,15 @@ import { allOf } from "../all-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { memberIds, memberWaitMs, missingNode, queryMember } from "../reports/member-queries.ts";
-import { allRegions, parseWho } from "./who.ts";
+import { activityFilterOf, allRegions, parseWho } from "./who.ts";
 
 type Position = readonly (readonly [NodeId, TrailCursor?])[];
 type Missing = NonNullable<ResponseOf<"SummarizeAudit">["missingRecords"]>;
 
 export const summarizeAudit: Handler<"SummarizeAudit"> = async (call, request) => {
   const { who, secretName, view = "reads", since = 0, nextToken } = request;
-  const { principal, person } = who === undefined ? {} : parseWho(call, who);
+  const { principal, person } =
+    who === undefined ? {} : activityFilterOf(call, parseWho(call, who));
   const filter = { view, secretName, principal, person, since: new Date(since).toISOString() };
   const listing = { operation: "SummarizeAudit", query: filter } as const;
   const members: readonly string[] = memberIds(call);

@@ -2,23 +2,26 @@
 // the statement for a call's own action, but a call may also need a key or a second action.
 import type { PolicyStatement } from "../../access/policy-document.ts";
 import type { Principal } from "../../access/principal.ts";
+import { allowedPrefixes } from "../../access/statement-prefixes.ts";
+import { unmintedArn } from "../../base/arn.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
-import { callNames, type RequestOf } from "../../contract/operations.ts";
-import { isDefaultBinding } from "../access/sign-on-clients.ts";
+import {
+  callNames,
+  listPermitted,
+  policyAction,
+  type RequestOf,
+} from "../../contract/operations.ts";
+import { effectivePolicies } from "../authorization/effective-policies.ts";
 import { checksToDescribe } from "../authorization/resource.ts";
+import { requirementsOf } from "../dispatch/requirements.ts";
 import { simulatedRequest } from "../dispatch/simulated-request.ts";
 import { notFound } from "../entity-names.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
+import { allowSources } from "../prediction/allow-sources.ts";
+import { asSession, callersNamed } from "../prediction/callers.ts";
+import { predicting } from "../prediction/predict.ts";
 import { isMet, type CallerInState, type Permission } from "../requirements.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import {
-  asItself,
-  asSession,
-  asSignedOn,
-  predicting,
-  requirementsOf,
-  statementNames,
-} from "./prediction.ts";
 import { parseWho } from "./who.ts";
 
 type TracedCall = NonNullable<RequestOf<"TracePermissions">["calls"]>[number];
@@ -37,15 +40,29 @@ export const tracePermissions: Handler<"TracePermissions"> = async (call, { who,
     const needed = await permissionsOf(replay, each);
     for (const permission of needed) isMet(replay, [permission]);
     permissions.push(...visibleOf(call, needed));
+    if (needed.some(({ action }) => action === listPermitted)) {
+      permissions.push(...toSeeOwn(replay));
+    }
   }
-  const names = statementNames(deps, principal);
-  const usedNames = new Set(names.filter(([each]) => used.has(each)).map(([, name]) => name));
-  const distinct = [...new Set(names.map(([, name]) => name))];
+  const sources = allowSources(deps, principal);
+  const usedNames = new Set(
+    sources.filter((each) => used.has(each.statement)).map(({ name }) => name),
+  );
+  const distinct = [...new Set(sources.map(({ name }) => name))];
   return {
     permissions,
     statements: distinct.map((name) => ({ name, isUsed: usedNames.has(name) })),
   };
 };
+
+/** A list of one's own has only the secrets that one may describe. */
+function toSeeOwn({ deps, caller }: CallerInState) {
+  const action = policyAction("DescribeSecret");
+  const effective = effectivePolicies(caller.principal, deps.access.known, deps.clock.now());
+  const prefixes = typeof effective === "string" ? [] : allowedPrefixes(effective.identity, action);
+  const arnOf = (prefix: string) => unmintedArn(deps.identity, prefix).replace(/-\?+$/, "*");
+  return prefixes.map((prefix) => ({ action, resource: arnOf(prefix) }));
+}
 
 /** The further permissions would reveal that the first one's resource exists, and its key. */
 function visibleOf(call: OperationCall, needed: readonly Permission[]) {
@@ -63,15 +80,11 @@ function mayDescribe(call: OperationCall, { resource }: Permission): boolean {
 }
 
 function principalOf({ deps }: OperationCall, text: string): Principal {
-  const { known } = deps.access;
-  const { entity, holder, person } = parseWho({ deps }, text);
-  const provider = person && known.identityProvider(entity.name);
-  const binding =
-    provider && (provider.identities.find(isDefaultBinding) ?? provider.identities[0]);
-  const record = known.principal(binding?.principal ?? holder)?.record;
-  if (record === undefined) throw notFound(entity.kind, entity.name);
-  if (provider) return asSignedOn(deps, record, provider, holder.slice(entity.name.length + 1));
-  return (record.kind === "role" ? asSession : asItself)(deps, record);
+  const { entity, holder } = parseWho({ deps }, text);
+  const role = entity.kind === "role" ? deps.access.known.principal(holder)?.record : undefined;
+  const [principal] = role ? [asSession(deps, role)] : callersNamed(deps, holder);
+  if (principal === undefined) throw notFound(entity.kind, entity.name);
+  return principal;
 }
 
 /** A call that today's state rejects yields what it required up to that point. */

@@ -1,49 +1,59 @@
 // The user, role or federated person that a question is about.
-import {
-  federatedPersonOf,
-  foldedAddress,
-  recordIdOf,
-  signOnName,
-  type Principal,
-} from "../../access/principal.ts";
+import { federatedPersonOf, recordIdOf, type Principal } from "../../access/principal.ts";
 import type { ActivityFilter } from "../../audit/activity.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { entityOfWho, personForm } from "../access/incident-requirements.ts";
+import { entityOfWho } from "../access/incident-requirements.ts";
 import { allOf } from "../all-records.ts";
-import { issuerOf } from "../authorization/outside-identity.ts";
+import {
+  addressOf,
+  isNamedBy,
+  personHolder,
+  personNamed,
+  type NamedPerson,
+} from "../authorization/persons.ts";
 import { entityId, notFound, type EntityName } from "../entity-names.ts";
 import type { CallerInState } from "../requirements.ts";
 
 type Deps = Pick<CallerInState, "deps">;
 
-export interface Who extends Pick<ActivityFilter, "principal" | "person"> {
+export interface Who {
   /** As a grant names its holder. */
   readonly holder: string;
   readonly entity: EntityName;
+  /** Absent for a user or a role. */
+  readonly person?: NamedPerson | undefined;
 }
 
 /** A user or role may have been deleted. Throws `entity_not_found` for an unknown provider. */
 export function parseWho(call: Deps, text: string): Who {
   const entity = entityOfWho(call, text);
-  const subject = personForm.exec(text)?.[2];
-  if (subject === undefined) {
-    return { entity, holder: entityId(entity), principal: entityId(entity) };
-  }
-  const provider = call.deps.access.known.identityProvider(entity.name);
-  if (provider === undefined) throw notFound("provider", entity.name);
-  const person = { issuer: issuerOf(provider), subject, name: signOnName(subject) };
-  return { entity, person, holder: `${entity.name}:person/${foldedAddress(subject)}` };
+  if (entity.kind !== "provider") return { entity, holder: entityId(entity) };
+  const person = personNamed(call.deps.access.known.records, text);
+  if (person === undefined) throw notFound("provider", entity.name);
+  return { entity, person, holder: personHolder(person.provider, person.name) };
+}
+
+/** Selects the audit records of the first person whom the name finds. */
+export function activityFilterOf(
+  { deps }: Deps,
+  { holder, person }: Who,
+): Pick<ActivityFilter, "principal" | "person"> {
+  if (person === undefined) return { principal: holder };
+  const {
+    issuer,
+    name,
+    persons: [first],
+  } = person;
+  const subject = first?.subject ?? name;
+  const address = first && addressOf(deps.access.known.records, first);
+  return { person: { issuer, subject, name: address ?? name } };
 }
 
 /** Whether `who` is the principal, or began its chain of sessions. */
-export function isBehind({ principal: id, person }: Who, principal: Principal): boolean {
-  if (person === undefined) {
-    const starters = principal.session?.begunBy ?? [];
-    return recordIdOf(principal.arn) === id || starters.some((each) => each.id === id);
-  }
-  const { issuer, subject = "", name = "" } = federatedPersonOf(principal) ?? {};
-  const isSame = (one: string, other: string) => foldedAddress(one) === foldedAddress(other);
-  return issuer === person.issuer && (isSame(subject, person.subject) || isSame(name, person.name));
+export function isBehind({ holder, person }: Who, principal: Principal): boolean {
+  if (person !== undefined) return isNamedBy(person, federatedPersonOf(principal));
+  const starters = principal.session?.begunBy ?? [];
+  return recordIdOf(principal.arn) === holder || starters.some((each) => each.id === holder);
 }
 
 /** This region, and then those that are linked with it. */

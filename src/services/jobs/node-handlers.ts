@@ -1,7 +1,8 @@
-// The leader's handlers for what nodes report: reads, credential use, usage and audit heads.
+// Takes what nodes report to the leader: reads, credential use, sign-ins, usage and audit heads.
 import { storedSecretArn } from "../../base/arn.ts";
 import { dayMs } from "../../secrets/limits.ts";
 import { noteCredentialUses } from "../access/manage-credentials.ts";
+import { notePeople } from "../people/note-people.ts";
 import { noteUsage } from "../usage/handlers.ts";
 import { auditHeadHandlers } from "./audit-heads.ts";
 import { propose, type Handler, type Handlers } from "../operation-call.ts";
@@ -24,6 +25,7 @@ const noteAccesses: Handler<"NoteAccesses"> = async (call, request) => {
 export const nodeHandlers: Handlers = {
   NoteAccesses: noteAccesses,
   NoteCredentialUses: noteCredentialUses,
+  NotePeople: notePeople,
   NoteUsage: noteUsage,
   ...auditHeadHandlers,
 };

@@ -85,6 +85,10 @@ function startUsageJobs(deps: NodeJobsDeps): readonly NodeJobs[] {
   return [
     report("access-dates", "NoteAccesses", accessNotes),
     report("credential-uses", "NoteCredentialUses", access.uses),
+    report("sign-ins", "NotePeople", {
+      batch: () => (supports(group.view, "people") ? access.sightings.batch() : undefined),
+      settle: access.sightings.settle.bind(access.sightings),
+    }),
     report("usage", "NoteUsage", {
       batch: () => {
         const batch = callCounts.batch();

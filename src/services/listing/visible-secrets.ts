@@ -1,11 +1,12 @@
 // Which secrets a listing shows. A caller who may list only its own gets those that it may
 // describe, and nothing in a response depends on the others: not a page's length, nor its token.
-import type { AttachedPolicy } from "../../access/decide.ts";
+import { exceptionsOf, overlaps, secretOf } from "../../access/grant-scope.ts";
 import { allowedPrefixes, couldDeny } from "../../access/statement-prefixes.ts";
 import { policyAction } from "../../contract/operations.ts";
+import type { Grant } from "../../generated/record-types.ts";
 import { ruleOrigin } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { effectivePolicies } from "../authorization/effective-policies.ts";
+import { effectivePolicies, type EffectivePolicies } from "../authorization/effective-policies.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
 import type { Resource } from "../authorization/resource.ts";
 import type { OperationCall } from "../operation-call.ts";
@@ -37,7 +38,7 @@ export function ownedBy(call: OperationCall): (secret: SecretRecord) => boolean 
     mayDescribe(call, { named: secret.name, arn: secret.arn, secret });
 }
 
-function policiesOf({ deps: { access }, caller }: OperationCall): readonly AttachedPolicy[] {
+function policiesOf({ deps: { access }, caller }: OperationCall): EffectivePolicies["identity"] {
   const effective = effectivePolicies(caller.principal, access.known, access.clock.now());
   return typeof effective === "string" ? [] : effective.identity;
 }
@@ -54,12 +55,20 @@ export function partialNotice(
 ): { readonly isPartial?: true; readonly requestablePrefix?: string | undefined } {
   const isWhole =
     !isLimited(call) ||
-    allowedPrefixes(policiesOf(call), describe).some((each) => prefix.startsWith(each));
+    allowedPrefixes(
+      policiesOf(call).filter((each) => !("grant" in each && leavesOut(each.grant, prefix))),
+      describe,
+    ).some((each) => prefix.startsWith(each));
   if (isWhole) return {};
   const { records } = call.deps.access.known;
   const wanted = { name: prefix, level: "read" };
   const requestablePrefix = requestableFolder(records, call.caller.principal, wanted);
   return { isPartial: true, requestablePrefix };
+}
+
+function leavesOut({ prefix }: Grant, wanted: string): boolean {
+  const isExcepted = exceptionsOf(prefix).some((each) => overlaps(each, wanted));
+  return isExcepted || secretOf(prefix) !== undefined;
 }
 
 /**

@@ -18,7 +18,7 @@ import {
   ownPrefixes,
   partialNotice,
 } from "../listing/visible-secrets.ts";
-import { overlaps } from "../../access/grant-policy.ts";
+import { overlaps } from "../../access/grant-scope.ts";
 
 /** Small, because the rest of a read is wasted when its first entry is in a folder. */
 const stride = 32;

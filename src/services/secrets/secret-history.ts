@@ -9,7 +9,8 @@ import { isEmptied } from "../../secrets/commands/delete-secret.ts";
 import type { HistoryEntry, PurgedSecret } from "../../secrets/history-entry.ts";
 import { isCreation, markMerged, stateAt } from "../../secrets/past-state.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import type { Handler } from "../operation-call.ts";
+import { addressOf } from "../authorization/persons.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { findSecret, resourceOfEvent } from "./find-secret.ts";
 import { isLimited, mayDescribe, couldBeHidden } from "../listing/visible-secrets.ts";
@@ -26,7 +27,9 @@ export const getSecretHistory: Handler<"GetSecretHistory"> = async (call, { secr
   return {
     arn: secret.arn,
     name: secret.name,
-    entries: withUnrecordedVersions(secret, entries).reverse().map(entryView),
+    entries: withUnrecordedVersions(secret, entries)
+      .reverse()
+      .map((each) => entryView(call, each)),
     completeSince: since === 0 ? undefined : epochMs(since),
     versionIds: [...secret.versions.keys()],
     stateAt: at === undefined ? undefined : stateAt(secret, { since, entries }, { at, now }),
@@ -52,11 +55,23 @@ function withUnrecordedVersions(
   return all;
 }
 
-function entryView(entry: HistoryEntry): NonNullable<Response["entries"]>[number] {
+/** A person is stored as ISSUER#SUBJECT, and shown by the address that they have now. */
+function authorOf({ deps }: OperationCall, by: string) {
+  const { known } = deps.access;
+  const author = parseAuthor(by);
+  const [, issuer, subject = ""] = /^([^#]*)#(.*)$/s.exec(author.person ?? "") ?? [];
+  const person = issuer === undefined ? undefined : known.person({ issuer, subject });
+  return { ...author, personName: person && addressOf(known.records, person) };
+}
+
+function entryView(
+  call: OperationCall,
+  entry: HistoryEntry,
+): NonNullable<Response["entries"]>[number] {
   const present = (text: string): string | undefined => (text === "" ? undefined : text);
   return {
     date: epochMs(entry.at),
-    ...parseAuthor(entry.by),
+    ...authorOf(call, entry.by),
     changes: entry.changes,
     versionIds: entry.versions,
     labels: entry.labels?.map(([label, from, to]) => ({
@@ -96,7 +111,7 @@ export const listPurgedSecrets: Handler<"ListPurgedSecrets"> = async (call, requ
       arn,
       createdDate: epochMs(createdAt),
       deletedDate: epochMs(deletedAt),
-      ...parseAuthor(by),
+      ...authorOf(call, by),
     })),
     nextToken: last === undefined ? undefined : sealPosition(call, listing, last),
   };

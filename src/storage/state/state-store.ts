@@ -191,6 +191,14 @@ export class StateStore implements QueryView {
     }));
   }
 
+  async namesWithPolicies(range: Omit<RecordRange, "table">): Promise<readonly string[]> {
+    const { prefix, after, limit } = range;
+    const gte = after === undefined ? policyRowKey(prefix) : `${policyRowKey(after)}\0`;
+    const lt = policyRowKey(prefix) + afterAllTexts;
+    const page = await this.#rows.page({ range: { gte, lt }, limit, isReverse: false });
+    return page.map(({ key }) => key.slice(policyRowKey("").length));
+  }
+
   counters(): Counters {
     return this.#unsettledCounters ?? this.#read(countersRowKey, decodeCounters) ?? noCounters;
   }

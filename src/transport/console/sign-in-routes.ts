@@ -4,7 +4,8 @@ import { createHash } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import * as z from "zod";
 import { bearerCredential, type Credential } from "../../api/auth/authenticator.ts";
-import { ssoFailure, type Attempt, type SingleSignOn } from "../../api/sign-in/single-sign-on.ts";
+import { ssoFailure } from "../../api/sign-in/admit-person.ts";
+import type { Attempt, SingleSignOn } from "../../api/sign-in/single-sign-on.ts";
 import type { AuthenticatedRequest, CallTime, PendingRequest } from "../../api/pipeline.ts";
 import type { Clock } from "../../base/clock.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
@@ -54,6 +55,8 @@ interface SignOn extends Attempt, Pick<z.infer<typeof signOnRequest>, "path" | "
   readonly expiresAt: number;
 }
 
+/** In place of a port: the command runs on another machine, so the person pastes its code. */
+const pastedCode = "0";
 const signOnMs = 600_000;
 const maxBodyBytes = 8 * 1024;
 
@@ -171,6 +174,7 @@ export class SignInRoutes {
     const authenticated = await request.authenticate(credentialOf({ kind, token, challenge }));
     const method = port === undefined ? "sso" : "sso-cli";
     await authenticated.recordLogin({ method, provider: signOn.provider, subject }, time);
+    if (port === pastedCode) return `/console/#code=${token}`;
     if (port !== undefined) return `http://127.0.0.1:${port}/?code=${token}`;
     this.#session.set(response, token);
     return signOn.path;

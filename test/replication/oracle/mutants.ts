@@ -27,7 +27,7 @@ export const mutants: readonly Mutant[] = [
     file: "src/replication/operations/failback-review.ts",
     find: "this.#noteIfNew(secret, before);",
     replace: "return;",
-    seed: 4,
+    seed: 3,
     finding: /values of \w+\/\w+: \(no\) with disasters/,
   },
   {

@@ -4,6 +4,7 @@ import {
   ConsoleCredentials,
   consoleHandlers,
 } from "../../../src/api/sign-in/console-credentials.ts";
+import { sightingOf } from "../../../src/services/authorization/sightings.ts";
 import { Dispatcher } from "../../../src/services/dispatch/dispatcher.ts";
 import { nodeHandlers } from "../../../src/services/jobs/node-handlers.ts";
 import { administrator } from "../../services/service-node.ts";
@@ -32,6 +33,15 @@ async function signInAndOut({
   const caller = { ...service.caller({ deadlineMs: Infinity }), principal };
   await new Dispatcher(parts, consoleHandlers(credentials)).call("EndConsoleSession", caller, {});
   return credentials.principalOf(cookie) && "still signed in";
+}
+
+/** Each region has a person of its own, who claims the same address as the other's. */
+async function recordSignIn({ region: { parts, service } }: StepContext): Promise<void> {
+  const person = { issuer: "id.invalid", subject: parts.identity.region, name: "one@example.com" };
+  const signIn = { at: parts.clock.now(), principal: "role/sso", groups: [] };
+  const people = [JSON.stringify(sightingOf(person, "signOn", signIn))];
+  const node = service.caller({ deadlineMs: Infinity });
+  await new Dispatcher(parts, nodeHandlers).call("NotePeople", node, { people });
 }
 
 /** What a node does every few seconds. It rewrites the secrets that were read. */
@@ -74,6 +84,7 @@ export const regionalSteps = {
     ),
   ],
   signIns: [step("Sign in to the console, and out", signInAndOut)],
+  people: [step("Record a sign-in", recordSignIn)],
   usage: [step("Read the secrets, and report the usage", reportUsage)],
   cluster: [
     step("Elect another leader", ({ operator }) => operator.changeLeader()),

@@ -156,9 +156,19 @@ describe("an access request", () => {
 
     await denied(request({ prefix: "shop/prod/pci/" }), "no_rule");
     await denied(request({ prefix: "shop/prod/pci/", level: "list" }), "no_rule");
+    await request({ prefix: "shop/prod/eu/", level: "list" });
+    await approve(earlier);
+    assert.deepEqual(await t.readable(t.dana), ["shop/prod/db"]);
+  });
+
+  it("leaves out at most 50 inner folders that have rules of their own", async () => {
+    for (let at = 0; at < 50; at += 1) await setRule({ prefix: `shop/prod/${at}/` });
+    const earlier = await request();
+
+    await setRule({ prefix: "shop/prod/50/" });
+
     await assertRefused(request(), "access_request_too_wide");
     await assertRefused(approve(earlier), "access_request_too_wide");
-    await request({ prefix: "shop/prod/eu/", level: "list" });
   });
 
   it("does not make a namesake an approver, nor its holder a manager", async () => {

@@ -1,11 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import {
-  folderPrefix,
-  grantedFunctions,
-  grantLevels,
-  grantPolicy,
-} from "../../../src/access/grant-policy.ts";
+import { grantedFunctions, grantLevels, grantPolicy } from "../../../src/access/grant-policy.ts";
+import { folderPrefix } from "../../../src/access/grant-scope.ts";
 import { lintPolicy } from "../../../src/access/policy-lint.ts";
 import { readyMadePolicy } from "../../../src/access/ready-made-policies.ts";
 import { actionCatalog } from "../../../src/contract/action-catalog.ts";
@@ -183,7 +179,7 @@ describe("a grant", () => {
 
     const { warnings } = await t.grant("group/developers", "read", "shop/dev");
     assert.deepEqual(warnings, [
-      "The secret shop/dev is not in the folder shop/dev/, so the grant does not cover it.",
+      "The secret shop/dev is not in the folder shop/dev/, so the grant does not cover it. To grant that secret, give its ARN.",
     ]);
     await t.node.call("GetSecretValue", { secretId: secret.name }, t.dana);
 
@@ -219,7 +215,7 @@ describe("a grant", () => {
 
   it("is a policy without mistakes, which covers every built-in rotation function", () => {
     for (const level of grantLevels) {
-      const policy = grantPolicy({ level, prefix: "a/", expiresAt: 1 }) ?? "";
+      const policy = grantPolicy({ level, prefix: "a/", expiresAt: 1 });
       assert.deepEqual(lintPolicy(policy, "identity", actionCatalog), [], level);
     }
     assert.deepEqual(grantedFunctions, builtInFunctionNames);

@@ -9,10 +9,10 @@ export type Level = DraftOf<"PutGrant">["level"];
 export const hourMs = 3_600_000;
 const secretNames = ["shop/dev/db", "shop/dev2/db", "shop/prod/db", "shop/prod/pci/card"];
 
-export async function team() {
+export async function team(featureLevel?: number) {
   const region = await emptyRegion(() => undefined);
   const { node } = region;
-  await announceOn(node);
+  await announceOn(node, featureLevel);
   for (const name of secretNames) {
     await node.call("CreateSecret", { name, clientRequestToken: token(1), secretString: name });
   }

@@ -11,6 +11,7 @@ import {
   type IdentityProvider,
 } from "../../../console/identity-provider.ts";
 import { callerWith, trustCertificates } from "../../access/known-identity.ts";
+import { admissionOn } from "../../people/company.ts";
 import { consoleSettings } from "../../service-node.ts";
 import { account, iam } from "./random-policies.ts";
 import type { Call, Fields, Region } from "./region.ts";
@@ -118,7 +119,13 @@ async function signOn(holder: Holder, provider: IdentityProvider): Promise<Princ
   await bind(holder, provider);
   await region.must("SetSingleSignOn", { provider: company, clientSecret, scopes: ["groups"] });
   const { lifetimeMs } = consoleSettings;
-  const sso = new SingleSignOn({ ...region.node.parts, clients: [], redirectUri, lifetimeMs, log });
+  const sso = new SingleSignOn({
+    ...admissionOn(region.node),
+    clients: [],
+    redirectUri,
+    lifetimeMs,
+    log,
+  });
   const { url, attempt } = await sso.start("company");
   const callback = await provider.authorize(url, "developer");
   return (await sso.finish(attempt, callback.searchParams.toString())).principal;

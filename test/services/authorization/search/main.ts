@@ -5,11 +5,13 @@ import { compareDenials } from "./compare-denials.ts";
 import { comparePredictions } from "./compare-predictions.ts";
 import type { Order } from "./random-region.ts";
 import { seekEscalation } from "./seek-escalation.ts";
+import { seekTeamFaults } from "./seek-team-faults.ts";
 
 const all = {
   predictions: comparePredictions,
   denials: async (order: Order) => ({ operationsDenied: (await compareDenials(order)).size }),
   escalation: seekEscalation,
+  teams: seekTeamFaults,
 };
 
 const values = new Command("npm run test:authorization --")

@@ -5,6 +5,7 @@ import { compareListings } from "./compare-listings.ts";
 import { comparePredictions } from "./compare-predictions.ts";
 import { credentialKinds } from "./credentials.ts";
 import { seekEscalation } from "./seek-escalation.ts";
+import { seekTeamFaults } from "./seek-team-faults.ts";
 
 describe("authorization under random policies", () => {
   it("is predicted by TestAccess and CheckPermissions, for every kind of credential", async () => {
@@ -40,5 +41,14 @@ describe("authorization under random policies", () => {
     const counts = await seekEscalation({ seed: 1, cases: 15_000 });
 
     assert.ok(counts.changes > counts.regions && counts.credentials > 0, JSON.stringify(counts));
+  });
+
+  it("lets nobody give what a limit keeps from them, and leaves a leaver nothing", async () => {
+    const { worlds, gains, denied, offboarded } = await seekTeamFaults({ seed: 1, cases: 6_000 });
+
+    assert.ok(
+      Math.min(gains, denied, offboarded) > worlds,
+      JSON.stringify({ gains, denied, offboarded }),
+    );
   });
 });

@@ -1,25 +1,17 @@
 // Predicts a call by a principal that has not made it, with the operation's own requirements and
 // the real evaluator.
-import type { AttachedPolicy } from "../../access/decide.ts";
 import { explainDecision, type ConsideredStatement } from "../../access/explain-decision.ts";
 import type { PolicyStatement } from "../../access/policy-document.ts";
-import { recordIdOf, sessionCaller, type Principal } from "../../access/principal.ts";
+import type { Principal } from "../../access/principal.ts";
 import { assuming, type Assumption } from "../../access/undecided.ts";
 import { isClaimKey } from "../../access/web-identity.ts";
 import { refuse } from "../../contract/errors/errors.ts";
-import type { CallName } from "../../contract/operations.ts";
-import type { IdentityProvider, PrincipalRecord } from "../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import { sessionRoleOf } from "../access/manage-sessions.ts";
 import type { Authorize } from "../authorization/authorization.ts";
 import { effectivePolicies } from "../authorization/effective-policies.ts";
 import { evaluationOf } from "../authorization/evaluation.ts";
-import { signOnHolders } from "../authorization/grant-holders.ts";
-import { issuerOf } from "../authorization/outside-identity.ts";
 import type { Resource } from "../authorization/resource.ts";
 import type { ServiceDeps } from "../deps.ts";
-import { requirements } from "../dispatch/requirements.ts";
-import { required, type CallerInState, type PendingRequirements } from "../requirements.ts";
+import { isMet, type CallerInState, type Requirement } from "../requirements.ts";
 
 /** The keys that a caller chooses, or that come from its connection. */
 const requestKeys =
@@ -67,12 +59,15 @@ export function predicting(
   return { deps: { ...real, authorize, isSimulated: true }, caller: { principal } };
 }
 
-export function requirementsOf(
-  call: CallerInState,
-  operation: CallName,
-  request: object,
-): PendingRequirements {
-  return required<CallName, PendingRequirements>(requirements, call, operation, request);
+/** The steps of a call that the principal may make in some request, if there is one. */
+export function predict(
+  deps: ServiceDeps,
+  principal: Principal,
+  requirements: (call: CallerInState) => Iterable<Requirement>,
+): readonly Step[] | undefined {
+  const steps: Step[] = [];
+  const call = predicting(deps, principal, "caller", (step) => steps.push(step));
+  return isMet(call, requirements(call)) ? steps : undefined;
 }
 
 function isUndecided({ access }: ServiceDeps, { kind, session }: Principal, key: string): boolean {
@@ -85,63 +80,4 @@ function isUndecided({ access }: ServiceDeps, { kind, session }: Principal, key:
   const question = { context: () => undefined, allowance: { left: Infinity } };
   const { statements } = access.known.compiled("", trust, "trust").policy;
   return statements.some(({ coversAction }) => coversAction("sts:tagsession", question));
-}
-
-/** A user or role that presents its own credential. */
-export function asItself({ identity }: ServiceDeps, record: PrincipalRecord): Principal {
-  return { arn: record.arn, account: identity.account, kind: "user", userId: record.uniqueId };
-}
-
-export function asSession(deps: ServiceDeps, role: PrincipalRecord, name = "-"): Principal {
-  const { account } = deps.identity;
-  const now = deps.clock.now();
-  const session = { name, role: sessionRoleOf(role), issuedAt: now, expiresAt: now };
-  return { ...sessionCaller(account, session), account, kind: "session", session };
-}
-
-/** A person who signs in as `record`, and has the grants of `name`, such as `group/leads`. */
-export function asSignedOn(
-  deps: ServiceDeps,
-  record: PrincipalRecord,
-  provider: IdentityProvider,
-  name: string,
-): Principal {
-  const person = {
-    issuer: issuerOf(provider),
-    subject: name.startsWith("person/") ? name.slice("person/".length) : "",
-    sessionsEnded: 0,
-    signOn: { provider: provider.name, names: [name] },
-  };
-  const base = (record.kind === "role" ? asSession : asItself)(deps, record);
-  return base.session ? { ...base, session: { ...base.session, person } } : { ...base, person };
-}
-
-/** The principal's Allow statements and grants. Equal policies share their statements. */
-export function statementNames(
-  { access: { known }, clock }: ServiceDeps,
-  principal: Principal,
-): readonly (readonly [PolicyStatement, name: string])[] {
-  const id = recordIdOf(principal.arn);
-  const record = known.principal(id)?.record;
-  const groups = record?.groups.map((name) => `group/${name}`) ?? [];
-  const allowsOf = ({ policy }: AttachedPolicy) =>
-    policy.statements.filter(({ statement }) => statement.effect === "allow");
-  return [id, ...groups, ...signOnHolders(principal)].flatMap((holder) => {
-    const group = () => known.records.get(recordTables.group, holder.slice("group/".length));
-    const found = groups.includes(holder) ? group() : holder === id ? record : undefined;
-    const managed = found?.attachedPolicies.flatMap((name) => known.managedPolicy(name) ?? []);
-    const written = [...(found?.policies ?? []), ...(managed ?? [])].flatMap(({ name, document }) =>
-      allowsOf(known.compiled(name, document, "identity")).map(
-        ({ statement, place }) =>
-          [statement, `policy ${name} of ${holder}, statement ${place + 1}`] as const,
-      ),
-    );
-    const granted = known
-      .grantsOf(holder)
-      .filter(({ grant }) => (grant.expiresAt ?? Infinity) > clock.now())
-      .flatMap((each) =>
-        allowsOf(each).map(({ statement }) => [statement, `${each.name} to ${holder}`] as const),
-      );
-    return [...written, ...granted];
-  });
 }

@@ -1,0 +1,48 @@
+// The secrets that a grant covers, as one string, its "prefix":
+//
+//   (empty)             every secret
+//   shop/               a folder
+//   shop/db$            one secret
+//   shop/ shop/pci/     a folder without some of the folders inside it
+//
+// No name has a dollar sign or a space. So `startsWith` orders folders and secrets alike, and a
+// region of release 0.3.0, which takes every form for a folder, allows nothing for the last two.
+
+/** The stored form of a folder as a user writes it; undefined if no secret could be in it. */
+export function folderPrefix(text: string): string | undefined {
+  if (text === "*") return "";
+  const [, folder] = /^([\w/+=.@!-]+?)(?:(?<=\/)\*)?$/.exec(text) ?? [];
+  return folder?.replace(/[^/]$/, "$&/");
+}
+
+export function secretPrefix(name: string): string {
+  return `${name}$`;
+}
+
+/** The secret's name, if the prefix stands for one secret. */
+export function secretOf(prefix: string): string | undefined {
+  return prefix.endsWith("$") ? prefix.slice(0, -1) : undefined;
+}
+
+export function withExceptions(prefix: string, exceptions: readonly string[]): string {
+  return [prefix, ...exceptions].join(" ");
+}
+
+export function withoutExceptions(prefix: string): string {
+  return prefix.split(" ", 1)[0] ?? "";
+}
+
+export function exceptionsOf(prefix: string): readonly string[] {
+  return prefix.split(" ").slice(1);
+}
+
+/** As a user writes it. */
+export function prefixText(prefix: string): string {
+  const whole = withoutExceptions(prefix);
+  return whole === "" ? "*" : (secretOf(whole) ?? whole);
+}
+
+/** Whether one prefix contains the other. */
+export function overlaps(one: string, other: string): boolean {
+  return one.startsWith(other) || other.startsWith(one);
+}

@@ -1,0 +1,86 @@
+// The people who have signed in. One step leads to their access, requests and offboarding.
+import StatusIndicator from "@cloudscape-design/components/status-indicator";
+import type { ReactNode } from "react";
+import type { PersonDescription } from "../../generated/public-contract.ts";
+import { useCan } from "../ui/can.ts";
+import { personPath, withQuery } from "../ui/links.ts";
+import { PermittedPage, Page } from "../ui/page.tsx";
+import { ListPanel, PageLink, Secondary } from "../ui/panels.tsx";
+import { useParameter } from "../ui/search.ts";
+import { Loaded } from "../ui/states.tsx";
+import { Time } from "../ui/time.tsx";
+import { useWholeList } from "../ui/whole-list.ts";
+import { addressNote, groupNames, PersonPage } from "./person.tsx";
+
+export function Screen(): ReactNode {
+  const [who] = useParameter("who");
+  return (
+    <PermittedPage title="People" if={useCan("ListPeople")} to="list people">
+      {who === "" ? <People /> : <PersonPage who={who} />}
+    </PermittedPage>
+  );
+}
+
+function People(): ReactNode {
+  return (
+    <Page title="People" description="Everyone who has signed in through an identity provider.">
+      <Loaded query={useWholeList("ListPeople")}>
+        {(list) => (
+          <ListPanel
+            {...list}
+            items={list.items.toSorted((one, other) => textOf(one).localeCompare(textOf(other)))}
+            title="People"
+            textOf={textOf}
+            empty="Nobody has signed in yet. People appear here after their first single sign-on."
+            columns={{
+              Person: (each) => <Name {...each} />,
+              Groups: (each) => <Few of={groupNames(each)} />,
+              Access: ({ grants, isOffboarded }) =>
+                isOffboarded === true ? (
+                  <StatusIndicator type="stopped">Offboarded</StatusIndicator>
+                ) : (
+                  <Few of={[...new Set(grants.map(({ level, prefix }) => `${level} ${prefix}`))]} />
+                ),
+              "Last sign-in": ({ lastSignInDate }) => <Time at={lastSignInDate} />,
+              Actions: (each) => <Steps {...each} />,
+            }}
+          />
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function textOf(person: PersonDescription): string {
+  const { address, subject, name, who } = person;
+  return [address ?? subject, name, who, subject, ...groupNames(person)].join(" ");
+}
+
+function Name(person: PersonDescription): ReactNode {
+  const { who = "", address, subject, name } = person;
+  return (
+    <>
+      <PageLink to={personPath(who)}>{address ?? subject}</PageLink>
+      <Secondary>{[name, addressNote(person)].filter(Boolean).join(". ")}</Secondary>
+    </>
+  );
+}
+
+const maxShown = 4;
+
+function Few({ of }: { readonly of: readonly string[] }): ReactNode {
+  const more = of.length > maxShown ? ` and ${of.length - maxShown} more` : "";
+  return <span className="wrap">{of.slice(0, maxShown).join(", ") + more || "–"}</span>;
+}
+
+function Steps({ who = "", isOffboarded }: PersonDescription): ReactNode {
+  const mayOffboard = useCan("SummarizeAudit") === true && isOffboarded !== true;
+  return (
+    <span className="row tight spaced unbroken">
+      <PageLink to={withQuery("/requests", { who })}>Requests</PageLink>
+      {mayOffboard && (
+        <PageLink to={withQuery("/incidents", { tab: "offboard", name: who })}>Offboard</PageLink>
+      )}
+    </span>
+  );
+}

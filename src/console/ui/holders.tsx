@@ -1,0 +1,120 @@
+// People, groups, users and roles: fields that complete their names, and how one is shown.
+import Autosuggest from "@cloudscape-design/components/autosuggest";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import TokenGroup from "@cloudscape-design/components/token-group";
+import { useState, type ReactNode } from "react";
+import { useCan } from "./can.ts";
+import type { InputProps } from "./form.tsx";
+import { personPath } from "./links.ts";
+import { PageLink } from "./panels.tsx";
+import { useWholeList, type ItemOf, type Listing } from "./whole-list.ts";
+
+interface Suggestion {
+  readonly value: string;
+  readonly description?: string;
+}
+
+const maxSuggested = 50;
+
+function useListed<Op extends Listing>(operation: Op): readonly ItemOf<Op>[] {
+  return useWholeList(operation, { enabled: useCan(operation) === true }).data?.items ?? [];
+}
+
+/** Whatever the user may list. */
+function useSuggestions(): readonly Suggestion[] {
+  const people = useListed("ListPeople");
+  const others = [
+    ...new Set(people.flatMap(({ groups }) => groups)),
+    ...useListed("ListGroups").map(({ group = "" }) => group),
+    ...useListed("ListPrincipals").map(({ principal = "" }) => principal),
+  ];
+  return [
+    ...people.map(({ who = "", name, address, addressState }) => ({
+      value: who,
+      description: [name, addressState !== "verified" && address && `claims ${address}`]
+        .filter(Boolean)
+        .join(", "),
+    })),
+    ...others.map((value) => ({ value })),
+  ];
+}
+
+interface SuggestProps extends InputProps {
+  readonly suggestions: readonly Suggestion[];
+  readonly onDone?: (value: string) => void;
+}
+
+function Suggest({ suggestions, value, onChange, onDone }: SuggestProps): ReactNode {
+  const matches = suggestions.filter((each) =>
+    `${each.value} ${each.description ?? ""}`.toLowerCase().includes(value.toLowerCase()),
+  );
+  return (
+    <Autosuggest
+      value={value}
+      options={matches.slice(0, maxSuggested)}
+      placeholder="Type a name or an address"
+      filteringType="manual"
+      hideEnteredTextOption
+      expandToViewport
+      onChange={({ detail }) => {
+        onChange(detail.value);
+      }}
+      onSelect={({ detail }) => onDone?.(detail.value)}
+    />
+  );
+}
+
+/** Anyone who can hold a grant. */
+export function HolderInput(props: InputProps): ReactNode {
+  return <Suggest {...props} suggestions={useSuggestions()} />;
+}
+
+/** A person, a user or a role. */
+export function WhoInput(props: InputProps): ReactNode {
+  const suggestions = useSuggestions().filter(({ value }) => !/^(?:[^:/]+:)?group\//.test(value));
+  return <Suggest {...props} suggestions={suggestions} />;
+}
+
+/** The value has one holder on each line. What is typed counts too, even if it is not chosen. */
+export function HoldersInput({ value, onChange }: InputProps): ReactNode {
+  const [typed, setTyped] = useState("");
+  const lines = value.split("\n");
+  const chosen = (typed === "" ? lines : lines.slice(0, -1)).filter((line) => line !== "");
+  const change = (holders: readonly string[], rest: string): void => {
+    setTyped(rest);
+    onChange([...new Set(holders), ...(rest === "" ? [] : [rest])].join("\n"));
+  };
+  return (
+    <SpaceBetween size="xxs">
+      <Suggest
+        suggestions={useSuggestions().filter((each) => !chosen.includes(each.value))}
+        value={typed}
+        onChange={(text) => {
+          // A space after a name ends it. The name of a provider's group may have spaces.
+          if (/^\s*(?:\*|(?:user|role|group|\S+:person)\/\S+) $/.test(text)) {
+            change([...chosen, text.trim()], "");
+          } else change(chosen, text);
+        }}
+        onDone={(holder) => {
+          change([...chosen, holder], "");
+        }}
+      />
+      <TokenGroup
+        items={chosen.map((label) => ({ label, dismissLabel: `Remove ${label}` }))}
+        onDismiss={({ detail }) => {
+          change(chosen.toSpliced(detail.itemIndex, 1), typed);
+        }}
+      />
+    </SpaceBetween>
+  );
+}
+
+/** A person links to their page. */
+export function HolderName({ holder }: { readonly holder: string }): ReactNode {
+  const isLinked = useCan("ListPeople") === true && /^[^:/]+:person\//.test(holder);
+  return isLinked ? (
+    <PageLink to={personPath(holder)}>{holder}</PageLink>
+  ) : (
+    <span className="wrap">{holder}</span>
+  );
+}

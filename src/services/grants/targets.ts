@@ -1,0 +1,76 @@
+// Whether a name without a final slash means a folder or one secret.
+import { prefixText, secretPrefix } from "../../access/grant-scope.ts";
+import { secretNameIn } from "../../contract/audit-search.ts";
+import { requireSupport, supports } from "../../machine/feature-level.ts";
+import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
+import { holdersNamed, rulesId } from "../authorization/grant-holders.ts";
+import type { CallerInState } from "../requirements.ts";
+import { holderName, parsePrefix } from "./folders.ts";
+import { allTables } from "./request-records.ts";
+
+type Deps = Pick<CallerInState, "deps">;
+
+export interface Target {
+  readonly prefix: string;
+  /** The name, if what it means depends on which secrets exist. */
+  readonly named?: string;
+}
+
+/** A request is authorized again before its commit, and must mean the same each time. */
+const targets = new WeakMap<object, Promise<Target>>();
+
+/**
+ * A name means the secret that has it, unless the folder has secrets or rules. An ARN always means
+ * its secret. Throws `validation_failed`.
+ */
+export function targetOf(
+  call: Deps,
+  request: { readonly prefix?: string | undefined },
+): Promise<Target> {
+  const target = targets.get(request) ?? resolve(call, request.prefix ?? "*");
+  targets.set(request, target);
+  return target;
+}
+
+async function resolve({ deps }: Deps, text: string): Promise<Target> {
+  const { view } = deps.group;
+  const name = secretNameIn(text);
+  const folder = parsePrefix(name);
+  if (name !== text) {
+    requireSupport(view, "narrowGrants");
+    return { prefix: secretPrefix(name) };
+  }
+  const hasRules = deps.access.known.records.get(recordTables.approvalRules, rulesId(folder));
+  if (folder !== `${name}/` || hasRules || !supports(view, "narrowGrants")) {
+    return { prefix: folder };
+  }
+  const range = {
+    index: "name",
+    prefix: folder,
+    direction: "ascending",
+    after: undefined,
+  } as const;
+  const isEmpty =
+    view.isIndexComplete() && (await view.indexed({ ...range, limit: 1 })).length === 0;
+  return { prefix: isEmpty && view.secret(name) ? secretPrefix(name) : folder, named: name };
+}
+
+/** For a revocation, the secret may be gone: the holder's own grants say what the name means. */
+export function revokedPrefix(
+  call: Deps,
+  records: RecordReader,
+  { holder, prefix: text }: { readonly holder?: string | undefined; readonly prefix: string },
+): string {
+  const name = secretNameIn(text);
+  const folder = parsePrefix(name);
+  if (name !== text) return secretPrefix(name);
+  if (holder === undefined || prefixText(folder) === name) return folder;
+  const grants = holdersNamed(records, holderName(call, holder)).flatMap(({ id }) =>
+    allTables.flatMap((tables) => records.get(tables.grants, id)?.grants ?? []),
+  );
+  const now = call.deps.clock.now();
+  const isHeld = grants.some(
+    ({ prefix, expiresAt = Infinity }) => prefix === secretPrefix(name) && expiresAt > now,
+  );
+  return isHeld ? secretPrefix(name) : folder;
+}

@@ -1,0 +1,88 @@
+// What an offboarding does not remove, each with the command that does.
+import { shellWord } from "../../base/env-file.ts";
+import type { Holding } from "../../generated/public-contract.ts";
+import type { IdentityProvider, Person } from "../../generated/record-types.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { maySeePeople } from "../access/unmatched-names.ts";
+import { allOf, contentsOf } from "../all-records.ts";
+import { issuerOf, personHolder, shownPerson } from "../authorization/persons.ts";
+import { givenBy } from "../grants/given-grants.ts";
+import type { OperationCall } from "../operation-call.ts";
+import { allowSources } from "../prediction/allow-sources.ts";
+import { callersOfPerson } from "../prediction/callers.ts";
+import { decodePrincipal } from "../principal-codec.ts";
+import { isMet, own } from "../requirements.ts";
+import { isBehind, type Who } from "./who.ts";
+
+export async function leftBehind(
+  call: OperationCall,
+  who: Who,
+): Promise<{ readonly remaining: Holding[]; readonly isPartial: boolean }> {
+  const isPartial = !isMet(call, [own({ operation: "ListWebhooks", context: {} })]);
+  const all = isPartial ? [] : await allOf(call.deps.group.view, recordTables.webhook);
+  const webhooks = all
+    .filter(([{ creator }]) => isBehind(who, decodePrincipal(creator)))
+    .map(([{ name, origin }]) => ({
+      kind: "webhook",
+      name: `${name} to ${origin}`,
+      command: `holdfast webhook delete ${name}`,
+    }));
+  const given = (await givenBy(call, who.holder, "")).map(({ name, command }) => ({
+    kind: "grant to another",
+    name,
+    command,
+  }));
+  const remaining: Holding[] = [...(await otherIdentities(call, who)), ...webhooks, ...given];
+  return { remaining, isPartial };
+}
+
+function usersOf({ signOn, tokenUse }: Person): readonly string[] {
+  const all = [signOn, tokenUse].flatMap((each) => each?.principal ?? []);
+  return [...new Set(all)].filter((each) => each.startsWith("user/"));
+}
+
+/** A person who signs in as a user has two identities, and offboarding one leaves the other. */
+async function otherIdentities(call: OperationCall, who: Who): Promise<readonly Holding[]> {
+  const { group, access } = call.deps;
+  const { known } = access;
+  const users = who.person?.persons.flatMap(usersOf) ?? [who.holder];
+  const signingIn: Person[] = [];
+  for await (const [each] of contentsOf(group.view, recordTables.person)) {
+    if (usersOf(each).some((user) => users.includes(user))) signingIn.push(each);
+  }
+  const isOwn = (user: string): boolean =>
+    signingIn.filter((each) => usersOf(each).includes(user)).length === 1;
+  if (who.person !== undefined) {
+    return users.flatMap((name) => {
+      const { disabled = true, accessKeys = [], tokens = [] } = known.principal(name)?.record ?? {};
+      const givesAccess = isOwn(name) && accessKeys.length + tokens.length > 0;
+      const command = `holdfast access offboard ${name}`;
+      return disabled ? [] : [{ kind: "user that they sign in as", name, command, givesAccess }];
+    });
+  }
+  const providers = await allOf(group.view, recordTables.identityProvider);
+  return signingIn.flatMap((person) => {
+    const [provider] = providers.find(([each]) => issuerOf(each) === person.issuer) ?? [];
+    if (provider === undefined || known.isPersonDisabled(person)) return [];
+    return [
+      {
+        ...personRow(call, provider, person),
+        givesAccess: isOwn(who.holder) && hasRights(call, provider, person),
+      },
+    ];
+  });
+}
+
+function personRow(call: OperationCall, provider: IdentityProvider, person: Person): Holding {
+  const name = maySeePeople(call)
+    ? shownPerson(call.deps.access.known.records, provider, person)
+    : personHolder(provider, person.subject);
+  const command = `holdfast access offboard ${shellWord(name)}`;
+  return { kind: "person who signs in as them", name, command };
+}
+
+function hasRights({ deps }: OperationCall, provider: IdentityProvider, person: Person): boolean {
+  return callersOfPerson(deps, provider, person).some(
+    (each) => allowSources(deps, each).length > 0,
+  );
+}

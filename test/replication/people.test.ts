@@ -1,0 +1,108 @@
+import assert from "node:assert/strict";
+import { beforeEach, describe, it } from "mocha";
+import { RegionUnreachable } from "../../src/replication/region-wire.ts";
+import { allOf } from "../../src/services/all-records.ts";
+import { recordTables } from "../../src/storage/codecs/record-table.ts";
+import { addProvider, outcomeOf, signOn, verified } from "../services/people/company.ts";
+import type { RegionInProcess } from "./fleet-in-process.ts";
+import { from, ProtectedFleet } from "./protected-fleet.ts";
+
+const address = "dana@example.com";
+const dana = `company:person/${address}`;
+
+describe("people in two regions", () => {
+  let two: ProtectedFleet;
+
+  const signIn = (region: RegionInProcess, sub: string, email = `${sub}@example.com`) => {
+    two.fleet.clock.advance(1_000);
+    return signOn(region, verified(sub, email, "staff"));
+  };
+  const namesIn = async (region: RegionInProcess) =>
+    ((await region.call("ListPeople", {})).people ?? [])
+      .map(({ who }) => who?.replace(/.*\//, ""))
+      .sort();
+
+  async function whileCutOff(work: () => Promise<unknown>): Promise<void> {
+    const { network } = two.fleet;
+    two.fleet.network = () => Promise.reject(new RegionUnreachable("it is away"));
+    await work();
+    two.fleet.network = network;
+    await two.settle();
+  }
+
+  /** Both have these people, and nothing is left to send. */
+  async function assertEverywhere(names: readonly string[]): Promise<void> {
+    await two.settle();
+    assert.deepEqual([await namesIn(two.america), await namesIn(two.europe)], [names, names]);
+    const follower = two.fleet.regions.find(({ name, group }) => {
+      const home = group.view.record({ table: "identity-home", id: "own" })?.content;
+      return home && recordTables.identityHome.decode(home).region !== name;
+    });
+    assert.deepEqual(
+      await allOf(follower?.group.view ?? assert.fail(), recordTables.personUnsent),
+      [],
+    );
+  }
+
+  beforeEach(async () => {
+    two = await ProtectedFleet.open();
+    await addProvider(two.america);
+    await two.america.call("PutGrant", {
+      holder: "company:group/staff",
+      level: "list",
+      prefix: "*",
+    });
+    await two.settle();
+  });
+
+  it("are known in both, wherever they sign in", async () => {
+    await signIn(two.america, "a");
+    await signIn(two.europe, "b");
+
+    await assertEverywhere(["a@example.com", "b@example.com"]);
+  });
+
+  it("sign in while cut off, and an address then belongs to the earlier one", async () => {
+    await whileCutOff(async () => {
+      await signIn(two.europe, "earlier", address);
+      await signIn(two.america, "later", address);
+    });
+
+    await assertEverywhere([address, "later"]);
+    await two.america.call("ReassignAddress", { who: dana, subject: "later" });
+    await assertEverywhere([address, "earlier"]);
+  });
+
+  it("are offboarded at the source by an address that only the follower has seen", async () => {
+    await signIn(two.europe, "00u1", address);
+    await two.settle();
+
+    await two.america.call("Offboard", { who: dana });
+    await two.settle();
+
+    assert.equal(await outcomeOf(signIn(two.europe, "00u1", "renamed@example.com")), "offboarded");
+  });
+
+  it("survive a failover, also those that the former source had not sent", async () => {
+    await whileCutOff(async () => {
+      await signIn(two.america, "a");
+      await two.europe.call("FailOver", { from });
+      await signIn(two.europe, "b");
+    });
+
+    await assertEverywhere(["a@example.com", "b@example.com"]);
+    await two.failBack();
+    await assertEverywhere(["a@example.com", "b@example.com"]);
+  });
+
+  it("return to a source that is restored from an earlier backup", async () => {
+    const backup = two.america.keep();
+    await signIn(two.america, "a");
+    await two.settle();
+
+    await two.fleet.restore(two.america, backup);
+    await two.relink();
+
+    await assertEverywhere(["a@example.com"]);
+  });
+});
