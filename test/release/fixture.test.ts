@@ -1,8 +1,10 @@
 // The installed package on what earlier releases left behind (see write-fixture.ts).
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { promisify } from "node:util";
 import { GetSecretValueCommand, SecretsManagerClient } from "@aws-sdk/client-secrets-manager";
 import { afterEach, before, beforeEach, describe, it, type Context } from "mocha";
 import { createAuthority } from "../../cluster/local/certificates.ts";
@@ -17,8 +19,14 @@ import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { loadConfiguration } from "../../src/node/config/config.ts";
 import { installedFromTarball } from "../support/installed-package.ts";
 import { redisServer } from "../support/redis-server.ts";
+import type { ScriptedProvider } from "../support/scripted-provider.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
-import { ownHost, startNode, type InitializedNode } from "./initialized-node.ts";
+import {
+  ownHost,
+  startNode,
+  startNodeForProvider,
+  type InitializedNode,
+} from "./initialized-node.ts";
 import {
   assertIncludes,
   dueSecret,
@@ -32,6 +40,14 @@ import {
   type Credentials,
 } from "./observations.ts";
 import type { Version } from "./released-build.ts";
+import {
+  EarlierClock,
+  observeTeam,
+  observeTeamFiles,
+  readableBy,
+  signIn,
+  startProvider,
+} from "./team-contents.ts";
 import { until } from "../support/waiting.ts";
 
 interface Trail {
@@ -211,6 +227,84 @@ describe("what release 0.2.0 stored", () => {
     await assert.rejects(join(expired), /expired/);
     const { Token } = await runCli(cli, ["cluster", "add"], node.environment());
     await using _second = await join(String(Token));
+  });
+});
+
+describe("what release 0.3.0 stored", () => {
+  const host = ownHost();
+  let home: TemporaryFolder;
+  let observed: Readonly<{ writtenAt: number; files: unknown; served: unknown }>;
+  let provider: ScriptedProvider;
+  const inHome = (path: string): string => join(home.path, path);
+
+  async function start(directory = "node", args = ["init", "--region", primaryRegion]) {
+    const clock = new EarlierClock(home.path, observed.writtenAt);
+    const all = [...args, "--advertise", host];
+    const node = await startNodeForProvider(cli, inHome(directory), all, clock.environment);
+    // Only now, so that the node has renewed its certificates for the real time.
+    clock.setBack();
+    provider.now = clock.now;
+    const environment = node.environment();
+    const holdfast = (line: string) => runCli(cli, line.split(" "), environment);
+    return { ...node, environment, provider, clientOf, holdfast };
+  }
+
+  before(install);
+
+  beforeEach(async () => {
+    [home, provider] = [await temporaryFolder(), await startProvider()];
+    const moved = (address: string): string => address.replace(/[^:]+/, host);
+    observed = copyFixture("0.3.0", home.path, moved) as typeof observed;
+  });
+
+  afterEach(async () => {
+    await provider[Symbol.asyncDispose]();
+    await home[Symbol.asyncDispose]();
+  });
+
+  it("is reported the same by the offline commands: data, audit files, archive and backup", async () => {
+    assertIncludes(await observeTeamFiles(cli, home.path), observed.files);
+  });
+
+  it("is served unchanged, and each person may read what they could", async () => {
+    await using team = await start();
+    assertIncludes(await observeTeam(team), observed.served);
+  });
+
+  it("is restored from its backup", async () => {
+    const source = [inHome("backup.hfb"), "--unseal-file", inHome("node/unseal.key")];
+    await using team = await start("restored", ["restore", ...source]);
+    assertIncludes(await observeTeam(team), observed.served);
+  });
+
+  it("has requests, grants and offboardings that today's commands act on", async () => {
+    await using team = await start();
+    await observeTeam(team);
+    using lead = await signIn(team, "lead");
+    const { requests } = await lead.listAccessRequests({ state: "pending" });
+
+    await lead.approveAccessRequest({ id: requests[0]?.id ?? "" });
+    await team.holdfast("access revoke company:person/00u-addressed own/");
+    await team.holdfast("access revoke company:person/subject@example.com own/");
+    await team.holdfast("access offboard company:person/approved@example.com");
+    await team.holdfast("access reinstate company:person/left-by-address@example.com");
+
+    assert.deepEqual(await readableBy(team, "pending"), ["shop/dev/db", "shop/prod/db"]);
+    for (const name of ["addressed", "subject", "approved"] as const) {
+      assert.deepEqual(await readableBy(team, name), [], name);
+    }
+    assert.deepEqual(await readableBy(team, "left-by-address"), ["shop/dev/db"]);
+  });
+
+  it("has a project file that the command uses", async () => {
+    await using team = await start();
+    const program = [process.execPath, "-p", "process.env.key"];
+    const args = [cli, "run", "--environment", "own", "--no-mask", "--", ...program];
+    const options = { cwd: home.path, env: team.environment };
+
+    const { stdout } = await promisify(execFile)(process.execPath, args, options);
+
+    assert.equal(stdout, "own/key\n");
   });
 });
 

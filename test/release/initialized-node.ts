@@ -1,5 +1,6 @@
 // A node that `holdfast server` runs from its own directory, with any build of the command.
 import { spawn } from "node:child_process";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readEnvFile } from "../../cluster/local/env-file.ts";
 import { Server } from "../support/server-machine.ts";
@@ -33,4 +34,15 @@ export async function startNode(
       await server.stop();
     },
   };
+}
+
+/** As `startNode`, but the node may call an identity provider on loopback. */
+export async function startNodeForProvider(
+  ...start: Parameters<typeof startNode>
+): Promise<InitializedNode> {
+  const config = join(start[1], "config.json");
+  if (!existsSync(config)) await (await startNode(...start))[Symbol.asyncDispose]();
+  const stored = JSON.parse(readFileSync(config, "utf8")) as object;
+  writeFileSync(config, JSON.stringify({ ...stored, rotation: { plainOnLoopback: true } }));
+  return startNode(...start);
 }

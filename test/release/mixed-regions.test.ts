@@ -1,20 +1,26 @@
-// A region on 0.2.0 and one on this build replicate, fail over and fail back with each other.
+// A region on an earlier release and one on this build replicate, fail over and fail back.
 
+import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
+import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
-import { ownHost, startNode, type InitializedNode } from "./initialized-node.ts";
+import { ownHost, startNodeForProvider, type InitializedNode } from "./initialized-node.ts";
 import { primaryRegion, replicaRegion, runCli } from "./observations.ts";
 import { hasReleasedCommit, releasedBuild } from "./released-build.ts";
 import { until } from "../support/waiting.ts";
 
 type Region = typeof primaryRegion | typeof replicaRegion;
 
-for (const older of [primaryRegion, replicaRegion]) {
-  describe(`two regions, of which ${older} runs 0.2.0`, function () {
+const cases = (["0.2.0", "0.3.0"] as const).flatMap((version) =>
+  [primaryRegion, replicaRegion].map((older) => ({ version, older })),
+);
+
+for (const { version, older } of cases) {
+  describe(`two regions, of which ${older} runs ${version}`, function () {
     this.bail(true);
     const nodes = new Map<Region, InitializedNode>();
     let folder: TemporaryFolder | undefined;
@@ -32,7 +38,10 @@ for (const older of [primaryRegion, replicaRegion]) {
     async function start(region: Region): Promise<void> {
       const host = ownHost(region === primaryRegion ? 21 : 22);
       const init = ["init", "--region", region, "--advertise", host];
-      nodes.set(region, await startNode(cliOf(region), join(folder?.path ?? "", region), init));
+      nodes.set(
+        region,
+        await startNodeForProvider(cliOf(region), join(folder?.path ?? "", region), init),
+      );
     }
 
     async function put(region: Region, secretString: string): Promise<void> {
@@ -54,11 +63,11 @@ for (const older of [primaryRegion, replicaRegion]) {
     }
 
     before(async function () {
-      if (!hasReleasedCommit("0.2.0")) {
-        console.warn("      not run: the commit of 0.2.0 is missing: git fetch --unshallow");
+      if (!hasReleasedCommit(version)) {
+        console.warn(`      not run: the commit of ${version} is missing: git fetch --unshallow`);
         this.skip();
       }
-      ({ cli: released } = await releasedBuild("0.2.0"));
+      ({ cli: released } = await releasedBuild(version));
       folder = await temporaryFolder();
       await Promise.all([start(primaryRegion), start(replicaRegion)]);
       HOLDFAST_TOKEN = nodes.get(primaryRegion)?.environment()["HOLDFAST_TOKEN"] ?? "";
@@ -83,6 +92,31 @@ for (const older of [primaryRegion, replicaRegion]) {
       await holdfast(primaryRegion, `region protect --to ${replicaRegion}`);
       await untilHas(replicaRegion, "first");
     });
+
+    if (version === "0.3.0") {
+      it("share a person's grant, and their offboarding", async () => {
+        await using provider = await ScriptedProvider.start();
+        const access = (line: string) => holdfast(primaryRegion, `access ${line}`);
+        const token = { sub: "00u1", email: "dana@example.com", email_verified: true };
+        const readsIn = async (region: Region): Promise<boolean> => {
+          const signedIn = await provider.signIn(environmentOf(region), { token });
+          const environment = { ...environmentOf(region), HOLDFAST_TOKEN: signedIn };
+          const read = runCli(cliOf(region), ["secret", "get", "app/a"], environment);
+          return read.then(Boolean, () => false);
+        };
+
+        await access(
+          `provider put company --issuer ${provider.issuer} --audience ${audience} --sso`,
+        );
+        await access("grant company:person/dana@example.com read app/");
+        assert.ok(await readsIn(primaryRegion));
+        await access("grant company:person/dana@example.com write app/");
+        await until("she reads in the other region", () => readsIn(replicaRegion));
+        await access("offboard company:person/dana@example.com");
+
+        for (const region of nodes.keys()) assert.ok(!(await readsIn(region)), region);
+      });
+    }
 
     it("fail over", async () => {
       await nodes.get(primaryRegion)?.[Symbol.asyncDispose]();

@@ -192,7 +192,7 @@ export async function observeFiles(cli: string, home: string): Promise<unknown> 
   return observed;
 }
 
-function asJson(value: unknown): unknown {
+export function asJson(value: unknown): unknown {
   const text = JSON.stringify(
     value,
     function (this: Record<string, unknown>, name, field: unknown) {

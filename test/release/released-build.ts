@@ -19,6 +19,7 @@ import { cachedFolder } from "../support/cached-folder.ts";
 export const releases = {
   "0.1.0": { commit: "0782c41", featureLevel: 12 },
   "0.2.0": { commit: "57eb32c5", featureLevel: 13 },
+  "0.3.0": { commit: "150e07a7", featureLevel: 14 },
 } as const;
 
 export type Version = keyof typeof releases;

@@ -2,8 +2,10 @@
 //
 // - 0.1.0: two linked regions of one node with their configuration, data and audit files; a backup.
 // - 0.2.0: the directory of `holdfast server init` with its audit files; a backup; a profile.
+// - 0.3.0: the same directory with a team; a backup; an audit archive; a project file.
 //
 //   node dist/test/release/write-fixture.js test/release/fixtures/0.2.0
+import { execFileSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
@@ -15,7 +17,7 @@ import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import type { loadConfiguration } from "../../src/node/config/config.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { writeAccessContents } from "./access-contents.ts";
-import { startNode } from "./initialized-node.ts";
+import { startNode, startNodeForProvider } from "./initialized-node.ts";
 import {
   observeFiles,
   observeNode,
@@ -28,6 +30,13 @@ import {
   type Credentials,
 } from "./observations.ts";
 import { releasedBuild, type Version } from "./released-build.ts";
+import {
+  EarlierClock,
+  observeTeam,
+  observeTeamFiles,
+  startProvider,
+  writeTeam,
+} from "./team-contents.ts";
 import { until } from "../support/waiting.ts";
 
 const [target = ""] = process.argv.slice(2);
@@ -42,6 +51,7 @@ let environment: Readonly<Record<string, string>>;
 const writers: Record<Version, () => Promise<object>> = {
   "0.1.0": writeLinkedRegions,
   "0.2.0": writeInitializedNode,
+  "0.3.0": writeNodeWithTeam,
 };
 keep("observed.json", JSON.stringify(await writers[version]()));
 
@@ -123,6 +133,34 @@ async function writeInitializedNode(): Promise<object> {
     files,
     served: await observeNode(node.environment(), credentials, clientOf),
   };
+}
+
+async function writeNodeWithTeam(): Promise<object> {
+  const directory = join(home, "node");
+  const init = ["init", "--region", primaryRegion, "--advertise", "127.0.210.1"];
+  const archive = ["--audit-archive", join(home, "archive")];
+  // Longer ago than requests are kept, so that the tests do not change as the fixture ages.
+  const clock = new EarlierClock(home, Date.now() - 40 * 86_400_000);
+  clock.setBack();
+  await using provider = Object.assign(await startProvider(), { now: clock.now });
+  {
+    await using node = await startNodeForProvider(
+      released.cli,
+      directory,
+      [...init, ...archive],
+      clock.environment,
+    );
+    environment = node.environment();
+    await writeTeam({ environment, provider, clientOf }, cli);
+    await cli("backup create", join(home, "backup.hfb"));
+    const project = [released.cli, "project", "init", "shop/dev/", "own=own/"];
+    execFileSync(process.execPath, project, { cwd: home, env: environment });
+  }
+  copyToTarget();
+  const [writtenAt, files] = [clock.now(), await observeTeamFiles(released.cli, home)];
+  await using node = await startNode(released.cli, directory, init, clock.environment);
+  const served = await observeTeam({ environment: node.environment(), provider, clientOf });
+  return { writtenAt, files, served };
 }
 
 function clientOf(variables: Readonly<Record<string, string>>): HoldfastClient {
@@ -285,7 +323,7 @@ async function writeFullConfiguration(): Promise<unknown> {
 /** Without logs, locks, reserved space, and the certificates that no node renews itself. */
 function copyToTarget(): void {
   const left =
-    /(^|\/)(input|LOCK|LOG(\.old)?|reserve|(node|supervisor)\.log|(?<!tls\/)(?!root|unseal)[\w-]+\.(pem|key))$/;
+    /(^|\/)(input|earlier|LOCK|LOG(\.old)?|reserve|(node|supervisor)\.log|(?<!tls\/)(?!root|unseal)[\w-]+\.(pem|key))$/;
   for (const entry of readdirSync(home, { recursive: true, withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name);
     if (!entry.isFile() || left.test(path)) continue;
