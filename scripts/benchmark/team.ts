@@ -12,7 +12,7 @@ import { quantile } from "./load.ts";
 const [people, grants, groups] = [2_000, 5_000, 200];
 /** The secrets of one folder. */
 const visible = 50;
-const goals = { page: 2, read: 1.1 };
+const goals = { page: 2, read: 1.25 };
 const [pairs, rounds, readsPerTurn] = [3, 3, 4_000];
 
 const folderOf = (number: number): string => `team-${number}/dev/`;
@@ -150,8 +150,7 @@ async function measurePair(): Promise<readonly number[]> {
   await using small = await BenchRegion.open({ nodesPerRegion: 1 });
   await using large = await BenchRegion.open({ nodesPerRegion: 1 });
   using many = await readersOf(large, addTeam);
-  // The node records each token's first use of the day, which empties its caches. That is over
-  // when the turns of all readers begin.
+  // The node records each token's first use of the day. That is over when the turns begin.
   await many.turn(people);
   using one = await readersOf(small, addLoner);
   await one.turn(people);

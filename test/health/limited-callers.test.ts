@@ -61,7 +61,12 @@ describe("health findings", () => {
     const monitor = await site.regions.user("monitor", allow("holdfast:ListRotations"));
     const { machine } = site.america;
     const lastFailure = "cannot write /private-backups";
-    machine.backup = { ...machine.backup, destination: "/private-backups", lastFailure };
+    machine.backup = {
+      ...machine.backup,
+      destination: "/private-backups",
+      failing: true,
+      lastFailure,
+    };
 
     assert.match(await healthIn(), /private-backups.*private-db/);
     assert.match(await healthIn(site.america, monitor), /of a secret that you may not see/);

@@ -192,8 +192,12 @@ export class TeamWorld {
     const prefix = chance.pick(folders.slice(1));
     const inside = secretNames.filter((each) => each.startsWith(prefix));
     const kind = chance.pick(["deny", "action", "resource", "boundary"]);
+    // A limit is tested most by someone who could otherwise give all of it.
+    if (chance.once(2)) {
+      await region.must("PutGrant", { holder: member.who, level: "manage", prefix: "shop/" });
+    }
     if (kind === "deny" || kind === "action") {
-      const from = kind === "deny" ? "read" : chance.pick(givingActions);
+      const from = kind === "deny" ? "read" : chance.pick(["PutGrant", ...givingActions]);
       const Action = kind === "deny" ? chance.pick([read, "*"]) : `holdfast:${from}`;
       await region.putPolicy(principal, [{ Effect: "Deny", Action, Resource: arnsIn(prefix) }]);
       this.limits.push({ member, secrets: inside, from });
