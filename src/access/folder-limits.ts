@@ -2,7 +2,7 @@
 // Where it cannot know, a Deny applies and an Allow does not.
 import type { CompiledStatement } from "./compiled-policy.ts";
 import type { StatementQuestion } from "./decide.ts";
-import { overlaps, secretOf } from "./grant-scope.ts";
+import { overlaps, secretOf, secretPrefix } from "./grant-scope.ts";
 import type { PolicyStatement } from "./policy-document.ts";
 import { listedPrefixes } from "./statement-prefixes.ts";
 import { isClaimKey } from "./web-identity.ts";
@@ -11,6 +11,12 @@ export interface Folder {
   readonly prefix: string;
   /** Of one secret, its ARN. Of a folder, what the ARNs of its secrets begin with. */
   readonly arn: string;
+  /** The folders inside it that are left out. */
+  readonly except: readonly string[];
+}
+
+export function isInFolder(name: string, { prefix, except }: Folder): boolean {
+  return secretPrefix(name).startsWith(prefix) && !except.some((each) => name.startsWith(each));
 }
 
 /** Two ends of an ARN, of which only a `*` matches both. */
@@ -19,7 +25,7 @@ const anyEnds = ["\0-\0\0\0\0\0\0", "\0\0-\0\0\0\0\0\0"];
 /** Whether the statement covers all of the folder's secrets, some or none. */
 export function reachIn(
   { statement, coversResource }: CompiledStatement,
-  { prefix, arn }: Folder,
+  { prefix, arn, except }: Folder,
   question: StatementQuestion,
 ): "all" | "some" | "none" {
   const { sense, items } = statement.resources;
@@ -31,7 +37,9 @@ export function reachIn(
   if (anyEnds.every((end) => coversResource(arn + end, question) === isListing)) {
     return isListing ? "all" : "none";
   }
-  if (listedPrefixes(items).some((each) => overlaps(each, prefix))) return "some";
+  const isInside = (start: string): boolean =>
+    overlaps(start, prefix) && !except.some((each) => start.startsWith(each));
+  if (listedPrefixes(items).some(isInside)) return "some";
   return isListing ? "none" : "all";
 }
 

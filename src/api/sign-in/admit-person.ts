@@ -1,7 +1,7 @@
 // Decides whom a person signs in as, once the provider has authenticated them, and records it.
 import { foldedAddress, type FederatedPerson, type Principal } from "../../access/principal.ts";
 import { RefusedError, refuseCall, type ErrorDetailsByCode } from "../../contract/errors/errors.ts";
-import type { BoundIdentity, Person } from "../../generated/record-types.ts";
+import type { BoundIdentity, Person, PersonSignIn } from "../../generated/record-types.ts";
 import { supports } from "../../machine/feature-level.ts";
 import { sessionRoleOf } from "../../services/access/manage-sessions.ts";
 import { sessionPrincipal } from "../../services/access/session-credentials.ts";
@@ -18,7 +18,12 @@ import {
   principalFor,
   type OutsideIdentity,
 } from "../../services/authorization/outside-identity.ts";
-import { issuerOf } from "../../services/authorization/persons.ts";
+import {
+  isAnother,
+  issuerOf,
+  provenAddresses,
+  type PersonNames,
+} from "../../services/authorization/persons.ts";
 import { sightingOf, type SightingBatch } from "../../services/authorization/sightings.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
 import { signOnNames, type SignOnNames } from "./sign-on-names.ts";
@@ -60,21 +65,38 @@ export async function admitPerson(
     subject: claims.get("sub")?.[0] ?? "",
     ...claimedNames(access.known, identity, admission.nameClaim),
   };
-  if (access.known.isPersonDisabled(own)) throw ssoFailure("offboarded", `sub=${own.subject}`);
+  requireAdmissible(access.known, own);
   const names = await signOnNames(deps, identity, {
     groupsClaim: admission.groupsClaim,
     name: own.name,
   });
-  const [id, principal] = boundPrincipal(deps, identity, admission, names);
   const name = claims.get("name")?.[0]?.slice(0, maxDisplayName).toWellFormed();
-  const signIn = { at: clock.now(), principal: id, name, groups: [...names.inRecord] };
-  const isRecorded = await record(deps, sightingOf(own, "signOn", signIn));
-  const signOn =
-    isRecorded && !names.fitsCookie
-      ? { provider: provider.name, names: names.persons, hasRecordedGroups: true as const }
-      : { provider: provider.name, names: [...names.persons, ...names.inCookie] };
+  const signIn = { at: clock.now(), name, groups: [...names.inRecord] };
+  const bound = boundPrincipal(deps, identity, admission, names);
+  if (bound === undefined) {
+    await recordRejection(deps, own, signIn);
+    const cause = whyUnbound(access.known, identity, admission.nameClaim, names);
+    throw ssoFailure(cause, described(claims));
+  }
+  const [id, principal] = bound;
+  const isRecorded = await record(deps, sightingOf(own, "signOn", { ...signIn, principal: id }));
+  const inCookie = isRecorded && !names.fitsCookie ? [] : names.inCookie;
+  const signOn = {
+    provider: provider.name,
+    names: [...names.persons, ...inCookie],
+    ...(isRecorded && { hasRecordedGroups: true as const }),
+  };
   const person = federatedPerson(access.known, { ...own, name: own.name ?? own.subject, signOn });
   return sessionIn(deps, id, { ...principal, person }, expiresAt);
+}
+
+function requireAdmissible(known: KnownPrincipals, person: PersonNames): void {
+  const { issuer, subject } = person;
+  if (known.isPersonDisabled(person)) throw ssoFailure("offboarded", `sub=${subject}`);
+  // A grant is stored under a subject or an address, so these must not be two people's.
+  if (isAnother(known.ownerOfName(issuer, subject), subject)) {
+    throw ssoFailure("address_taken", `sub=${subject}`);
+  }
 }
 
 /** A principal that is bound to a user has no session. */
@@ -111,15 +133,28 @@ async function record(deps: AdmissionDeps, sighting: Person): Promise<boolean> {
   return false;
 }
 
+/** The provider may have removed them from their groups, which their record must then show. */
+async function recordRejection(
+  deps: AdmissionDeps,
+  own: PersonNames,
+  signIn: Omit<PersonSignIn, "principal">,
+): Promise<void> {
+  const principal = deps.access.known.person(own)?.signOn?.principal;
+  if (principal === undefined) return;
+  await record(deps, sightingOf(own, "signOn", { ...signIn, principal, isRejected: true }));
+}
+
 function boundPrincipal(
   { access: { known }, identity: { account } }: AdmissionDeps,
   identity: OutsideIdentity,
-  { chosen, nameClaim }: Admission,
+  { chosen }: Admission,
   names: SignOnNames,
-): readonly [id: string, principal: Principal] {
-  const { provider } = identity;
+): readonly [id: string, principal: Principal] | undefined {
+  const { provider, claims } = identity;
   const best = bestBindings(identity, known);
-  const isNamed = [...names.persons, ...names.inCookie].some(names.isUsed);
+  const person = { issuer: issuerOf(provider), subject: claims.get("sub")?.[0] ?? "" };
+  const former = provenAddresses(known.records, person).map((each) => `person/${each}`);
+  const isNamed = [...names.persons, ...former, ...names.inCookie].some(names.isUsed);
   const candidates = new Map(
     (best.length > 0 || !isNamed ? best : defaultBindings(identity)).flatMap((binding) => {
       const only = { ...identity, provider: { ...provider, identities: [binding] } };
@@ -131,8 +166,7 @@ function boundPrincipal(
   );
   const [first, second] = candidates;
   if (second !== undefined) throw ssoFailure("ambiguous", [...candidates.keys()].join(" "));
-  if (first !== undefined) return first;
-  throw ssoFailure(whyUnbound(known, identity, nameClaim, names), described(identity.claims));
+  return first;
 }
 
 /** The address is blamed only if it would have admitted the person. */

@@ -9,10 +9,10 @@ export function joinedClaims(token: Claims, endpoint: Claims, use: "all" | "veri
   const claims = new Map([...(use === "all" ? endpoint : []), ...token]);
   const addressIn = (each: Claims): string => foldedAddress(each.get("email")?.[0] ?? "");
   for (const name of verifyingClaims) {
-    // A yes is about the address beside it. A no wins wherever it is.
+    // A yes is about the address beside it, if there is one. A no wins wherever it is.
     const flags = [token, endpoint].flatMap((each) =>
       (each.get(name) ?? []).filter(
-        (flag) => !isYes(flag) || addressIn(each) === addressIn(claims),
+        (flag) => !isYes(flag) || !each.has("email") || addressIn(each) === addressIn(claims),
       ),
     );
     const isOtherAddress = flags.length === 0 && (token.has(name) || endpoint.has(name));

@@ -65,7 +65,8 @@ export const commands = [
       const request = { principal, trustPolicy, tags: [], removeTags: [] };
       const message = await client.updatePrincipal(request);
       await warnOfPolicy(client, "trust", trustPolicy);
-      return reply("UpdatePrincipalResponse", message, `Set the trust policy of ${principal}.`);
+      const text = `Set the trust policy of ${principal}. Its current sessions go on; "holdfast access role end-sessions ${name}" ends them.`;
+      return reply("UpdatePrincipalResponse", message, text);
     }),
 
   group("access group", "manage groups of principals that share policies"),

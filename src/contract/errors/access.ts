@@ -65,7 +65,7 @@ export const ssoCauses = {
   provider: "the identity provider did not respond correctly; see the node's log",
   unbound: "the identity is not bound to an enabled principal",
   address_unverified:
-    'the identity provider does not say that the address is verified. If it never does, and its users cannot edit their addresses, set "holdfast access provider put --trust-addresses"',
+    'the identity provider does not say that the address is verified. If it never does, and its users cannot edit their addresses, set "holdfast access provider update --trust-addresses"',
   address_taken:
     'the address belongs to another account of this provider. An administrator can pass it on with "holdfast access reassign"',
   offboarded: "this person has been offboarded",

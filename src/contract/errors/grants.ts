@@ -21,7 +21,7 @@ export const grantErrors = {
   grant_exceeds_own: error<Decided>(
     accessDenied,
     ({ decision }) =>
-      "Name a narrower folder or a shorter time, or ask an administrator. You can grant only what you have: " +
+      "Name a narrower folder, a shorter time or a holder with your boundary, or ask an administrator. You can grant only what you have: " +
       "a manage grant that lasts at least as long, is not from an access request, and is not limited " +
       `anywhere in the folder by a boundary, or by a Deny in your policies or those of its secrets and keys${decisionNote(decision)}.`,
   ),

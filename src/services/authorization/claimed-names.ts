@@ -4,7 +4,7 @@ import { foldedAddress, signOnName, type FederatedPerson } from "../../access/pr
 import type { Claims } from "../../access/web-identity.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";
 import type { KnownPrincipals } from "./known-principals.ts";
-import { issuerOf } from "./persons.ts";
+import { isAnother, issuerOf } from "./persons.ts";
 
 export interface ProviderClaims {
   readonly provider: IdentityProvider;
@@ -50,7 +50,7 @@ export function nameProblem(
   if (name === undefined) return undefined;
   if (nameClaim === "email" && !isVouchedFor(identity)) return "address_unverified";
   const owner = known.ownerOfName(issuerOf(provider), name);
-  return owner === undefined || owner === claims.get("sub")?.[0] ? undefined : "address_taken";
+  return isAnother(owner, claims.get("sub")?.[0] ?? "") ? "address_taken" : undefined;
 }
 
 export function claimedNames(
@@ -76,6 +76,6 @@ export function sessionNameOf(
   { issuer, subject, name = subject }: Pick<FederatedPerson, "issuer" | "subject" | "name">,
 ): string {
   const plain = signOnName(name);
-  const isTaken = plain !== name && (known.ownerOfName(issuer, plain) ?? subject) !== subject;
+  const isTaken = plain !== name && isAnother(known.ownerOfName(issuer, plain), subject);
   return isTaken ? signOnName(subject) : plain;
 }

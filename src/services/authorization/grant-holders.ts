@@ -6,12 +6,19 @@ import {
   recordIdOf,
   type FederatedPerson,
   type Principal,
-  foldedAddress,
 } from "../../access/principal.ts";
 import { digestOf } from "../../crypto/digest.ts";
 import type { ApprovalRule, GrantHolder } from "../../generated/record-types.ts";
 import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
-import { ownerOf, personHolder, personNamed, personRecord, shownPerson } from "./persons.ts";
+import {
+  isAnother,
+  ownerOf,
+  personHolder,
+  personNamed,
+  personRecord,
+  provenAddresses,
+  shownPerson,
+} from "./persons.ts";
 
 /** In a rule's list of requesters: every person. */
 export const everyPerson: GrantHolder = { name: "*", id: "*" };
@@ -87,14 +94,14 @@ export function signOnHolders(
 ): readonly string[] {
   if (person?.signOn === undefined) return [];
   const { issuer, subject, signOn } = person;
-  const isOwn = (name: string): boolean => {
-    const address = /^person\/(.*)/s.exec(name)?.[1];
-    if (address === undefined || address === foldedAddress(subject)) return true;
-    return (ownerOf(records, issuer, address)?.subject ?? subject) === subject;
-  };
+  const isOwn = (name: string): boolean =>
+    !isAnother(ownerOf(records, issuer, name.slice("person/".length))?.subject, subject);
+  const proven = provenAddresses(records, person).map((each) => `person/${each}`);
+  // A later sign-in changes the groups of the earlier sessions too.
   const recorded = signOn.hasRecordedGroups && personRecord(records, person)?.signOn?.groups;
-  const groups = (recorded ?? []).map((each) => `group/${each}`);
-  return [...signOn.names.filter(isOwn), ...groups].map((name) => `${signOn.provider}:${name}`);
+  const own = signOn.names.filter((each) => (each.startsWith("group/") ? !recorded : isOwn(each)));
+  const names = new Set([...own, ...proven, ...(recorded ?? []).map((each) => `group/${each}`)]);
+  return [...names].map((name) => `${signOn.provider}:${name}`);
 }
 
 /** The names of a caller as a holder: its user or role, their groups, and its single sign-on. */

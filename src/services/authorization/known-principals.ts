@@ -87,6 +87,9 @@ export class KnownPrincipals {
   /** By their text, so they outlive a change of their record. */
   readonly #compiled = new LruCache<string, CompiledPolicy>(maxCompiledPolicies);
 
+  /** The subjects that this node has seen, and not had recorded, by the ID of their address. */
+  readonly unrecordedOwners = new Map<string, string>();
+
   constructor(view: () => RecordsView) {
     const cache = new RecordCache(view);
     this.#view = view;
@@ -171,10 +174,9 @@ export class KnownPrincipals {
 
   /** The subject of the person who owns an address. */
   ownerOfName(issuer: string, name: string): string | undefined {
-    return this.#owners(
-      personId({ issuer, subject: name }),
-      (view) => ownerOf(recordsIn(view), issuer, name)?.subject,
-    );
+    const id = personId({ issuer, subject: foldedAddress(name) });
+    const owner = this.#owners(id, (view) => ownerOf(recordsIn(view), issuer, name)?.subject);
+    return owner ?? this.unrecordedOwners.get(id);
   }
 
   /** The grants that a person has by single sign-on, expired ones included. */

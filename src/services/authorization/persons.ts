@@ -18,8 +18,9 @@ export function issuerOf({ issuer }: IdentityProvider): string {
   return withoutScheme(issuer).replaceAll("\n", ",");
 }
 
-export function personRecordId(person: PersonIdentity): string {
-  return digestOf(personId(person)).slice(0, 32);
+/** A subject that is an address may come in any case, as people type it at the provider. */
+export function personRecordId({ issuer, subject }: PersonIdentity): string {
+  return digestOf(personId({ issuer, subject: foldedAddress(subject) })).slice(0, 32);
 }
 
 export function nameRecordId(issuer: string, name: string): string {
@@ -48,20 +49,26 @@ export function addressEntry({ addresses }: Person, name: string): PersonAddress
 /** The person whom the address names, if anyone has a claim to it. */
 export function ownerAmong(persons: readonly Person[], address: string): Person | undefined {
   // A name from another claim than `email` must not take over the grants of a subject.
-  const subject = address.includes("@") ? undefined : persons.find((p) => p.subject === address);
-  if (subject !== undefined) return subject;
+  const bySubject = persons.find(({ subject }) => subject === foldedAddress(address));
+  if (bySubject !== undefined && !address.includes("@")) return bySubject;
   const claims = persons.flatMap((person) => {
     const { assignedAt = 0, ownedSince = Number.MAX_SAFE_INTEGER } =
       addressEntry(person, address) ?? {};
     const hasClaim = assignedAt > 0 || ownedSince < Number.MAX_SAFE_INTEGER;
     return hasClaim ? [{ person, assignedAt, ownedSince }] : [];
   });
-  return claims.sort(
+  const [first] = claims.sort(
     (one, other) =>
       other.assignedAt - one.assignedAt ||
       one.ownedSince - other.ownedSince ||
       (one.person.subject < other.person.subject ? -1 : 1),
-  )[0]?.person;
+  );
+  return first?.person ?? bySubject;
+}
+
+/** `owner` is the subject of a name's owner, if it has one. */
+export function isAnother(owner: string | undefined, subject: string): boolean {
+  return owner !== undefined && owner !== foldedAddress(subject);
 }
 
 export function ownerOf(records: RecordReader, issuer: string, name: string): Person | undefined {
@@ -72,6 +79,23 @@ function ownedAddresses(records: RecordReader, person: Person): readonly PersonA
   return person.addresses.filter(
     ({ address }) => ownerOf(records, person.issuer, address)?.subject === person.subject,
   );
+}
+
+/** The addresses that give the person rights: also former ones, which stay theirs. */
+export function provenAddresses(
+  records: RecordReader,
+  identity: PersonIdentity,
+): readonly string[] {
+  const person = personRecord(records, identity);
+  const owned = person === undefined ? [] : ownedAddresses(records, person);
+  return owned.filter((each) => each.isVerified).map(({ address }) => address);
+}
+
+/** Whether the name is an address that one person has given up and another has taken since. */
+export function isReused({ grantee, persons, name }: NamedPerson): boolean {
+  if (grantee === undefined || persons.length === 1) return false;
+  const entry = addressEntry(grantee, name);
+  return entry !== undefined && !isCurrent(grantee, entry);
 }
 
 /** The verified address that the person has now, and owns. */

@@ -28,24 +28,35 @@ export function sightingOf(
     ...verified.map((address) => ({ address, usedAt, isVerified: true, ownedSince: usedAt })),
     ...claimed.map((address) => ({ address, usedAt, isVerified: false })),
   ];
-  return { issuer, subject, addresses, [way]: signIn };
+  return { issuer, subject: foldedAddress(subject), addresses, [way]: signIn };
 }
+
+type Known = Pick<KnownPrincipals, "person" | "unrecordedOwners">;
 
 export class Sightings {
   readonly #clock: Pick<Clock, "now">;
-  readonly #known: Pick<KnownPrincipals, "person">;
+  readonly #known: Known;
   /** Oldest first. */
   readonly #buffered = new Map<string, string>();
 
-  constructor(clock: Pick<Clock, "now">, known: Pick<KnownPrincipals, "person">) {
+  constructor(clock: Pick<Clock, "now">, known: Known) {
     this.#clock = clock;
     this.#known = known;
   }
 
   note(sighting: Person): void {
+    this.#drop(keyOf(sighting));
     this.#buffered.set(keyOf(sighting), JSON.stringify(sighting));
+    for (const id of ownedIn(sighting)) this.#known.unrecordedOwners.set(id, sighting.subject);
     const [oldest] = this.#buffered.keys();
-    if (this.#buffered.size > maxBuffered && oldest !== undefined) this.#buffered.delete(oldest);
+    if (this.#buffered.size > maxBuffered && oldest !== undefined) this.#drop(oldest);
+  }
+
+  #drop(key: string): void {
+    const json = this.#buffered.get(key);
+    if (json === undefined) return;
+    for (const id of ownedIn(JSON.parse(json) as Person)) this.#known.unrecordedOwners.delete(id);
+    this.#buffered.delete(key);
   }
 
   /** A token without an address is a workload's, and is not recorded. */
@@ -71,10 +82,17 @@ export class Sightings {
   }
 
   settle({ people }: SightingBatch): void {
-    for (const [key, json] of this.#buffered) if (people.includes(json)) this.#buffered.delete(key);
+    for (const [key, json] of this.#buffered) if (people.includes(json)) this.#drop(key);
   }
 }
 
 function keyOf(person: PersonNames & Partial<Pick<Person, "signOn">>): string {
-  return `${person.signOn === undefined ? "token" : "sign-on"} ${personId(person)}`;
+  const id = personId({ issuer: person.issuer, subject: foldedAddress(person.subject) });
+  return `${person.signOn === undefined ? "token" : "sign-on"} ${id}`;
+}
+
+function ownedIn({ issuer, addresses }: Person): readonly string[] {
+  return addresses
+    .filter(({ isVerified }) => isVerified)
+    .map(({ address }) => personId({ issuer, subject: address }));
 }

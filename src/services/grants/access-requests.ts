@@ -7,11 +7,11 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { AccessRequest, AccessRequestStep } from "../../generated/record-types.ts";
 import { supports } from "../../machine/feature-level.ts";
-import { recordsIn, recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
+import { recordsIn, type RecordReader } from "../../storage/codecs/record-table.ts";
 import { changeShared } from "../access/change-access.ts";
 import { invalid } from "../access/provider-check.ts";
 import { contentsOf, readPage } from "../all-records.ts";
-import { holdersNamed, requesterName, rulesId } from "../authorization/grant-holders.ts";
+import { holdersNamed, requesterName } from "../authorization/grant-holders.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import type { AuthorizedCall, Handler, OperationCall } from "../operation-call.ts";
 import { addGrant, holderName, mayOnFolder, needHolder } from "./folders.ts";
@@ -29,7 +29,7 @@ import {
 } from "./request-records.ts";
 import { partyOf, ruleFor } from "./requirements.ts";
 import { lapsedApprovals } from "./standing-approvals.ts";
-import { targetOf } from "./targets.ts";
+import { innerFolders, targetOf } from "./targets.ts";
 
 const maxBreakGlassSeconds = 3_600;
 const maxPending = 10;
@@ -43,7 +43,7 @@ export const requestAccess: Handler<"RequestAccess"> = async (call, wanted) => {
   const { level, reason, durationSeconds: seconds, breakGlass: isBreakGlass = false } = wanted;
   const { prefix, named } = await targetOf(call, wanted);
   if (reason.trim() === "") throw invalid("reason", "not be blank");
-  const exceptions = await innerFolders(call, prefix);
+  const exceptions = await exceptionsFor(call, prefix);
   await requireFewRequests(call, { isBreakGlass });
   const requested = stepOf(call);
   const id = `${idAt(requested.at)}-${hex(deps.entropy.bytes(4))}`;
@@ -76,7 +76,7 @@ export const requestAccess: Handler<"RequestAccess"> = async (call, wanted) => {
 
 export const approveAccessRequest: Handler<"ApproveAccessRequest"> = async (call, approval) => {
   const found = needRequest(call, approval.id);
-  const exceptions = await innerFolders(call, found.prefix);
+  const exceptions = await exceptionsFor(call, found.prefix);
   const lapsed = await lapsedApprovals(call, found);
   return changeIn(call, found, ["pending"], (records, request) => {
     const { durationSeconds: seconds = request.seconds } = approval;
@@ -190,18 +190,11 @@ function requireAtMost(seconds: number, max: number): void {
   if (seconds > max) throw refuseCall("access_request_too_long", { maxSeconds: max });
 }
 
-/**
- * The outermost folders inside this one that have rules of their own, which the grant leaves out.
- * Throws `access_request_too_wide`.
- */
-async function innerFolders({ deps }: OperationCall, prefix: string): Promise<readonly string[]> {
-  const { view } = deps.group;
-  const id = rulesId(prefix);
-  const inner: string[] = [];
-  for await (const [each] of contentsOf(view, recordTables.approvalRules, id, id)) {
-    if (!inner.some((outer) => each.prefix.startsWith(outer))) inner.push(each.prefix);
-  }
-  if (inner.length <= (supports(view, "narrowGrants") ? maxExceptions : 0)) return inner;
+/** The folders that the grant leaves out. Throws `access_request_too_wide`. */
+async function exceptionsFor(call: OperationCall, prefix: string): Promise<readonly string[]> {
+  const inner = await innerFolders(call, prefix);
+  const max = supports(call.deps.group.view, "narrowGrants") ? maxExceptions : 0;
+  if (inner.length <= max) return inner;
   throw refuseCall("access_request_too_wide", { prefix: prefixText(prefix) });
 }
 

@@ -5,6 +5,7 @@ import { hex } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { ApprovalRule, GrantHolder } from "../../generated/record-types.ts";
+import { supports } from "../../machine/feature-level.ts";
 import { recordsIn, recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
 import { changeShared } from "../access/change-access.ts";
 import { unmatchedHolders } from "../access/unmatched-names.ts";
@@ -19,7 +20,7 @@ import {
 } from "../authorization/grant-holders.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
-import { mayOnFolder, needHolder, parsePrefix } from "./folders.ts";
+import { displayName, mayOnFolder, needHolder, parsePrefix } from "./folders.ts";
 import { closeRequest, idAt, pendingMs, stateOf, stepOf } from "./request-records.ts";
 import { invalid } from "../access/provider-check.ts";
 
@@ -32,6 +33,8 @@ export const putApprovalRule: Handler<"PutApprovalRule"> = async (call, request)
   const prefix = parsePrefix(request.prefix);
   const isFull = (await allOf(call.deps.group.view, table)).length >= maxFolders;
   const pending = await pendingNear(call, prefix);
+  const isSigned = supports(call.deps.group.view, "narrowGrants");
+  const setBy = isSigned ? displayName(call.caller.principal) : undefined;
   const rule = await changeShared(call, (records, { entropy }) => {
     const before = records.get(table, rulesId(prefix));
     if (isFull && before === undefined) {
@@ -50,6 +53,7 @@ export const putApprovalRule: Handler<"PutApprovalRule"> = async (call, request)
       approvers: holders(request.approvers),
       requesters: requesters.includes(everyPerson.name) ? [everyPerson] : holders(requesters),
       breakGlass: holders(request.breakGlass),
+      setBy,
     };
     requireEnoughApprovers(added);
     // A set-up script that runs again must not cancel requests.

@@ -15,11 +15,12 @@ import {
   couldHoldNow,
   isComparable,
   isImpersonal,
+  isInFolder,
   reachIn,
   type Folder,
 } from "../../access/folder-limits.ts";
 import { actionsOfLevel, coreActionsOf } from "../../access/grant-policy.ts";
-import { secretOf, secretPrefix } from "../../access/grant-scope.ts";
+import { secretOf } from "../../access/grant-scope.ts";
 import { hasSessionPolicy, type Principal } from "../../access/principal.ts";
 import type { Key } from "../../generated/record-types.ts";
 import type { IndexPlace } from "../../machine/state-view.ts";
@@ -35,6 +36,8 @@ import { folderResource } from "./folders.ts";
 export interface Gift {
   readonly prefix: string;
   readonly level: string;
+  /** The folders inside it that are left out. */
+  readonly except?: readonly string[];
   /** The one caller who gets it. Absent: it may reach anyone. */
   readonly to?: Principal | undefined;
 }
@@ -65,8 +68,8 @@ function partyOf(call: CallerInState, permission?: Permission): Party | undefine
   return { question, policies: found.policies };
 }
 
-function folderOf(call: CallerInState, prefix: string): Folder {
-  return { prefix, arn: folderResource(call, prefix).arn };
+function folderOf(call: CallerInState, { prefix, except = [] }: Omit<Gift, "level">): Folder {
+  return { prefix, except, arn: folderResource(call, prefix).arn };
 }
 
 function deniesIn(policies: readonly AttachedPolicy[]): readonly CompiledStatement[] {
@@ -91,11 +94,11 @@ function covers({ question }: Party, statement: CompiledStatement, action: strin
 export function isDeniedInside(
   call: CallerInState,
   permission: Permission,
-  { prefix, level }: { readonly prefix: string; readonly level?: string },
+  { level, ...place }: Pick<Gift, "prefix" | "except"> & { readonly level?: string },
 ): boolean {
   const party = partyOf(call, permission);
   if (party === undefined) return true;
-  const folder = folderOf(call, prefix);
+  const folder = folderOf(call, place);
   return ownDenies(party).some(
     (each) =>
       covers(party, each, permission.action) &&
@@ -127,10 +130,10 @@ class Limits {
   readonly #giver: Party;
   readonly #receiver: Party | undefined;
 
-  constructor(call: CallerInState, { prefix, level }: Gift, giver: Party, receiver?: Party) {
+  constructor(call: CallerInState, gift: Gift, giver: Party, receiver?: Party) {
     this.#call = call;
-    this.#level = level;
-    this.#folder = folderOf(call, prefix);
+    this.#level = gift.level;
+    this.#folder = folderOf(call, gift);
     this.#giver = giver;
     this.#receiver = receiver;
   }
@@ -145,9 +148,9 @@ class Limits {
     );
     return ownDenies(giver).some((each) => {
       if (shared.has(each) || !couldHoldFor(each, giver.question)) return false;
-      const isInFolder = reachIn(each, this.#folder, giver.question) !== "none";
+      const isReached = reachIn(each, this.#folder, giver.question) !== "none";
       return actionsOfLevel(this.#level).some(
-        (action) => covers(giver, each, action) && (isInFolder || /^(?:kms|lambda):/.test(action)),
+        (action) => covers(giver, each, action) && (isReached || mayReachOther(each, action)),
       );
     });
   }
@@ -175,7 +178,7 @@ class Limits {
     for (let after: string | undefined; ;) {
       const names = await group.view.namesWithPolicies({ ...range, after });
       const isLimiting = (name: string): boolean => {
-        const secret = secretPrefix(name).startsWith(prefix) && group.view.secret(name, "once");
+        const secret = isInFolder(name, this.#folder) && group.view.secret(name, "once");
         return this.#limits(secret ? access.known.resourcePolicy(secret, undefined) : undefined);
       };
       if (names.some(isLimiting)) return true;
@@ -232,12 +235,20 @@ class Limits {
   }
 }
 
+/** The keys and functions that a folder uses are not known, so a Deny of any of them counts. */
+function mayReachOther({ statement }: CompiledStatement, action: string): boolean {
+  const { sense, items } = statement.resources;
+  const isOfSecrets =
+    sense === "these" && items.every((each) => /^arn:[^:]*:secretsmanager:/.test(each));
+  return /^(?:kms|lambda):/.test(action) && !isOfSecrets;
+}
+
 async function isUsedIn({ group: { view } }: ServiceDeps, key: Key, folder: Folder) {
   if (!view.isIndexComplete()) return true;
   const range = { index: "key", prefix: key.id, direction: "ascending", limit: pageSize } as const;
   for (let after: IndexPlace | undefined; ;) {
     const page = await view.indexed({ ...range, after });
-    if (page.some(({ name }) => secretPrefix(name).startsWith(folder.prefix))) return true;
+    if (page.some(({ name }) => isInFolder(name, folder))) return true;
     if (page.length < pageSize) return false;
     after = page.at(-1);
   }

@@ -6,6 +6,7 @@ import {
   prefixText,
   secretPrefix,
   withoutExceptions,
+  secretOf,
 } from "../../access/grant-scope.ts";
 import { hex } from "../../base/bytes.ts";
 import { epochMs, optionalTime } from "../../base/ids.ts";
@@ -25,7 +26,7 @@ import {
   holderText,
 } from "../authorization/grant-holders.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
-import type { Handler } from "../operation-call.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
 import {
   addGrant,
   displayName,
@@ -34,7 +35,7 @@ import {
   needHolder,
   parsePrefix,
 } from "./folders.ts";
-import { makerTest, maySeeGrant } from "./given-grants.ts";
+import { closingCommand, makerTest, maySeeGrant } from "./given-grants.ts";
 import { warningsFor } from "./grant-warnings.ts";
 import { remainingAccess } from "./remaining-access.ts";
 import { allTables, closeRequest, stepOf } from "./request-records.ts";
@@ -156,8 +157,22 @@ export const deleteGrant: Handler<"DeleteGrant"> = async (call, request) => {
       ...(hint && { hint }),
     });
   }
-  return { warnings: await remainingAccess(call, { holder, prefix, grants }) };
+  const remaining = await remainingAccess(call, { holder, prefix, grants });
+  return { warnings: [...namesakeFolder(call, holder, prefix), ...remaining] };
 };
+
+/** The name of a secret may also be that of a folder. */
+function namesakeFolder(call: OperationCall, holder: string, prefix: string): readonly string[] {
+  const { known } = call.deps.access;
+  const folder = `${secretOf(prefix)}/`;
+  return holdersNamed(known.records, holder)
+    .flatMap(({ name }) => known.grantsOf(name))
+    .filter(({ grant }) => grant.prefix === folder && maySeeGrant(call, grant, folder))
+    .map(
+      ({ grant }) =>
+        `The grant on the folder ${folder} stays. To end it: ${closingCommand(holder, grant)}`,
+    );
+}
 
 export const listGrants: Handler<"ListGrants"> = async (call, request) => {
   const { group, clock } = call.deps;

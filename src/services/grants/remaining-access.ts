@@ -1,26 +1,23 @@
 // What is left after access to a folder is taken away: each way in which the holder still reaches
 // it, with the command that closes that way. A message names only what the caller may see.
-import { overlaps, prefixText, secretOf, withoutExceptions } from "../../access/grant-scope.ts";
+import { overlaps, prefixText, secretOf } from "../../access/grant-scope.ts";
 import type { Principal } from "../../access/principal.ts";
 import { prefixesOf } from "../../access/statement-prefixes.ts";
-import { shellWord } from "../../base/env-file.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { Grant } from "../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { accessRequirements } from "../access/requirements.ts";
-import { contentsOf } from "../all-records.ts";
 import { byAddress, holderIdsOf, holdersNamed } from "../authorization/grant-holders.ts";
 import { personNamed } from "../authorization/persons.ts";
 import { mayDescribe } from "../listing/visible-secrets.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { allowSources, type AllowSource } from "../prediction/allow-sources.ts";
-import { callersNamed, callersOfPerson, rolesOpenTo } from "../prediction/callers.ts";
+import { asToken, callersNamed, callersOfPerson, rolesOpenTo } from "../prediction/callers.ts";
 import { predict } from "../prediction/predict.ts";
 import { isMet, required } from "../requirements.ts";
 import { WorkSlices } from "../search/work-slices.ts";
 import { secretRequirements } from "../secrets/requirements.ts";
-import { mayOnFolder } from "./folders.ts";
 import { closingCommand, givenBy, maySeeGrant } from "./given-grants.ts";
+import { remainingRules } from "./remaining-rules.ts";
 
 export interface Revoked {
   readonly holder: string;
@@ -32,6 +29,8 @@ export interface Revoked {
 const probes = [
   ["read", "GetSecretValue"],
   ["change", "PutSecretValue"],
+  ["change", "UpdateSecret"],
+  ["delete", "DeleteSecret"],
   ["list", "DescribeSecret"],
 ] as const;
 
@@ -52,6 +51,18 @@ export async function remainingAccess(call: OperationCall, revoked: Revoked): Pr
   return more > 0
     ? [...all.slice(0, maxMessages), `There are ${more} more. ${search.whoCan}`]
     : all;
+}
+
+/** `tokens` can only assume roles. */
+function callersOf(deps: OperationCall["deps"], holder: string) {
+  const { provider, persons = [] } = personNamed(deps.access.known.records, holder) ?? {};
+  if (provider === undefined || persons.length === 0) {
+    return { callers: callersNamed(deps, holder), tokens: [] };
+  }
+  return {
+    callers: persons.flatMap((each) => callersOfPerson(deps, provider, each)),
+    tokens: persons.map((each) => asToken(deps, provider, each)),
+  };
 }
 
 type Way = readonly [verb: string, source: AllowSource | undefined];
@@ -108,18 +119,18 @@ class Search {
   async run(): Promise<void> {
     const { deps } = this.#call;
     const { holder, prefix, grants = [] } = this.#revoked;
-    const named = personNamed(deps.access.known.records, holder);
-    const callers = named?.persons.length
-      ? named.persons.flatMap((each) => callersOfPerson(deps, named.provider, each))
-      : callersNamed(deps, holder);
+    const { callers, tokens } = callersOf(deps, holder);
     const secrets = await this.#secrets();
     for (const caller of callers) {
       await this.#try(caller, secrets);
+    }
+    for (const caller of [...callers, ...tokens]) {
       for (const { session, through } of await rolesOpenTo(deps, caller)) {
         await this.#try(session, secrets, through);
       }
     }
-    await this.#rules(callers);
+    const rules = await remainingRules(this.#call, { holder: this.#holder, callers, prefix });
+    for (const each of rules) this.messages.add(each);
     for (const each of await givenBy(this.#call, holder, prefix, grants)) {
       this.messages.add(
         `${this.#holder} gave ${each.name}, which stays. To end it: ${each.command}`,
@@ -202,7 +213,7 @@ class Search {
   #role(role: string): string {
     if (!this.#maySee(role)) return this.#hidden("a role");
     const name = role.slice("role/".length);
-    return `${role}. To close it, change who may assume that: holdfast access role trust ${name} --file FILE`;
+    return `${role}. To close it, change who may assume that, and end its sessions: holdfast access role trust ${name} --file FILE && holdfast access role end-sessions ${name}`;
   }
 
   #source(way: AllowSource | undefined, secret: string): string {
@@ -227,29 +238,5 @@ class Search {
       ? `detach ${from.policy} ${holder}`
       : `delete ${from.policy} --of ${holder}`;
     return `the ${name}. To close it${whole}: holdfast access policy ${command}`;
-  }
-
-  /** A manager may have named itself in a rule, which outlasts its grant. */
-  async #rules(callers: readonly Principal[]): Promise<void> {
-    const { group, access } = this.#call.deps;
-    const { records } = access.known;
-    const own = new Set(holdersNamed(records, this.#revoked.holder).map(({ id }) => id));
-    const all = new Set([...own, ...callers.flatMap((each) => [...holderIdsOf(records, each)])]);
-    const revoked = withoutExceptions(this.#revoked.prefix);
-    for await (const [{ prefix, rules }] of contentsOf(group.view, recordTables.approvalRules)) {
-      const inner = prefix.length > revoked.length ? prefix : revoked;
-      if (!overlaps(prefix, revoked) || !mayOnFolder(this.#call, "ListApprovalRules", inner)) {
-        continue;
-      }
-      for (const { level, approvers, breakGlass } of rules) {
-        const isNamed =
-          approvers.some(({ id }) => own.has(id)) || breakGlass.some(({ id }) => all.has(id));
-        if (!isNamed) continue;
-        const folder = prefixText(prefix);
-        this.messages.add(
-          `An approval rule on ${folder} still lets ${this.#holder} approve or break the glass. To change it: holdfast access approval set ${shellWord(folder)} --level ${level} --approvers WHO`,
-        );
-      }
-    }
   }
 }

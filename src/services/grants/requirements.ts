@@ -37,7 +37,7 @@ import {
 import { entityOfHolder, folderResource, holderName, mayOnFolder, parsePrefix } from "./folders.ts";
 import { isCircumvention, isDeniedInside } from "./giver-limits.ts";
 import { findRequest, isByCaller } from "./request-records.ts";
-import { revokedPrefix, targetOf } from "./targets.ts";
+import { innerFolders, revokedPrefix, targetOf } from "./targets.ts";
 
 /** `prefix` is in its stored form. */
 function onFolder(scope: Scope, prefix: string | undefined): Permission {
@@ -229,7 +229,8 @@ function* toDecide(scope: Scope, id: string | undefined): Generator<Permission, 
 
 /** Whether a Deny or a boundary keeps the caller from approving the request. */
 async function isBeyond(scope: Scope, { prefix, level, holder }: AccessRequest): Promise<boolean> {
-  return isCircumvention(scope, { prefix, level, to: soleCaller(scope, holder?.name) });
+  const except = await innerFolders(scope, prefix);
+  return isCircumvention(scope, { prefix, except, level, to: soleCaller(scope, holder?.name) });
 }
 
 /** As if the caller had not approved yet. */
@@ -239,9 +240,10 @@ export async function toApprove(
 ): Promise<Iterable<Requirement>> {
   const found = id === undefined ? undefined : findRequest(scope.records, id);
   const isLimited = found && partyOf(scope)(found) === "approver" && (await isBeyond(scope, found));
+  const except = found ? await innerFolders(scope, found.prefix) : [];
   return (function* () {
     const request = yield* toDecide(scope, id);
-    requireAllOf(scope, request);
+    requireAllOf(scope, { prefix: request.prefix, level: request.level, except });
     if (isLimited) throw denied("limited");
     yield { grantsAccessTo: request.holder?.name ?? "" };
   })();

@@ -1,10 +1,12 @@
 // Whether a name without a final slash means a folder or one secret.
 import { prefixText, secretPrefix } from "../../access/grant-scope.ts";
 import { secretNameIn } from "../../contract/audit-search.ts";
+import { policyAction } from "../../contract/operations.ts";
 import { requireSupport, supports } from "../../machine/feature-level.ts";
 import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
+import { contentsOf } from "../all-records.ts";
 import { holdersNamed, rulesId } from "../authorization/grant-holders.ts";
-import type { CallerInState } from "../requirements.ts";
+import { isMet, unlessDenied, type CallerInState } from "../requirements.ts";
 import { holderName, parsePrefix } from "./folders.ts";
 import { allTables } from "./request-records.ts";
 
@@ -24,7 +26,7 @@ const targets = new WeakMap<object, Promise<Target>>();
  * its secret. Throws `validation_failed`.
  */
 export function targetOf(
-  call: Deps,
+  call: CallerInState,
   request: { readonly prefix?: string | undefined },
 ): Promise<Target> {
   const target = targets.get(request) ?? resolve(call, request.prefix ?? "*");
@@ -32,7 +34,8 @@ export function targetOf(
   return target;
 }
 
-async function resolve({ deps }: Deps, text: string): Promise<Target> {
+async function resolve(call: CallerInState, text: string): Promise<Target> {
+  const { deps } = call;
   const { view } = deps.group;
   const name = secretNameIn(text);
   const folder = parsePrefix(name);
@@ -52,7 +55,25 @@ async function resolve({ deps }: Deps, text: string): Promise<Target> {
   } as const;
   const isEmpty =
     view.isIndexComplete() && (await view.indexed({ ...range, limit: 1 })).length === 0;
-  return { prefix: isEmpty && view.secret(name) ? secretPrefix(name) : folder, named: name };
+  return { prefix: isEmpty && isSecret(call, name) ? secretPrefix(name) : folder, named: name };
+}
+
+/** A caller whom a Deny keeps from a secret must not learn that it exists. */
+function isSecret(call: CallerInState, name: string): boolean {
+  const secret = call.deps.group.view.secret(name);
+  if (secret === undefined) return false;
+  const resource = { named: name, arn: secret.arn, secret };
+  return isMet(call, [unlessDenied({ action: policyAction("DescribeSecret"), resource })]);
+}
+
+/** The outermost folders inside this one that have rules of their own. */
+export async function innerFolders({ deps }: Deps, prefix: string): Promise<readonly string[]> {
+  const id = rulesId(prefix);
+  const inner: string[] = [];
+  for await (const [each] of contentsOf(deps.group.view, recordTables.approvalRules, id, id)) {
+    if (!inner.some((outer) => each.prefix.startsWith(outer))) inner.push(each.prefix);
+  }
+  return inner;
 }
 
 /** For a revocation, the secret may be gone: the holder's own grants say what the name means. */

@@ -17,7 +17,13 @@ import { nobodyNamed } from "../access/unmatched-names.ts";
 import { allOf, contentsOf } from "../all-records.ts";
 import { holdersNamed } from "../authorization/grant-holders.ts";
 import { personRevocation } from "../authorization/known-principals.ts";
-import { personHolder, shownPerson, type NamedPerson } from "../authorization/persons.ts";
+import {
+  isReused,
+  personHolder,
+  personNamed,
+  shownPerson,
+  type NamedPerson,
+} from "../authorization/persons.ts";
 import { changeRecords, PlannedRecords } from "../change-records.ts";
 import { revokeJoinToken, tokensCreatedBy } from "../cluster/join-tokens.ts";
 import { needPrincipal } from "../entity-names.ts";
@@ -44,6 +50,7 @@ export const offboard: Handler<"Offboard"> = async (call, request) => {
   const { dryRun = false, withoutSource = false } = request;
   const who = parseWho(call, request.who);
   if (!dryRun) requireOther(call, who);
+  requireUnambiguous(who);
   const leaver = await findLeaver(call, who);
   const plan = (records: PlannedRecords): Holdings => {
     const local = revokeGrants(records, leaver, regional);
@@ -108,10 +115,15 @@ async function identitiesOf({ call, holder, person, requests }: Leaver) {
   }
   const recorded = [...person.names].map((each) => personHolder(person.provider, each));
   const isKnown = person.persons.length + holders.length > 0;
+  // Each alias is offboarded in turn, so it must not find anyone else.
+  const subjects = new Set(person.persons.map(({ subject }) => subject));
+  const isAlias = (name: string): boolean =>
+    name !== holder &&
+    (personNamed(known.records, name)?.persons ?? []).every(({ subject }) => subjects.has(subject));
   return {
     isKnown,
     isRecorded: person.persons.length > 0,
-    aliases: [...new Set([...recorded, ...holders])].filter((each) => each !== holder),
+    aliases: [...new Set([...recorded, ...holders])].filter(isAlias),
     unmatched: isKnown ? undefined : await nobodyNamed(call, person),
   };
 }
@@ -128,6 +140,12 @@ function requireOther({ caller }: AuthorizedCall, who: Who): void {
   if (isBehind(who, caller.principal)) {
     throw invalid("who", "not be the caller, who could not finish the offboarding");
   }
+}
+
+function requireUnambiguous({ person }: Who): void {
+  if (person === undefined || !isReused(person)) return;
+  const subjects = person.persons.map(({ subject }) => personHolder(person.provider, subject));
+  throw invalid("who", `name one of those who have had this address: ${subjects.join(", ")}`);
 }
 
 function named(kind: string, names: readonly string[]): Holdings {

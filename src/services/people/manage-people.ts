@@ -117,13 +117,13 @@ function signInView(provider: IdentityProvider, { signOn, tokenUse }: Person): P
     name: signOn?.name,
     groups: signOn?.groups.map((each) => `${provider.name}:group/${each}`),
     lastSignInDate: optionalTime(latest?.at),
-    principal: latest?.principal,
+    principal: latest?.isRejected ? undefined : latest?.principal,
   };
 }
 
-export const reassignAddress: Handler<"ReassignAddress"> = async (call, { who, subject }) => ({
+export const reassignAddress: Handler<"ReassignAddress"> = async (call, request) => ({
   warnings: await changeAccess(call, (records, { now }) => {
-    const named = needPerson(records, who);
+    const [named, subject] = [needPerson(records, request.who), foldedAddress(request.subject)];
     const { provider, issuer, name } = named;
     const former = ownerOf(records, issuer, name);
     const isKnown = personRecord(records, { issuer, subject }) !== undefined;
@@ -138,7 +138,8 @@ export const reassignAddress: Handler<"ReassignAddress"> = async (call, { who, s
     return [
       ...(isKnown ? [] : [`Nobody has signed in as ${to}.`]),
       ...grantsOf(call, records, personHolder(provider, name)).map(
-        (grant) => `The grant ${terms(grant)} was made to the address, and now applies to ${to}.`,
+        (grant) =>
+          `The grant ${terms(grant)} was made to the address, and applies to ${to} from their next sign-in.`,
       ),
       ...(from === undefined ? [] : grantsOf(call, records, from)).map(
         (grant) =>

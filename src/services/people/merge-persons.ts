@@ -9,7 +9,8 @@ import { decidesHere } from "../regions/identity-home.ts";
 
 const { person: persons, personName, personUnsent } = recordTables;
 
-const maxAddresses = 10;
+/** The addresses that a person owned first are kept too, so that none passes to another unasked. */
+const maxAddresses = { latest: 10, owned: 50 };
 /** How many persons one name finds, besides its owner. */
 export const maxNamesakes = 20;
 
@@ -23,9 +24,14 @@ function merged(one: Person, other: Person): Person {
     byAddress.set(each.address, mergedAddress(byAddress.get(each.address) ?? each, each));
   }
   const addresses = [...byAddress.values()].sort(byLatestUse);
+  const since = ({ ownedSince, assignedAt }: PersonAddress) => ownedSince ?? assignedAt ?? Infinity;
+  const owned = addresses
+    .filter((each) => since(each) < Infinity)
+    .sort((first, second) => since(first) - since(second))
+    .slice(0, maxAddresses.owned);
   return {
     ...one,
-    addresses: addresses.slice(0, maxAddresses),
+    addresses: addresses.filter((each, at) => at < maxAddresses.latest || owned.includes(each)),
     signOn: later(one.signOn, other.signOn),
     tokenUse: later(one.tokenUse, other.tokenUse),
   };
@@ -48,7 +54,8 @@ function mergedAddress(one: PersonAddress, other: PersonAddress): PersonAddress 
 
 function later(one?: PersonSignIn, other?: PersonSignIn): PersonSignIn | undefined {
   if (one === undefined || other === undefined) return one ?? other;
-  const text = ({ principal, name, groups }: PersonSignIn) => [principal, name, groups].join();
+  const text = ({ principal, name, groups, isRejected }: PersonSignIn) =>
+    [principal, name, groups, isRejected].join();
   const isLater = one.at === other.at ? text(one) > text(other) : one.at > other.at;
   return isLater ? one : other;
 }

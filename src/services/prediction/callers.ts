@@ -9,7 +9,7 @@ import { isDefaultBinding, signOnClients } from "../access/sign-on-clients.ts";
 import { allOf } from "../all-records.ts";
 import { sessionNameOf } from "../authorization/claimed-names.ts";
 import { providerOfHolder } from "../authorization/grant-holders.ts";
-import { bestBindings } from "../authorization/outside-identity.ts";
+import { bestBindings, webIdentityOf } from "../authorization/outside-identity.ts";
 import { addressOf, issuerOf, personForm, personNamed } from "../authorization/persons.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { entityId } from "../entity-names.ts";
@@ -98,10 +98,22 @@ export function callersOfPerson(
   const own = { issuer, subject, name: address, claimed, sessionsEnded: 0 };
   const bound = tokenUse && boundRecord(deps, provider, tokenUse.principal);
   const signsOn = signOn !== undefined || tokenUse === undefined;
+  const { groups = [], principal, isRejected } = signOn ?? {};
+  const latest = { subject, address, groups, principal: isRejected ? undefined : principal };
   return [
-    ...(signsOn ? signingOn(deps, provider, { groups: [], ...signOn, subject, address }) : []),
+    ...(signsOn ? signingOn(deps, provider, latest) : []),
     ...(bound ? [{ ...asItself(deps, bound), person: own }] : []),
   ];
+}
+
+/** The person with the provider's token, as a role's trust policy sees them. */
+export function asToken(deps: ServiceDeps, provider: IdentityProvider, person: Person): Principal {
+  const { known } = deps.access;
+  const claims = new Map([["sub", [person.subject]]]);
+  const address = person.addresses[0]?.address;
+  if (address !== undefined) claims.set("email", [address]);
+  const token = { provider, claims, expiresAt: deps.clock.now() };
+  return webIdentityOf(token, { known, account: deps.identity.account });
 }
 
 function boundRecord(deps: ServiceDeps, { identities }: IdentityProvider, id: string) {
@@ -179,8 +191,9 @@ export async function rolesOpenTo(
 
 function mayAssume(deps: ServiceDeps, caller: Principal, role: PrincipalRecord): boolean {
   const request = { role: entityId(role), sessionName: "session" };
+  const operation = caller.kind === "web_identity" ? "AssumeRoleWithWebIdentity" : "AssumeRole";
   const steps = predict(deps, caller, (call) =>
-    required(accessRequirements, call, "AssumeRole", request),
+    required(accessRequirements, call, operation, request),
   );
   return steps !== undefined;
 }

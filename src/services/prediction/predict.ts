@@ -70,10 +70,15 @@ export function predict(
   return isMet(call, requirements(call)) ? steps : undefined;
 }
 
-function isUndecided({ access }: ServiceDeps, { kind, session }: Principal, key: string): boolean {
+function isUndecided(
+  { access }: ServiceDeps,
+  { kind, session, token }: Principal,
+  key: string,
+): boolean {
   if (requestKeys.test(key)) return true;
   if (kind === "user") return false;
-  if (!key.startsWith("aws:principaltag/")) return sessionKeys.test(key) || isClaimKey(key);
+  if (isClaimKey(key)) return token?.claims.has(key.replace(/.*:/, "")) !== true;
+  if (!key.startsWith("aws:principaltag/")) return sessionKeys.test(key);
   // Session tags override the role's own, if its trust policy lets a caller set them.
   const trust = session && access.known.principal(session.role.id)?.record.trustPolicy;
   if (trust === undefined) return false;

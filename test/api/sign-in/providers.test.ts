@@ -56,6 +56,10 @@ const accounts: Readonly<Record<string, readonly [Account, reads: string]>> = {
     },
     "staff",
   ],
+  "the flag alone at UserInfo": [
+    { token: { email: "@" }, userInfo: { email_verified: true } },
+    "own",
+  ],
   "the flag as a string": [{ token: { email: "@", email_verified: "true" } }, "own"],
   "UserInfo rejects the token of a person without groups": [
     { token: { email: "@", email_verified: true }, userInfo: 401 },
@@ -147,7 +151,7 @@ describe("single sign-on", () => {
 
     assert.equal(await login.ending, 0, login.stderr);
     const read = () => runHoldfast(["secret", "get", "staff/key"], { environment });
-    assert.equal((await read()).stdout.trim(), "v");
+    assert.match((await read()).stdout, /SecretString\W+v\b/);
     await node.holdfast("access provider end-sessions company DANA@example.com");
     assert.match(
       (await read()).stderr,

@@ -161,6 +161,33 @@ describe("an access request", () => {
     assert.deepEqual(await t.readable(t.dana), ["shop/prod/db"]);
   });
 
+  it("is approved by someone who is denied only a folder that it leaves out", async () => {
+    const Resource = "arn:aws:secretsmanager:*:*:secret:shop/prod/pci/*";
+    await t.region.putPolicy("user/lee", [{ Effect: "Deny", Action: "*", Resource }]);
+    await assertRefused(approve(await request()), "access_request_denied");
+
+    await setRule({ prefix: "shop/prod/pci/" });
+    await approve(await request());
+
+    assert.deepEqual(await t.readable(t.dana), ["shop/prod/db"]);
+  });
+
+  it("does not tell a secret from a folder to one who is denied it", async () => {
+    await setRule({ breakGlass: ["user/dana"] });
+    const Resource = "arn:aws:secretsmanager:*:*:secret:shop/prod/d*";
+    await t.region.putPolicy("user/dana", [
+      { Effect: "Deny", Action: "secretsmanager:*", Resource },
+    ]);
+
+    for (const prefix of ["shop/prod/db", "shop/prod/dx"]) {
+      const id = await request({ prefix, breakGlass: true });
+      assert.equal(
+        (await t.node.call("DescribeAccessRequest", { id }, t.dana)).request?.prefix,
+        `${prefix}/`,
+      );
+    }
+  });
+
   it("leaves out at most 50 inner folders that have rules of their own", async () => {
     for (let at = 0; at < 50; at += 1) await setRule({ prefix: `shop/prod/${at}/` });
     const earlier = await request();

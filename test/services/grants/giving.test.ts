@@ -100,7 +100,8 @@ describe("giving access", () => {
     await protect({ Principal: { AWS: t.lee.arn } });
 
     await assertRefused(grant("shop/", "role/own"), "grant_exceeds_own");
-    await assertRefused(grant("shop/prod/db"), "grant_exceeds_own");
+    const { arn = "" } = await t.node.call("DescribeSecret", { secretId: "shop/prod/db" });
+    await assertRefused(grant(arn), "grant_exceeds_own");
     await assertRefused(approve("shop/prod/"), "access_request_denied", limited);
     await grant("shop/prod/pci/", "role/own");
   });

@@ -6,6 +6,7 @@ import { changeRecords } from "../../../src/services/change-records.ts";
 import { addGrant } from "../../../src/services/grants/folders.ts";
 import { recordTables } from "../../../src/storage/codecs/record-table.ts";
 import { policyText } from "../../access/example-policy.ts";
+import { iam } from "../authorization/search/random-policies.ts";
 import { trusting } from "../authorization/search/region.ts";
 import { addProvider, signOn, verified } from "../people/company.ts";
 import { administrator, callerOf } from "../service-node.ts";
@@ -61,7 +62,7 @@ describe("taking access away", () => {
       "holdfast access policy delete inline --of user/dana",
       "holdfast access revoke group/developers shop/",
       "holdfast access revoke user/dana shop/prod/later/",
-      "holdfast access role trust own --file FILE",
+      "holdfast access role trust own --file FILE && holdfast access role end-sessions own",
       "holdfast secret policy put shop/prod/pci/card --file FILE",
     ]);
   });
@@ -141,6 +142,94 @@ describe("taking access away", () => {
     assert.deepEqual(given(warnings), [granted]);
   });
 
+  it("names a policy that only overwrites or deletes, and a folder of a secret's name", async () => {
+    for (const [Action, verb] of [
+      ["UpdateSecret", /can still change/],
+      ["DeleteSecret", /can still delete/],
+    ] as const) {
+      await t.region.putPolicy("user/dana", [{ ...reading, Action: `secretsmanager:${Action}` }]);
+      assert.match((await revoke()).join(), verb);
+    }
+    await t.grant("user/lee", "read", "shop/prod/db");
+    await t.grant("user/lee", "read", "shop/prod/db/");
+
+    const revoked = await t.node.call("DeleteGrant", {
+      holder: "user/lee",
+      prefix: "shop/prod/db",
+    });
+
+    assert.deepEqual(commandsOf(revoked.warnings ?? []), [
+      "holdfast access revoke user/lee shop/prod/db/",
+    ]);
+  });
+
+  it("names a role that trusts the person's token, and none that trusts another's", async () => {
+    await addProvider(t.node);
+    await t.grant("company:group/staff", "list", "other/");
+    await signOn(t.node, verified("00u1", "dana@example.com", "staff"));
+    await t.grant("role/own", "read", prefix);
+    const trust = (sub: string) => {
+      const trustPolicy = policyText({
+        Effect: "Allow",
+        Action: "sts:AssumeRoleWithWebIdentity",
+        Principal: { Federated: iam("oidc-provider/company.invalid") },
+        Condition: { StringEquals: { "company.invalid:sub": sub, "company.invalid:aud": "a" } },
+      });
+      return t.node.call("UpdatePrincipal", { principal: "role/own", trustPolicy });
+    };
+
+    await trust("00u2");
+    assert.deepEqual(await revoke("company:person/dana@example.com"), []);
+    await trust("00u1");
+    assert.match(
+      (await revoke("company:person/dana@example.com")).join(),
+      /through role\/own.*end-sessions own/,
+    );
+  });
+
+  it("names a rule to its approver, with a command that keeps its other terms", async () => {
+    const parties = {
+      approvers: ["group/leads"],
+      requesters: ["user/dana"],
+      breakGlass: ["group/developers", "role/own"],
+    };
+    await t.node.call("PutApprovalRule", {
+      prefix,
+      level: "read",
+      required: 2,
+      maxSeconds: 900,
+      ...parties,
+    });
+    const wanted = {
+      level: "read",
+      prefix,
+      durationSeconds: 60,
+      reason: "x",
+      breakGlass: true,
+    } as const;
+    const id = (await t.node.call("RequestAccess", wanted, t.dana)).request?.id ?? "";
+
+    const { warnings = [] } = await t.node.call("EndAccessRequest", { id }, t.lee);
+
+    assert.deepEqual(commandsOf(warnings), [
+      "holdfast access approval set shop/prod/ --level read --required 2 --max 900s --approvers group/leads --requesters user/dana --break-glass role/own",
+    ]);
+    assert.match((await revoke("user/lee")).join(), /still lets user\/lee approve/);
+  });
+
+  it("names a rule that a manager set for others", async () => {
+    await t.grant("user/lee", "manage", prefix);
+    await t.node.call(
+      "PutApprovalRule",
+      { prefix, level: "read", approvers: ["user/dana"] },
+      t.lee,
+    );
+
+    assert.deepEqual(commandsOf(await revoke("user/lee")), [
+      "holdfast access approval delete shop/prod/ --level read",
+    ]);
+  });
+
   it("ends what a manager granted to itself under 0.3.0", async () => {
     await t.grant("user/lee", "manage", "shop/");
     await changeRecords({ deps: t.node.parts, caller: callerOf(t.node.clock) }, (records) => {
@@ -207,6 +296,14 @@ describe("taking access away", () => {
           t.node.clock.advance(1);
           await t.grant("company:group/staff", "list", "*");
           await signOn(t.node, verified("00u1", "lee@example.com", "staff"));
+        },
+      ],
+      [
+        "is rejected at a sign-in, without any group",
+        "person",
+        async () => {
+          t.node.clock.advance(1);
+          await assert.rejects(signOn(t.node, verified("00u1", "lee@example.com")));
         },
       ],
       [

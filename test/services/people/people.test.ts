@@ -58,6 +58,15 @@ describe("a person", () => {
     );
   });
 
+  it("has the groups of their latest sign-in in every session", async () => {
+    await t.grant("company:group/leads", "read", "shop/prod/");
+    const earlier = await signIn("00u1");
+
+    await signIn("00u1", address, { groups: ["leads"] });
+
+    assert.deepEqual(await t.readable(earlier), production);
+  });
+
   it("is found by address or subject in any case, but not with other punctuation", async () => {
     await signIn("00uAb", "o'neil@example.com");
     await signIn("00uab", "o-neil@example.com");
@@ -195,18 +204,58 @@ describe("a person", () => {
     });
 
     it("no longer, also in a session, once the provider's trust is ended", async () => {
-      const trust = (trustAddresses: boolean) =>
-        t.node.call("UpdateIdentityProvider", { provider: "provider/company", trustAddresses });
+      const trust = (change: { trustAddresses: boolean }) =>
+        t.node.call("UpdateIdentityProvider", { provider: "provider/company", ...change });
       const changedAt = () => t.node.parts.access.known.identityProvider("company")?.changedAt;
       const unmarked = { email_verified: undefined };
       const before = changedAt();
 
-      await trust(true);
+      await trust({ trustAddresses: true });
       assert.deepEqual([await reads("a", address, unmarked), changedAt()], [everything, before]);
-      await trust(false);
+      await trust({ trustAddresses: false });
 
       assert.notEqual(changedAt(), before);
       assert.deepEqual(await reads("a", address, unmarked), development);
+    });
+
+    it("whose early grant stays theirs through any number of later addresses", async () => {
+      await signIn("first");
+      for (let at = 0; at < 12; at += 1) await signIn("first", `dana${at}@example.com`);
+
+      assert.deepEqual(await reads("first", "last@example.com", { groups: [] }), production);
+      assert.deepEqual(await reads("second"), development);
+    });
+
+    it("from the moment that the node has seen their token", async () => {
+      const { known, sightings } = t.node.parts.access;
+      const first = { issuer: "company.invalid", subject: "first", name: address };
+      sightings.noteToken(first, "role/own");
+
+      assert.deepEqual(await reads("second"), development);
+      sightings.settle(sightings.batch() ?? assert.fail());
+      assert.equal(known.unrecordedOwners.size, 0);
+    });
+
+    it("that is not shared with an account that has it as its subject", async () => {
+      await signIn("first");
+      await signIn("lee@example.com", "other@example.com");
+      await t.grant("company:person/lee@example.com", "read", "shop/prod/");
+
+      assert.equal(await outcomeOf(signIn(address, "x@example.com")), "address_taken");
+      assert.deepEqual(await reads("second", "lee@example.com"), development);
+      assert.deepEqual(await reads("Lee@Example.com", "other@example.com"), everything);
+      assert.equal((await people("company:person/other@example.com")).length, 1);
+    });
+
+    it("that offboards nobody by mistake once a colleague has reused it", async () => {
+      await signIn("first");
+      await signIn("first", "dana.smith@example.com");
+      await signIn("second");
+
+      await assertRefused(t.node.call("Offboard", { who: dana }), "validation_failed");
+      const { aliases } = await t.node.call("Offboard", { who: "company:person/first" });
+
+      assert.deepEqual(aliases, ["company:person/dana.smith@example.com"]);
     });
 
     it("that passes to another subject only when it is reassigned", async () => {

@@ -1,0 +1,78 @@
+// The approval rules that outlast a revocation: those that name the holder, and those that it set.
+import { overlaps, prefixText, withoutExceptions } from "../../access/grant-scope.ts";
+import type { Principal } from "../../access/principal.ts";
+import { shellWord } from "../../base/env-file.ts";
+import type { ApprovalRule, GrantHolder } from "../../generated/record-types.ts";
+import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
+import { contentsOf } from "../all-records.ts";
+import { holderIdsOf, holdersNamed, holderText, isAmong } from "../authorization/grant-holders.ts";
+import type { CallerInState } from "../requirements.ts";
+import { mayOnFolder } from "./folders.ts";
+import { makerTest } from "./given-grants.ts";
+
+export interface RevokedHolder {
+  readonly holder: string;
+  readonly callers: readonly Principal[];
+  readonly prefix: string;
+}
+
+/** One message for each rule that the caller may see. */
+export async function remainingRules(
+  call: CallerInState,
+  { holder, callers, prefix: revoked }: RevokedHolder,
+): Promise<readonly string[]> {
+  const { records } = call.deps.access.known;
+  const ids = new Set([
+    ...holdersNamed(records, holder).map(({ id }) => id),
+    ...callers.flatMap((each) => [...holderIdsOf(records, each)]),
+  ]);
+  const isMaker = makerTest(records, holder);
+  const messages: string[] = [];
+  for (const [folder, rule] of await visibleRules(call, withoutExceptions(revoked))) {
+    if (isAmong([...rule.approvers, ...rule.breakGlass], ids)) {
+      messages.push(
+        `An approval rule on ${folder} still lets ${holder} approve or break the glass. To take them, or their whole group, out of it: ${commandWithout(records, folder, rule, ids)}`,
+      );
+    } else if (rule.setBy !== undefined && isMaker(rule.setBy)) {
+      messages.push(
+        `${holder} set an approval rule on ${folder}, which stays. To remove it: holdfast access approval delete ${shellWord(folder)} --level ${rule.level}`,
+      );
+    }
+  }
+  return messages;
+}
+
+async function visibleRules(call: CallerInState, revoked: string) {
+  const { group, access } = call.deps;
+  const own = holderIdsOf(access.known.records, call.caller.principal);
+  const found: (readonly [folder: string, ApprovalRule])[] = [];
+  for await (const [{ prefix, rules }] of contentsOf(group.view, recordTables.approvalRules)) {
+    if (!overlaps(prefix, revoked)) continue;
+    const isVisible =
+      rules.some(({ approvers }) => isAmong(approvers, own)) ||
+      mayOnFolder(call, "ListApprovalRules", prefix.length > revoked.length ? prefix : revoked);
+    if (isVisible) found.push(...rules.map((rule) => [prefixText(prefix), rule] as const));
+  }
+  return found;
+}
+
+/** The command replaces the rule, so it repeats every other term. */
+function commandWithout(
+  records: RecordReader,
+  folder: string,
+  { level, required, maxSeconds, ...parties }: ApprovalRule,
+  ids: ReadonlySet<string>,
+): string {
+  const words = (holders: readonly GrantHolder[]): string =>
+    holders.map((each) => shellWord(holderText(records, each))).join(" ");
+  const [approvers, breakGlass] = [parties.approvers, parties.breakGlass].map((holders) =>
+    words(holders.filter(({ id }) => !ids.has(id))),
+  );
+  return [
+    `holdfast access approval set ${shellWord(folder)} --level ${level}`,
+    `--required ${required} --max ${maxSeconds}s`,
+    `--approvers ${approvers === "" ? "WHO" : approvers}`,
+    `--requesters ${words(parties.requesters) || "WHO"}`,
+    ...(breakGlass === "" ? [] : [`--break-glass ${breakGlass}`]),
+  ].join(" ");
+}
