@@ -246,8 +246,8 @@ groups:
         for: 7d
         labels: { severity: warning }
         annotations:
-          summary: "An identity provider's addresses are believed although it may not verify them."
-          runbook: "Repeat `holdfast access provider put` with `--no-trust-addresses` or `--trust-addresses`, as `holdfast doctor` says."
+          summary: "An address may give rights to the wrong person."
+          runbook: "Run `holdfast doctor`, which names the provider or the dispute, and the command that settles it."
       - alert: HoldfastStillExposed
         expr: holdfast_health_findings{check="exposure"} > 0
         for: 1h

@@ -21,13 +21,11 @@ import { unfinishedVersion } from "../secrets/rotation.ts";
 import { readAuthority } from "../services/cluster/region-authority.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import { troubledRotations } from "../rotation/operations/rotation-counts.ts";
+import { addressProblems } from "./address-check.ts";
 import { exposureProblem } from "./exposure-check.ts";
 import { summaryOf } from "../webhooks/handlers.ts";
 import { allWebhooks } from "../webhooks/registry.ts";
 import { durationOf } from "../base/time-text.ts";
-import type { BoundIdentity } from "../generated/record-types.ts";
-import { supports } from "../machine/feature-level.ts";
-import { signOnClients } from "../services/access/sign-on-clients.ts";
 import { allOf } from "../services/all-records.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 
@@ -74,8 +72,8 @@ export const leaderChecks: Readonly<
   leases: async ({ deps }) => [await failingLeases(deps), "No leased secret is failing."],
   webhooks: ({ deps }) => [failingWebhooks(deps), "No webhook is failing."],
   addresses: async ({ deps }) => [
-    await trustedByDefault(deps),
-    "No provider's addresses are believed by default.",
+    await addressProblems(deps),
+    "No address is believed by default, or disputed.",
   ],
   exposure: async ({ deps }) => [
     [await exposureProblem(deps)],
@@ -194,24 +192,6 @@ async function failingLeases({ group }: ServiceDeps): Promise<Problem[]> {
     const remedy = `Fix the cause. "holdfast lease ${retry} ${name}" then retries; otherwise the leader does within an hour.`;
     return { ...errorOf(`${subject}. ${withoutPeriod(problem)}.`, remedy), secret: name };
   });
-}
-
-/** Only a provider that may name people by address: one with sign-ins, or with such a binding. */
-async function trustedByDefault({ group, access }: ServiceDeps): Promise<Problem[]> {
-  if (!supports(group.view, "people")) return [];
-  const offered = signOnClients(access.known.records).map(({ provider }) => provider);
-  const providers = await allOf(group.view, recordTables.identityProvider);
-  const bindsPeople = ({ claims }: BoundIdentity): boolean =>
-    claims.some(({ key }) => key === "email" || key === "groups");
-  return providers
-    .filter(([each]) => each.kind === "oidc" && each.trustsAddresses === undefined)
-    .filter(([{ name, identities }]) => offered.includes(name) || identities.some(bindsPeople))
-    .map(([{ name }]) =>
-      warningOf(
-        `The identity provider ${name} is from an earlier release, so an address that it does not mark as verified is believed.`,
-        `Run "holdfast access provider update ${name} --no-trust-addresses", after which its people sign in again. If it sends neither email_verified nor xms_edov, and its users cannot edit their addresses, use --trust-addresses instead.`,
-      ),
-    );
 }
 
 function failingWebhooks(deps: ServiceDeps): Problem[] {

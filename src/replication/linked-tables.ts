@@ -45,6 +45,8 @@ export interface LinkedTable {
   readonly confirm?: LinkedTable["take"];
   /** Whether a follower deletes its record when the source region has none. */
   readonly isRemovable: (target: RecordTarget, content: Uint8Array) => boolean;
+  /** How a deleted record is listed, if its ID says nothing. */
+  readonly textOf?: (content: Uint8Array) => string;
   /** Called for a record that a follower keeps although the source region has none. */
   readonly onKept?: (target: RecordTarget, id: string) => void;
 }
@@ -243,7 +245,11 @@ const replicated: Readonly<Record<SharedTableName, LinkedTable>> = {
   managingService: { ...identical(recordTables.managingService), since: 1, isRetained: true },
   revocation: { ...identical(recordTables.revocation), since: 1 },
   sessionKey: sessionKeys,
-  grants: { ...identical(recordTables.grants), since: 4 },
+  grants: {
+    ...identical(recordTables.grants),
+    since: 4,
+    textOf: (content) => `grants of ${recordTables.grants.decode(content).holder}`,
+  },
   approvalRules: { ...identical(recordTables.approvalRules), since: 4 },
   accessRequest: { ...identical(recordTables.accessRequest), since: 4 },
   signOn: signOnClients,

@@ -88,7 +88,8 @@ export const storedState = {
     ...withIdentities,
     failover: "The survivor manages them. Grants expire on time, and revocations stay in force",
     restore: "Grants expire on time. A follower with later records returns them",
-    olderRelease: "0.2.0 or earlier has none, and denies what they allow",
+    olderRelease:
+      "0.2.0 or earlier has none, and denies what they allow. 0.3.0 denies what is granted on one secret, or on a folder with exceptions",
   },
   people: {
     title: "People, and who owns an address",

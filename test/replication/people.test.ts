@@ -69,7 +69,10 @@ describe("people in two regions", () => {
     });
 
     await assertEverywhere([address, "later"]);
+    const health = async () => JSON.stringify(await two.america.call("CheckHealth", {}));
+    assert.match(await health(), /1 address\(es\) named two accounts/);
     await two.america.call("ReassignAddress", { who: dana, subject: "later" });
+    assert.doesNotMatch(await health(), /named two accounts/);
     await assertEverywhere([address, "earlier"]);
   });
 
@@ -93,6 +96,59 @@ describe("people in two regions", () => {
     await assertEverywhere(["a@example.com", "b@example.com"]);
     await two.failBack();
     await assertEverywhere(["a@example.com", "b@example.com"]);
+  });
+
+  it("keep a grant from before their first sign-in, if a failover loses a wider one", async () => {
+    const grant = (level: "read" | "write") =>
+      two.america.call("PutGrant", { holder: dana, level, prefix: "app/" });
+    await grant("read");
+    await two.settle();
+
+    await whileCutOff(async () => {
+      await signIn(two.america, "00u1", address);
+      await grant("write");
+      await two.america.call("PutGrant", {
+        holder: "company:group/new",
+        level: "read",
+        prefix: "*",
+      });
+      await two.europe.call("FailOver", { from });
+    });
+
+    const { replacedIdentities = [] } = await two.america.call("ListRegions", {});
+    assert.deepEqual(replacedIdentities.toSorted(), [
+      "grants of company:group/new",
+      `grants of ${dana}`,
+    ]);
+    const { grants = [] } = await two.europe.call("ListGrants", { holder: dana });
+    assert.deepEqual(
+      grants.map(({ level }) => level),
+      ["read"],
+    );
+  });
+
+  it("do not get back break-glass access from a region that missed their offboarding", async () => {
+    const rule = { prefix: "app/", level: "read" } as const;
+    const parties = { approvers: ["company:group/leads"], breakGlass: [dana] };
+    await two.america.call("PutApprovalRule", { ...rule, ...parties });
+    await signIn(two.america, "00u1", address);
+    await two.settle();
+    const reads = async () => {
+      const checks = [{ action: "secretsmanager:GetSecretValue", resource: "app/db" }];
+      const caller = await signIn(two.europe, "00u1", address);
+      return (await two.europe.call("CheckPermissions", { checks }, caller)).allowed;
+    };
+
+    await whileCutOff(async () => {
+      await two.america.call("Offboard", { who: dana });
+      const wanted = { ...rule, durationSeconds: 600, reason: "An outage", breakGlass: true };
+      await two.europe.call("RequestAccess", wanted, await signIn(two.europe, "00u1", address));
+      assert.deepEqual(await reads(), [true]);
+    });
+    await two.america.call("Reinstate", { who: dana });
+    await two.settle();
+
+    assert.deepEqual(await reads(), [false]);
   });
 
   it("return to a source that is restored from an earlier backup", async () => {

@@ -272,15 +272,16 @@ const leader = {
   },
   addresses: {
     title: "Addresses",
-    finds: "An identity provider of an earlier release whose unverified addresses are believed",
+    finds:
+      "An identity provider of an earlier release whose unverified addresses are believed, or an address that two accounts got in different regions",
     needs: "ListIdentityProviders",
     alert: {
       name: "HoldfastAddressesUnverified",
       severity: "warning",
       after: "7d",
-      summary: "An identity provider's addresses are believed although it may not verify them.",
+      summary: "An address may give rights to the wrong person.",
       runbook:
-        "Repeat `holdfast access provider put` with `--no-trust-addresses` or `--trust-addresses`, as `holdfast doctor` says.",
+        "Run `holdfast doctor`, which names the provider or the dispute, and the command that settles it.",
     },
   },
   exposure: {

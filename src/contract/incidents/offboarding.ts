@@ -253,6 +253,9 @@ const createdKinds: Readonly<Record<string, Created>> = {
   UpdateLeasedSecret: leasedSecret,
 };
 
+/** Their own requests are among what is revoked. */
+const leavingNothing = [...valueOperations, "RequestAccess"];
+
 async function creations(
   inquiry: Inquiry,
   activities: readonly RegionActivity[],
@@ -262,7 +265,7 @@ async function creations(
   for (const activity of activities) {
     const { operation = "", target, id, region: Region } = activity;
     const [Kind, command] = createdKinds[operation] ?? [`access change (${operation})`, () => ""];
-    if (valueOperations.includes(operation) || target === undefined || names.has(target)) continue;
+    if (leavingNothing.includes(operation) || target === undefined || names.has(target)) continue;
     if (await isGone(inquiry, activity)) continue;
     const Name = id === undefined ? target : `${id} of ${target}`;
     rows.set(Kind + Name, { Kind, Name, Region, Command: command(target, id) });

@@ -284,7 +284,7 @@ async function removeOthers(
       if (present.has(place)) continue;
       if (table.isRemovable(target, content)) {
         target.records.remove(table, id);
-        removed.push(place);
+        removed.push(table.textOf?.(content) ?? place);
       } else table.onKept?.(target, id);
     }
   }

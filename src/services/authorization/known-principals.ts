@@ -184,9 +184,15 @@ export class KnownPrincipals {
     if (person?.signOn === undefined) return [];
     const { provider, names, hasRecordedGroups } = person.signOn;
     const key = JSON.stringify([person.issuer, person.subject, provider, names, hasRecordedGroups]);
-    return this.#signOnGrants(key, (view) =>
-      signOnHolders(recordsIn(view), person).flatMap((name) => this.grantsOf(name)),
-    );
+    return this.#signOnGrants(key, (view) => {
+      // A region that was cut off may have granted a request while the person was offboarded.
+      const id = personId({ issuer: person.issuer, subject: foldedAddress(person.subject) });
+      const state = personRevocation(id, "person-disabled");
+      const reinstatedAt = readRecord(view, recordTables.revocation, state.id)?.at ?? 0;
+      return signOnHolders(recordsIn(view), person)
+        .flatMap((name) => this.grantsOf(name))
+        .filter(({ grant }) => !grant.isRequested || grant.createdAt >= reinstatedAt);
+    });
   }
 
   /** A counter that increases when a person's sessions are revoked, under any of their names. */

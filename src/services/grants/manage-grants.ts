@@ -46,16 +46,18 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const { level, durationSeconds } = request;
   const { prefix } = await targetOf(call, request);
   const { view, grant, earlier } = await changeShared(call, (records, { now, entropy }) => {
-    const to = needHolder(call, records, request.holder);
+    const named = needHolder(call, records, request.holder);
     const terms = { level, prefix, expiresAt: durationSeconds && now + durationSeconds * 1_000 };
     const isHere = (each: Grant): boolean => !each.isRequested && each.prefix === prefix;
-    const aliases = aliasesOf(records, to);
-    const before = aliases.flatMap(({ id }) => records.get(recordTables.grants, id)?.grants ?? []);
-    const kept = records.get(recordTables.grants, to.id)?.grants ?? [];
-    // A new ID would revoke the old one, also in a region that never receives the new grant.
-    const widened = kept.filter(
-      (each) => isHere(each) && isReplacedBy(each, terms) && covers(terms, each),
-    );
+    const aliases = aliasesOf(records, named);
+    const grantsOf = ({ id }: GrantHolder) => records.get(recordTables.grants, id)?.grants ?? [];
+    const before = aliases.flatMap(grantsOf);
+    // A new ID or holder would revoke the old grant, also in a region that never gets the new one.
+    const isWidened = (each: Grant): boolean =>
+      isHere(each) && isReplacedBy(each, terms) && covers(terms, each);
+    const places = named.isByAddress ? aliases : [named];
+    const to = places.find((each) => grantsOf(each).some(isWidened)) ?? named;
+    const widened = grantsOf(to).filter(isWidened);
     const isReplaced = (each: Grant): boolean => isHere(each) && isReplacedBy(each, terms);
     const replaced = aliases.flatMap(({ id }) =>
       removeGrants(records, recordTables.grants, id, isReplaced),
