@@ -5,7 +5,6 @@ import type { StatementQuestion } from "./decide.ts";
 import { overlaps, secretOf, secretPrefix } from "./grant-scope.ts";
 import type { PolicyStatement } from "./policy-document.ts";
 import { listedPrefixes } from "./statement-prefixes.ts";
-import { isClaimKey } from "./web-identity.ts";
 
 export interface Folder {
   readonly prefix: string;
@@ -45,8 +44,9 @@ export function reachIn(
 
 /** The keys that have the same value in all requests of one caller. */
 const callerKey = /^aws:(?:principal(?:arn|account|type|tag\/.*)|userid|username)$/is;
-/** Those that differ between callers, but are not known without the caller's credential. */
-const sessionKey = /^aws:(?:sourceidentity|federatedprovider)$/i;
+/** Those that say nothing about the caller. Any other key may depend on its credential. */
+const requestKey =
+  /^(?:secretsmanager:|kms:|aws:(?:securetransport|currenttime|epochtime|source(?:ip|vpc)|useragent|request|resource|tagkeys))/i;
 const secretKey = /^(?:aws|secretsmanager):(?:resourcetag\/|secretid$)/i;
 
 function hasVariable(part: object): boolean {
@@ -77,7 +77,7 @@ export function couldHoldNow(
 
 /** Whether it means the same for any two callers for whom `couldHoldFor` is true. */
 export function isComparable(statement: PolicyStatement): boolean {
-  const isOfSession = ({ key }: { key: string }) => sessionKey.test(key) || isClaimKey(key);
+  const isOfSession = ({ key }: { key: string }) => !callerKey.test(key) && !requestKey.test(key);
   return !hasVariable(statement) && !statement.conditions.some(isOfSession);
 }
 

@@ -186,6 +186,18 @@ function withSecrets(
   return { clients };
 }
 
+/** A region of release 0.3.0 drops `trustsAddresses`, and without it every address is trusted. */
+const identityProviders: LinkedTable = {
+  ...identical(recordTables.identityProvider),
+  take: ({ records }, name, packed) => {
+    const received = recordTables.identityProvider.decode(packed);
+    const own = records.get(recordTables.identityProvider, name);
+    const kept = own?.createdAt === received.createdAt ? own.trustsAddresses : undefined;
+    const { trustsAddresses = kept } = received;
+    records.put(recordTables.identityProvider, name, { ...received, trustsAddresses });
+  },
+};
+
 /** A follower keeps what it knows of a person, and sends that to the source. */
 const people: LinkedTable = {
   ...identical(recordTables.person),
@@ -234,7 +246,7 @@ const replicated: Readonly<Record<SharedTableName, LinkedTable>> = {
   policy: identical(recordTables.policy),
   group: identical(recordTables.group),
   principal: identical(recordTables.principal),
-  identityProvider: identical(recordTables.identityProvider),
+  identityProvider: identityProviders,
   identityIssuer: identical(recordTables.identityIssuer),
   accessToken: accessTokens,
   accessKey: accessKeys,

@@ -267,7 +267,7 @@ describeConsole(
       );
       assert.match(
         await run("dana", "holdfast run --environment prod -- true", 1),
-        /^Access denied\..* holdfast access request read shop\/prod\//m,
+        /You may request access: holdfast access request read shop\/prod\//,
       );
       assert.match(
         await run("dana", "holdfast diff shop/dev/ shop/prod/"),

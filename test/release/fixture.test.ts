@@ -298,7 +298,7 @@ describe("what release 0.3.0 stored", () => {
 
   it("has a project file that the command uses", async () => {
     await using team = await start();
-    const program = [process.execPath, "-p", "process.env.key"];
+    const program = [process.execPath, "-p", "process.env.KEY"];
     const args = [cli, "run", "--environment", "own", "--no-mask", "--", ...program];
     const options = { cwd: home.path, env: team.environment };
 

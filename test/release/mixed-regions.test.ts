@@ -130,6 +130,10 @@ for (const { version, older } of cases) {
     it("fail back, with the identities", async () => {
       await holdfast(replicaRegion, "region failback --yes");
       await holdfast(primaryRegion, "access user delete meanwhile");
+      if (version === "0.3.0" && older === replicaRegion) {
+        const provider = await holdfast(primaryRegion, "access provider describe company");
+        assert.match(JSON.stringify(provider), /"TrustAddresses":false/);
+      }
       await put(primaryRegion, "third");
       await untilHas(replicaRegion, "third");
     });

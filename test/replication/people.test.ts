@@ -4,6 +4,7 @@ import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { allOf } from "../../src/services/all-records.ts";
 import { recordTables } from "../../src/storage/codecs/record-table.ts";
 import { addProvider, outcomeOf, signOn, verified } from "../services/people/company.ts";
+import { assertRefused } from "../services/service-node.ts";
 import type { RegionInProcess } from "./fleet-in-process.ts";
 import { from, ProtectedFleet } from "./protected-fleet.ts";
 
@@ -125,6 +126,25 @@ describe("people in two regions", () => {
       grants.map(({ level }) => level),
       ["read"],
     );
+  });
+
+  it("stay without access if the survivor offboarded them by a name that it did not know", async () => {
+    await two.america.call("PutGrant", { holder: dana, level: "read", prefix: "app/" });
+    const session = await signIn(two.europe, "00u1", address);
+    await two.settle();
+    const who = "company:person/renamed@example.com";
+
+    await whileCutOff(async () => {
+      await signIn(two.america, "00u1", "renamed@example.com");
+      await two.europe.call("FailOver", { from });
+      await two.europe.call("Offboard", { who });
+    });
+    await assertEverywhere(["renamed@example.com"]);
+
+    await assertRefused(two.europe.call("ListSecrets", {}, session), "unrecognized_client");
+    await two.europe.call("Reinstate", { who });
+    await assertRefused(two.europe.call("ListSecrets", {}, session), "unrecognized_client");
+    assert.deepEqual((await two.europe.call("ListGrants", { holder: who })).grants, []);
   });
 
   it("do not get back break-glass access from a region that missed their offboarding", async () => {

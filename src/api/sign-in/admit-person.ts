@@ -65,7 +65,7 @@ export async function admitPerson(
     subject: claims.get("sub")?.[0] ?? "",
     ...claimedNames(access.known, identity, admission.nameClaim),
   };
-  requireAdmissible(access.known, own);
+  await requireAdmissible(deps, own);
   const names = await signOnNames(deps, identity, {
     groupsClaim: admission.groupsClaim,
     name: own.name,
@@ -90,9 +90,17 @@ export async function admitPerson(
   return sessionIn(deps, id, { ...principal, person }, expiresAt);
 }
 
-function requireAdmissible(known: KnownPrincipals, person: PersonNames): void {
+async function requireAdmissible(deps: AdmissionDeps, person: PersonNames): Promise<void> {
+  const { known } = deps.access;
   const { issuer, subject } = person;
-  if (known.isPersonDisabled(person)) throw ssoFailure("offboarded", `sub=${subject}`);
+  if (known.isPersonDisabled(person)) {
+    // Release 0.3.0 blocked each name by itself. With a record, one reinstatement lifts them all.
+    if (known.isPersonDisabled({ issuer, subject }) && known.person(person) === undefined) {
+      const signIn = { at: deps.clock.now(), principal: "", groups: [], isRejected: true };
+      await record(deps, sightingOf(person, "signOn", signIn));
+    }
+    throw ssoFailure("offboarded", `sub=${subject}`);
+  }
   // A grant is stored under a subject or an address, so these must not be two people's.
   if (isAnother(known.ownerOfName(issuer, subject), subject)) {
     throw ssoFailure("address_taken", `sub=${subject}`);

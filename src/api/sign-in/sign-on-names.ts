@@ -45,7 +45,12 @@ export async function signOnNames(
     access.known
       .grantsOf(`${provider.name}:${each}`)
       .some(({ grant }) => (grant.expiresAt ?? Infinity) > clock.now());
-  const used = new Set(groups.filter(isUsed).slice(0, maxGroupsInUse));
+  const bound = new Set(
+    provider.identities.flatMap((each) => each.claims.map(({ value }) => `group/${value}`)),
+  );
+  const used = new Set(
+    groups.filter((each) => isUsed(each) || bound.has(each)).slice(0, maxGroupsInUse),
+  );
   const bytesOf = (names: unknown): number => Buffer.byteLength(JSON.stringify(names));
   const within = (limit: number): readonly string[] => {
     let bytes = bytesOf([...persons, ...used]);

@@ -250,6 +250,9 @@ export const credentialCommands = [
     "delete a provider; its credentials stop working immediately",
     "github",
   )
+    .details(
+      "Grants and approval rules no longer apply to its people, also if it is created again.",
+    )
     .argument(...providerArgument)
     .call(async (client, name: string) => {
       const provider = idOf("provider", name);

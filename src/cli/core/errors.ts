@@ -108,7 +108,10 @@ interface Failure {
 export function reportFailure(error: unknown, command: Command): number {
   if (error instanceof SilentExit) return error.exitCode;
   const failure = failureOf(error, command);
-  const message = withoutCredentials(failure.Message.replaceAll("\n", " ")).replace(/\.?$/, ".");
+  const message = withoutCredentials(failure.Message.replaceAll("\n", " ")).replace(
+    /(?<![.?])$/,
+    ".",
+  );
   if (command.optsWithGlobals()["output"] === "json") {
     printErr(`${JSON.stringify({ Error: { ...failure, Message: message } })}\n`);
   } else {

@@ -12,6 +12,7 @@ import type {
   IdentityProvider,
   NamedPolicy,
   Person,
+  PersonAddress,
   PrincipalRecord,
   SessionKey,
   SharedPolicy,
@@ -205,8 +206,14 @@ export class KnownPrincipals {
 
   /** Whether the person was offboarded, under any of their names. */
   isPersonDisabled(person: PersonNames): boolean {
-    return namesOf(person).some(
-      (each) => this.#personCount("person-disabled", person.issuer, foldedAddress(each)) % 2 === 1,
+    const { issuer, subject } = person;
+    const isBlocked = (name: string): boolean =>
+      this.#personCount("person-disabled", issuer, foldedAddress(name)) % 2 === 1;
+    // The region that blocked an address may not have known whose it is.
+    const isOwnBlocked = ({ address }: PersonAddress): boolean =>
+      isBlocked(address) && this.ownerOfName(issuer, address) === foldedAddress(subject);
+    return (
+      namesOf(person).some(isBlocked) || this.person(person)?.addresses.some(isOwnBlocked) === true
     );
   }
 

@@ -14,7 +14,7 @@ import { contentsOf, readPage } from "../all-records.ts";
 import { holdersNamed, requesterName } from "../authorization/grant-holders.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import type { AuthorizedCall, Handler, OperationCall } from "../operation-call.ts";
-import { addGrant, holderName, mayOnFolder, needHolder } from "./folders.ts";
+import { addGrant, holderName, isDeniedSecret, mayOnFolder, needHolder } from "./folders.ts";
 import { remainingAccess } from "./remaining-access.ts";
 import {
   allTables,
@@ -120,13 +120,15 @@ export const listAccessRequests: Handler<"ListAccessRequests"> = async (call, re
   const party = partyOf({ deps, caller, records });
   const requester = request.requester && holderName(call, request.requester);
   const ids = requester && new Set(holdersNamed(records, requester).map(({ id }) => id));
+  const isManaged = ({ prefix }: AccessRequest): boolean =>
+    mayOnFolder(call, "ListAccessRequests", prefix) && !isDeniedSecret(call, prefix);
   const tables = allTables.map((each) => each.requests);
   const page = await readPage(call, "ListAccessRequests", tables, {
     nextToken: request.nextToken,
     filter: { state, requester },
     matches: (each) =>
       (!ids || ids.has(each.holder?.id ?? "")) &&
-      (party(each) !== undefined || mayOnFolder(call, "ListAccessRequests", each.prefix)) &&
+      (party(each) !== undefined || isManaged(each)) &&
       (state === undefined || state === stateOf(records, each, deps.clock.now())),
   });
   return {

@@ -19,6 +19,7 @@ import {
   rulesId,
 } from "../authorization/grant-holders.ts";
 import type { PlannedRecords } from "../change-records.ts";
+import { nameVisibleTo } from "../listing/visible-secrets.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { displayName, mayOnFolder, needHolder, parsePrefix } from "./folders.ts";
 import { closeRequest, idAt, pendingMs, stateOf, stepOf } from "./request-records.ts";
@@ -68,9 +69,17 @@ export const putApprovalRule: Handler<"PutApprovalRule"> = async (call, request)
   const { records } = call.deps.access.known;
   const { approvers = [], breakGlass = [] } = request;
   const unmatched = await unmatchedHolders(call, [...approvers, ...requesters, ...breakGlass]);
-  const warnings = [...unmatched, ...lostBreakGlass(call, prefix)];
+  const warnings = [...unmatched, ...lostBreakGlass(call, prefix), ...missedSecret(call, prefix)];
   return { rule: ruleView(records, prefix, rule), warnings };
 };
+
+function missedSecret(call: OperationCall, prefix: string): readonly string[] {
+  const name = prefix.slice(0, -1);
+  if (name === "" || !call.deps.group.view.secret(name) || !nameVisibleTo(call)(name)) return [];
+  return [
+    `A rule covers a folder, and the secret ${name} is not in ${prefix}, so the rules of the folder around it still apply to that secret.`,
+  ];
+}
 
 /** The rules of a folder replace those of the folder around it. */
 function lostBreakGlass(call: OperationCall, prefix: string): readonly string[] {

@@ -16,7 +16,7 @@ import { granteeNamed, providerOfHolder } from "../authorization/grant-holders.t
 import type { Resource } from "../authorization/resource.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { entityId, entityNamed, notFound, type EntityName } from "../entity-names.ts";
-import { isMet, type CallerInState } from "../requirements.ts";
+import { isMet, unlessDenied, type CallerInState } from "../requirements.ts";
 
 type Deps = Pick<CallerInState, "deps">;
 
@@ -37,6 +37,15 @@ export function folderResource({ deps }: Deps, prefix: string): Resource {
   if (name === undefined) return { named, arn: named };
   const arn = deps.group.view.secret(name)?.arn ?? unmintedArn(deps.identity, name);
   return { named, arn, arnIfAbsent: named };
+}
+
+/** Whether the prefix stands for a secret that a Deny keeps the caller from seeing. */
+export function isDeniedSecret(call: CallerInState, prefix: string): boolean {
+  const name = secretOf(prefix);
+  const secret = name === undefined ? undefined : call.deps.group.view.secret(name);
+  if (secret === undefined) return false;
+  const resource = { named: secret.name, arn: secret.arn, secret };
+  return !isMet(call, [unlessDenied({ action: policyAction("DescribeSecret"), resource })]);
 }
 
 /** Whether the caller is allowed the operation's action on a folder. */

@@ -8,7 +8,7 @@ import { contentsOf } from "../all-records.ts";
 import { byAddress, holderNamed, holdersNamed } from "../authorization/grant-holders.ts";
 import { personNamed } from "../authorization/persons.ts";
 import type { CallerInState } from "../requirements.ts";
-import { isInForce, mayOnFolder } from "./folders.ts";
+import { isDeniedSecret, isInForce, mayOnFolder } from "./folders.ts";
 
 /** Tests `displayName`, under which a grant or an approval records its maker. */
 export function makerTest(records: RecordReader, holder: string): (name: string) => boolean {
@@ -24,7 +24,8 @@ export function makerTest(records: RecordReader, holder: string): (name: string)
 /** A caller who may list a folder's grants also sees those that it inherits from above. */
 export function maySeeGrant(call: CallerInState, grant: Grant, folder: string): boolean {
   const own = withoutExceptions(grant.prefix);
-  return mayOnFolder(call, "ListGrants", own.length > folder.length ? own : folder);
+  const inner = own.length > folder.length ? own : folder;
+  return mayOnFolder(call, "ListGrants", inner) && !isDeniedSecret(call, own);
 }
 
 export function closingCommand(holder: string, { id, prefix, isRequested }: Grant): string {

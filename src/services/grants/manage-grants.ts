@@ -94,7 +94,12 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const unmatched = await unmatchedHolders(call, [holderName(call, request.holder)]);
   return {
     grant: view,
-    warnings: [...unmatched, ...notes, ...(await warningsFor(call, holder, grant))],
+    warnings: [
+      ...unmatched,
+      ...notes,
+      ...namesakeGrants(call, holder, prefix),
+      ...(await warningsFor(call, holder, grant)),
+    ],
   };
 };
 
@@ -160,19 +165,23 @@ export const deleteGrant: Handler<"DeleteGrant"> = async (call, request) => {
     });
   }
   const remaining = await remainingAccess(call, { holder, prefix, grants });
-  return { warnings: [...namesakeFolder(call, holder, prefix), ...remaining] };
+  return { warnings: [...namesakeGrants(call, holder, prefix), ...remaining] };
 };
 
-/** The name of a secret may also be that of a folder. */
-function namesakeFolder(call: OperationCall, holder: string, prefix: string): readonly string[] {
+/** A secret and a folder may have the same name, and a grant on one is not a grant on the other. */
+function namesakeGrants(call: OperationCall, holder: string, prefix: string): readonly string[] {
   const { known } = call.deps.access;
-  const folder = `${secretOf(prefix)}/`;
+  const secret = secretOf(prefix);
+  const [other, kind] =
+    secret === undefined ? [secretPrefix(prefix.slice(0, -1)), "secret"] : [`${secret}/`, "folder"];
   return holdersNamed(known.records, holder)
     .flatMap(({ name }) => known.grantsOf(name))
-    .filter(({ grant }) => grant.prefix === folder && maySeeGrant(call, grant, folder))
+    .map(({ grant }) => grant)
+    .filter((grant) => grant.prefix === other && isInForce(grant, call.deps.clock.now()))
+    .filter((grant) => maySeeGrant(call, grant, other))
     .map(
-      ({ grant }) =>
-        `The grant on the folder ${folder} stays. To end it: ${closingCommand(holder, grant)}`,
+      (grant) =>
+        `The grant of ${grant.level} on the ${kind} ${prefixText(other)} stays. To end it: ${closingCommand(holder, grant)}`,
     );
 }
 

@@ -10,7 +10,7 @@ import { byAddress, holderIdsOf, holdersNamed } from "../authorization/grant-hol
 import { personNamed } from "../authorization/persons.ts";
 import { mayDescribe } from "../listing/visible-secrets.ts";
 import type { OperationCall } from "../operation-call.ts";
-import { allowSources, type AllowSource } from "../prediction/allow-sources.ts";
+import { allowSources, type AllowSource, type PolicySource } from "../prediction/allow-sources.ts";
 import { asToken, callersNamed, callersOfPerson, rolesOpenTo } from "../prediction/callers.ts";
 import { predict } from "../prediction/predict.ts";
 import { isMet, required } from "../requirements.ts";
@@ -30,6 +30,8 @@ const probes = [
   ["read", "GetSecretValue"],
   ["change", "PutSecretValue"],
   ["change", "UpdateSecret"],
+  ["change", "UpdateSecretVersionStage"],
+  ["change the policy of", "PutResourcePolicy"],
   ["delete", "DeleteSecret"],
   ["list", "DescribeSecret"],
 ] as const;
@@ -63,6 +65,16 @@ function callersOf(deps: OperationCall["deps"], holder: string) {
     callers: persons.flatMap((each) => callersOfPerson(deps, provider, each)),
     tokens: persons.map((each) => asToken(deps, provider, each)),
   };
+}
+
+/** Removing a policy that also denies would open something else. */
+function policyRemedy(holder: string, from: PolicySource): string {
+  const { policy, isManaged, hasDeny } = from;
+  const target = isManaged ? policy : `${policy} --of ${holder}`;
+  if (hasDeny) {
+    return `, remove that Allow and keep the policy's Deny: holdfast access policy put ${target} --file FILE`;
+  }
+  return `: holdfast access policy ${isManaged ? `detach ${policy} ${holder}` : `delete ${target}`}`;
 }
 
 type Way = readonly [verb: string, source: AllowSource | undefined];
@@ -124,12 +136,14 @@ class Search {
     for (const caller of callers) {
       await this.#try(caller, secrets);
     }
+    const all = [...callers];
     for (const caller of [...callers, ...tokens]) {
       for (const { session, through } of await rolesOpenTo(deps, caller)) {
         await this.#try(session, secrets, through);
+        all.push(session);
       }
     }
-    const rules = await remainingRules(this.#call, { holder: this.#holder, callers, prefix });
+    const rules = await remainingRules(this.#call, { holder: this.#holder, callers: all, prefix });
     for (const each of rules) this.messages.add(each);
     for (const each of await givenBy(this.#call, holder, prefix, grants)) {
       this.messages.add(
@@ -234,9 +248,6 @@ class Search {
       return `the ${name}. To close it${whole}: ${closingCommand(holder, from.grant)}`;
     }
     if (!this.#maySee(holder)) return this.#hidden("a policy");
-    const command = from.isManaged
-      ? `detach ${from.policy} ${holder}`
-      : `delete ${from.policy} --of ${holder}`;
-    return `the ${name}. To close it${whole}: holdfast access policy ${command}`;
+    return `the ${name}. To close it${whole}${policyRemedy(holder, from)}`;
   }
 }

@@ -34,8 +34,9 @@ export async function remainingRules(
         `An approval rule on ${folder} still lets ${holder} approve or break the glass. To take them, or their whole group, out of it: ${commandWithout(records, folder, rule, ids)}`,
       );
     } else if (rule.setBy !== undefined && isMaker(rule.setBy)) {
+      // Deleting it would let the rules of the folder around it apply.
       messages.push(
-        `${holder} set an approval rule on ${folder}, which stays. To remove it: holdfast access approval delete ${shellWord(folder)} --level ${rule.level}`,
+        `${holder} set an approval rule on ${folder}, which stays. To replace it: ${commandWithout(records, folder, { ...rule, approvers: [], breakGlass: [] }, ids)}`,
       );
     }
   }
@@ -65,13 +66,14 @@ function commandWithout(
 ): string {
   const words = (holders: readonly GrantHolder[]): string =>
     holders.map((each) => shellWord(holderText(records, each))).join(" ");
-  const [approvers, breakGlass] = [parties.approvers, parties.breakGlass].map((holders) =>
-    words(holders.filter(({ id }) => !ids.has(id))),
-  );
+  const others = (holders: readonly GrantHolder[]) => holders.filter(({ id }) => !ids.has(id));
+  const [approvers, breakGlass] = [others(parties.approvers), words(others(parties.breakGlass))];
+  // The operator names a replacement, because fewer approvals would weaken the rule.
+  const isShort = approvers.length < Math.min(required, parties.approvers.length || 1);
   return [
     `holdfast access approval set ${shellWord(folder)} --level ${level}`,
     `--required ${required} --max ${maxSeconds}s`,
-    `--approvers ${approvers === "" ? "WHO" : approvers}`,
+    ["--approvers", words(approvers), isShort && "WHO"].filter(Boolean).join(" "),
     `--requesters ${words(parties.requesters) || "WHO"}`,
     ...(breakGlass === "" ? [] : [`--break-glass ${breakGlass}`]),
   ].join(" ");

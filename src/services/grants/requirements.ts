@@ -233,6 +233,14 @@ async function isBeyond(scope: Scope, { prefix, level, holder }: AccessRequest):
   return isCircumvention(scope, { prefix, except, level, to: soleCaller(scope, holder?.name) });
 }
 
+/** Whether the requester has left the groups that the request's rule names. */
+function hasLostRule(scope: Scope, { holder, prefix, level, ruleId }: AccessRequest): boolean {
+  const rule = rulesFor(scope.records, prefix, level).rules.find(({ id }) => id === ruleId);
+  const requester = soleCaller(scope, holder?.name);
+  if (rule === undefined || requester === undefined) return false;
+  return !isAmong(rule.requesters, holderIdsOf(scope.records, requester));
+}
+
 /** As if the caller had not approved yet. */
 export async function toApprove(
   scope: Scope,
@@ -286,8 +294,10 @@ export const grantRequirements: RequirementTable<OperationOf<"Grants">, PendingR
     const requirements = await toApprove(scope, request);
     return (function* () {
       yield* requirements;
-      const { approvals = [] } = findRequest(scope.records, request.id ?? "") ?? {};
+      const found = findRequest(scope.records, request.id ?? "");
+      const { approvals = [] } = found ?? {};
       if (approvals.some((step) => isByCaller(scope, step))) throw denied("twice");
+      if (found !== undefined && hasLostRule(scope, found)) throw denied("requester");
     })();
   },
   RejectAccessRequest: (scope, { id }) => toDecide(scope, id),

@@ -1,13 +1,12 @@
 // Whether a name without a final slash means a folder or one secret.
 import { prefixText, secretPrefix } from "../../access/grant-scope.ts";
 import { secretNameIn } from "../../contract/audit-search.ts";
-import { policyAction } from "../../contract/operations.ts";
 import { requireSupport, supports } from "../../machine/feature-level.ts";
 import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
 import { contentsOf } from "../all-records.ts";
 import { holdersNamed, rulesId } from "../authorization/grant-holders.ts";
-import { isMet, unlessDenied, type CallerInState } from "../requirements.ts";
-import { holderName, parsePrefix } from "./folders.ts";
+import type { CallerInState } from "../requirements.ts";
+import { holderName, isDeniedSecret, parsePrefix } from "./folders.ts";
 import { allTables } from "./request-records.ts";
 
 type Deps = Pick<CallerInState, "deps">;
@@ -55,15 +54,9 @@ async function resolve(call: CallerInState, text: string): Promise<Target> {
   } as const;
   const isEmpty =
     view.isIndexComplete() && (await view.indexed({ ...range, limit: 1 })).length === 0;
-  return { prefix: isEmpty && isSecret(call, name) ? secretPrefix(name) : folder, named: name };
-}
-
-/** A caller whom a Deny keeps from a secret must not learn that it exists. */
-function isSecret(call: CallerInState, name: string): boolean {
-  const secret = call.deps.group.view.secret(name);
-  if (secret === undefined) return false;
-  const resource = { named: name, arn: secret.arn, secret };
-  return isMet(call, [unlessDenied({ action: policyAction("DescribeSecret"), resource })]);
+  // A caller whom a Deny keeps from a secret must not learn that it exists.
+  const isSecret = isEmpty && view.secret(name) && !isDeniedSecret(call, secretPrefix(name));
+  return { prefix: isSecret ? secretPrefix(name) : folder, named: name };
 }
 
 /** The outermost folders inside this one that have rules of their own. */

@@ -5,7 +5,13 @@ import type { IdentityProvider, Person } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { maySeePeople } from "../access/unmatched-names.ts";
 import { allOf, contentsOf } from "../all-records.ts";
-import { issuerOf, personHolder, shownPerson } from "../authorization/persons.ts";
+import {
+  addressOf,
+  ownerOf,
+  issuerOf,
+  personHolder,
+  shownPerson,
+} from "../authorization/persons.ts";
 import { givenBy } from "../grants/given-grants.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { allowSources } from "../prediction/allow-sources.ts";
@@ -32,7 +38,12 @@ export async function leftBehind(
     name,
     command,
   }));
-  const remaining: Holding[] = [...(await otherIdentities(call, who)), ...webhooks, ...given];
+  const remaining: Holding[] = [
+    ...(await otherIdentities(call, who)),
+    ...(await otherAccounts(call, who)),
+    ...webhooks,
+    ...given,
+  ];
   return { remaining, isPartial };
 }
 
@@ -71,6 +82,25 @@ async function otherIdentities(call: OperationCall, who: Who): Promise<readonly 
       },
     ];
   });
+}
+
+/** An address that another provider vouches for too is most likely the same person's. */
+async function otherAccounts(call: OperationCall, { person: named }: Who): Promise<Holding[]> {
+  const { known } = call.deps.access;
+  const addresses = named?.persons.flatMap((each) => addressOf(known.records, each) ?? []) ?? [];
+  const all = await allOf(call.deps.group.view, recordTables.identityProvider);
+  return all
+    .filter(([provider]) => issuerOf(provider) !== named?.issuer)
+    .flatMap(([provider]) =>
+      addresses
+        .flatMap((address) => ownerOf(known.records, issuerOf(provider), address) ?? [])
+        .filter((person) => !known.isPersonDisabled(person))
+        .map((person) => ({
+          ...personRow(call, provider, person),
+          kind: "account with the same address",
+          givesAccess: true,
+        })),
+    );
 }
 
 function personRow(call: OperationCall, provider: IdentityProvider, person: Person): Holding {

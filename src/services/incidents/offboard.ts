@@ -87,11 +87,20 @@ export const reinstate: Handler<"Reinstate"> = async (call, request) => {
     const subject = onlySubject(person);
     const own = parseWho(call, personHolder(person.provider, subject)).person?.names ?? [];
     const ids = idsOf({ issuer, names: new Set([foldedAddress(name), ...own]) });
-    const wasOffboarded = (id: string): boolean =>
-      records.get(recordTables.revocation, personRevocation(id, "person-disabled").id) !==
-      undefined;
-    if (!ids.some(wasOffboarded)) {
-      throw invalid("who", "be a name under which a person was offboarded");
+    const blocks = ids.flatMap(
+      (id) =>
+        records.get(recordTables.revocation, personRevocation(id, "person-disabled").id) ?? [],
+    );
+    if (blocks.length === 0) throw invalid("who", "be a name under which a person was offboarded");
+    // An offboarding in a region that was cut off may have missed some of their names.
+    const blockedAt = Math.max(
+      ...blocks.filter(({ count }) => count % 2 === 1).map(({ at }) => at),
+    );
+    if (blockedAt > 0) {
+      endPersonSessions(records, personId({ issuer, subject }), now);
+      for (const { id } of holdersNamed(records, personHolder(person.provider, subject))) {
+        removeGrants(records, shared.grants, id, ({ createdAt }) => createdAt < blockedAt);
+      }
     }
     for (const id of ids) setPersonState(records, id, "enabled", now);
   });

@@ -1,5 +1,5 @@
 // ListPeople and ReassignAddress.
-import { prefixText } from "../../access/grant-scope.ts";
+import { prefixText, secretOf } from "../../access/grant-scope.ts";
 import { foldedAddress, personId } from "../../access/principal.ts";
 import { shellWord } from "../../base/env-file.ts";
 import { optionalTime } from "../../base/ids.ts";
@@ -27,7 +27,7 @@ import {
 } from "../authorization/persons.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { notFound } from "../entity-names.ts";
-import { isInForce } from "../grants/folders.ts";
+import { folderResource, isInForce } from "../grants/folders.ts";
 import { maySeeGrant } from "../grants/given-grants.ts";
 import { grantView } from "../grants/manage-grants.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
@@ -143,7 +143,7 @@ export const reassignAddress: Handler<"ReassignAddress"> = async (call, request)
       ),
       ...(from === undefined ? [] : grantsOf(call, records, from)).map(
         (grant) =>
-          `The grant ${terms(grant)} stays with ${from}. To repeat it: holdfast access grant ${shellWord(to)} ${terms(grant)}`,
+          `The grant ${terms(grant)} stays with ${from}. To repeat it: holdfast access grant ${shellWord(to)} ${exactTerms(call, grant)}`,
       ),
     ];
   }),
@@ -170,6 +170,13 @@ function assignAddress(
 
 function terms({ level, prefix }: Grant): string {
   return `${level} ${shellWord(prefixText(prefix))}`;
+}
+
+/** The name of a secret may have become that of a folder, and its ARN has not. */
+function exactTerms(call: OperationCall, { level, prefix, expiresAt }: Grant): string {
+  const target = secretOf(prefix) ? folderResource(call, prefix).arn : prefixText(prefix);
+  const seconds = expiresAt && Math.ceil((expiresAt - call.deps.clock.now()) / 1_000);
+  return `${level} ${shellWord(target)}${seconds ? ` --for ${seconds}s` : ""}`;
 }
 
 /** Those that are stored under exactly this name, as far as the caller may see them. */

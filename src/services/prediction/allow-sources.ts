@@ -14,9 +14,13 @@ export interface AllowSource {
   readonly name: string;
   /** A person is named by address. */
   readonly holder: string;
-  readonly from:
-    | { readonly grant: Grant }
-    | { readonly policy: string; readonly isManaged: boolean };
+  readonly from: { readonly grant: Grant } | PolicySource;
+}
+
+export interface PolicySource {
+  readonly policy: string;
+  readonly isManaged: boolean;
+  readonly hasDeny: boolean;
 }
 
 function allowsOf({ policy }: AttachedPolicy) {
@@ -50,12 +54,15 @@ function written({ access: { known } }: ServiceDeps, holder: string): readonly A
     : known.principal(holder)?.record;
   const inline = record?.policies ?? [];
   const managed = record?.attachedPolicies.flatMap((name) => known.managedPolicy(name) ?? []) ?? [];
-  return [...inline, ...managed].flatMap(({ name: policy, document }, at) =>
-    allowsOf(known.compiled(policy, document, "identity")).map(({ statement, place }) => ({
+  return [...inline, ...managed].flatMap(({ name: policy, document }, at) => {
+    const compiled = known.compiled(policy, document, "identity");
+    const allows = allowsOf(compiled);
+    const hasDeny = allows.length < compiled.policy.statements.length;
+    return allows.map(({ statement, place }) => ({
       statement,
       holder,
       name: `policy ${policy} of ${holder}, statement ${place + 1}`,
-      from: { policy, isManaged: at >= inline.length },
-    })),
-  );
+      from: { policy, isManaged: at >= inline.length, hasDeny },
+    }));
+  });
 }

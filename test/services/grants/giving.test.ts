@@ -106,6 +106,37 @@ describe("giving access", () => {
     await grant("shop/prod/pci/", "role/own");
   });
 
+  it("does not get round a policy that denies the giver's kind of credential", async () => {
+    await protect({
+      Principal: "*",
+      Action: "secretsmanager:GetSecretValue",
+      Condition: { Null: { "aws:TokenIssueTime": "true" } },
+    });
+
+    await assertRefused(grant("shop/", "role/own"), "grant_exceeds_own");
+  });
+
+  it("shows a manager no grant on a secret that a Deny hides from it", async () => {
+    await t.grant("user/dana", "read", "shop/prod/db");
+    const listed = async () => JSON.stringify(await t.node.call("ListGrants", {}, t.lee));
+    assert.match(await listed(), /shop\/prod\/db/);
+
+    await protect({ Principal: { AWS: t.lee.arn }, Action: "secretsmanager:*" });
+
+    assert.doesNotMatch(await listed(), /shop\/prod\/db/);
+  });
+
+  it("says so if a name means a folder, and a secret of that name is left as it was", async () => {
+    await t.grant("user/dana", "write", "shop/prod/db");
+    const rule = { prefix: "shop/prod/db", level: "read", approvers: ["user/lee"] } as const;
+
+    const ofRule = (await t.node.call("PutApprovalRule", rule)).warnings ?? [];
+    const ofGrant = (await t.grant("user/dana", "read", "shop/prod/db")).warnings ?? [];
+
+    assert.match(ofRule.join(), /the secret shop\/prod\/db is not in/);
+    assert.match(ofGrant.join(), /grant of write on the secret shop\/prod\/db stays/);
+  });
+
   it("is not stopped by a policy that denies the receiver as well", async () => {
     await protect({ Principal: "*", Condition: { Bool: { "aws:SecureTransport": "false" } } });
     await grant("shop/", "group/developers");

@@ -217,6 +217,29 @@ describe("taking access away", () => {
     assert.match((await revoke("user/lee")).join(), /still lets user\/lee approve/);
   });
 
+  it("names an approver's role, and asks for a replacement where the rule needs one", async () => {
+    await t.node.call("UpdatePrincipal", {
+      principal: "role/own",
+      trustPolicy: trusting(t.dana.arn),
+    });
+    const approvers = ["role/own", "user/lee"];
+    await t.node.call("PutApprovalRule", { prefix, level: "read", required: 2, approvers });
+
+    assert.match((await revoke()).join(), /--required 2 .* --approvers user\/lee WHO --requesters/);
+  });
+
+  it("does not advise removing a policy that also denies", async () => {
+    await t.region.putPolicy("user/dana", [
+      { ...reading, Action: "secretsmanager:PutResourcePolicy" },
+      { ...reading, Effect: "Deny" },
+    ]);
+
+    assert.match(
+      (await revoke()).join(),
+      /change the policy of .* holdfast access policy put \S+ --of user\/dana --file FILE$/,
+    );
+  });
+
   it("names a rule that a manager set for others", async () => {
     await t.grant("user/lee", "manage", prefix);
     await t.node.call(
@@ -226,7 +249,7 @@ describe("taking access away", () => {
     );
 
     assert.deepEqual(commandsOf(await revoke("user/lee")), [
-      "holdfast access approval delete shop/prod/ --level read",
+      "holdfast access approval set shop/prod/ --level read --required 1 --max 28800s --approvers WHO --requesters WHO",
     ]);
   });
 

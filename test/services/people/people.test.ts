@@ -67,6 +67,57 @@ describe("a person", () => {
     assert.deepEqual(await t.readable(earlier), production);
   });
 
+  it("loses their earlier sessions with a group that is bound to a role", async () => {
+    await t.grant("role/own", "read", "shop/prod/");
+    const claims = [{ key: "groups", value: "admins" }];
+    await t.node.call("BindIdentity", {
+      provider: "provider/company",
+      principal: "role/own",
+      claims,
+    });
+    const earlier = await signIn("00u1", address, { groups: ["admins", "other"] });
+    await signIn("00u1", address, { groups: ["admins"] });
+    assert.deepEqual(await t.readable(earlier), production);
+
+    const later = await signIn("00u1");
+
+    assert.deepEqual([await t.readable(earlier), await t.readable(later)], [[], development]);
+  });
+
+  it("is not approved for a request that they could no longer make", async () => {
+    const folder = { prefix: "shop/prod/", level: "read" } as const;
+    const parties = { approvers: ["user/lee"], requesters: ["company:group/ops"] };
+    await t.node.call("PutApprovalRule", { ...folder, ...parties });
+    const member = await signIn("00u1", address, { groups: ["ops"] });
+    const wanted = { ...folder, durationSeconds: 60, reason: "An outage" };
+    const id = (await t.node.call("RequestAccess", wanted, member)).request?.id ?? "";
+
+    await signIn("00u1");
+
+    await assertRefused(
+      t.node.call("ApproveAccessRequest", { id }, t.lee),
+      "access_request_denied",
+      { cause: "requester" },
+    );
+  });
+
+  it("is reported at their offboarding if another provider has their address", async () => {
+    await addProvider(t.node, "partner");
+    await t.grant("partner:group/guests", "read", "shop/dev/");
+    await signIn("00u1");
+    await signOn(t.node, verified("p1", address, "guests"), "partner");
+    const left = async (who: string) =>
+      (await t.node.call("Offboard", { who })).remaining?.map((each) => [
+        each.command,
+        each.givesAccess,
+      ]);
+
+    assert.deepEqual(await left(dana), [
+      [`holdfast access offboard partner:person/${address}`, true],
+    ]);
+    assert.deepEqual(await left(`partner:person/${address}`), []);
+  });
+
   it("is found by address or subject in any case, but not with other punctuation", async () => {
     await signIn("00uAb", "o'neil@example.com");
     await signIn("00uab", "o-neil@example.com");
@@ -276,6 +327,15 @@ describe("a person", () => {
       );
       assert.deepEqual(await reads("second"), everything);
       assert.deepEqual(await t.readable(first), ["shop/dev/db", "shop/dev2/db"]);
+    });
+
+    it("whose reassignment offers to repeat a grant on the same terms", async () => {
+      await signIn("first");
+      await t.grant(dana, "read", "shop/dev/db", undefined, 600);
+
+      const { warnings = [] } = await t.node.call("ReassignAddress", { who: dana, subject: "new" });
+
+      assert.match(warnings.join(), /person\/new read arn:\S+:shop\/dev\/db-\w{6} --for 600s/);
     });
 
     it("that a new colleague gets from a leaver, who stays offboarded", async () => {
