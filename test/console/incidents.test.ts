@@ -172,15 +172,16 @@ describeConsole(
       const { client } = harness;
       const holder = "user/bob";
       await client.putGrant({ holder, level: "read", prefix: "ops/" });
-      const { secretList } = await as("bob").listSecrets({});
       const report = await holdfast("auditor", `access suggest ${holder}`);
       assert.deepEqual(column(report, "Unused", "Statement"), ["grant read ops/ to user/bob"]);
+      const { secretList } = await as("bob").listSecrets({});
+      const { Policy } = await holdfast("auditor", `access suggest ${holder}`);
 
       for (const prefix of ["app/", "ops/"]) await client.deleteGrant({ holder, prefix });
       await client.putPolicy({
         holder,
         policyName: "used",
-        policyDocument: JSON.stringify(report["Policy"]),
+        policyDocument: JSON.stringify(Policy),
       });
       await as("bob").getSecretValue({ secretId: "app/unread" });
       assert.ok(secretList.length > 0);

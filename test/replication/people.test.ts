@@ -147,6 +147,20 @@ describe("people in two regions", () => {
     assert.deepEqual((await two.europe.call("ListGrants", { holder: who })).grants, []);
   });
 
+  it("stay offboarded by the survivor, whatever reinstatement it has missed", async () => {
+    await signIn(two.america, "00u1", address);
+    await two.america.call("Offboard", { who: dana });
+    await two.settle();
+
+    await whileCutOff(async () => {
+      await two.america.call("Reinstate", { who: dana });
+      await two.europe.call("FailOver", { from });
+      await two.europe.call("Offboard", { who: dana });
+    });
+
+    assert.equal(await outcomeOf(signIn(two.america, "00u1", address)), "offboarded");
+  });
+
   it("do not get back break-glass access from a region that missed their offboarding", async () => {
     const rule = { prefix: "app/", level: "read" } as const;
     const parties = { approvers: ["company:group/leads"], breakGlass: [dana] };

@@ -93,6 +93,7 @@ export async function admitPerson(
 async function requireAdmissible(deps: AdmissionDeps, person: PersonNames): Promise<void> {
   const { known } = deps.access;
   const { issuer, subject } = person;
+  if (subject === "") throw ssoFailure("provider", "the sub claim is empty");
   if (known.isPersonDisabled(person)) {
     // Release 0.3.0 blocked each name by itself. With a record, one reinstatement lifts them all.
     if (known.isPersonDisabled({ issuer, subject }) && known.person(person) === undefined) {

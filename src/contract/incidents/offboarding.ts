@@ -4,7 +4,6 @@ import type { ComparedVersion, Holding } from "../../generated/public-contract.t
 import { exposedStates, valueReads, valueWrites } from "./activity.ts";
 import {
   batchesOf,
-  codeOf,
   pause,
   type Inquiry,
   type RegionActivity,
@@ -13,6 +12,7 @@ import {
   type Row,
 } from "./inquiry.ts";
 import { isoTime } from "./coverage.ts";
+import { creations } from "./creations.ts";
 
 export interface OffboardOptions {
   readonly dryRun?: boolean | undefined;
@@ -60,7 +60,7 @@ export async function offboard(
   for (const exposure of await exposures(inquiry, activities)) {
     secrets.push(exposureRow(exposure, await rotation(inquiry, exposure, options)));
   }
-  const created = await creations(inquiry, activities, found);
+  const created = await creations(inquiry, activities, names);
   return inquiry.report([
     {
       name: "Revoked",
@@ -226,62 +226,5 @@ async function rotation(
   } catch (error) {
     inquiry.fail(`Cannot rotate ${secretId}`, error);
     return "failed to start";
-  }
-}
-
-type Created = readonly [kind: string, command: (target: string, id?: string) => string];
-
-const leasedSecret: Created = [
-  "leased secret (take it over with lease update)",
-  (name) => `holdfast lease update ${name}`,
-];
-
-const createdKinds: Readonly<Record<string, Created>> = {
-  CreateAccessKey: ["access key", (owner, id) => `holdfast access key delete ${owner} ${id}`],
-  CreateToken: ["token", (owner, id) => `holdfast access token delete ${owner} ${id}`],
-  BindIdentity: [
-    "binding",
-    (to, id) => `holdfast access provider unbind PROVIDER ${to} --id ${id}`,
-  ],
-  CreateBackup: ["backup", () => ""],
-  RotateSecret: ["rotation", (name) => `holdfast rotation cancel ${name}`],
-  RegisterRotationFunction: [
-    "rotation function",
-    (name) => `holdfast rotation function remove ${name}`,
-  ],
-  CreateLeasedSecret: leasedSecret,
-  UpdateLeasedSecret: leasedSecret,
-};
-
-/** Their own requests are among what is revoked. */
-const leavingNothing = [...valueOperations, "RequestAccess"];
-
-async function creations(
-  inquiry: Inquiry,
-  activities: readonly RegionActivity[],
-  { names }: Findings,
-): Promise<readonly Row[]> {
-  const rows = new Map<string, Row>();
-  for (const activity of activities) {
-    const { operation = "", target, id, region: Region } = activity;
-    const [Kind, command] = createdKinds[operation] ?? [`access change (${operation})`, () => ""];
-    if (leavingNothing.includes(operation) || target === undefined || names.has(target)) continue;
-    if (await isGone(inquiry, activity)) continue;
-    const Name = id === undefined ? target : `${id} of ${target}`;
-    rows.set(Kind + Name, { Kind, Name, Region, Command: command(target, id) });
-  }
-  return [...rows.values()];
-}
-
-/** A credential that the caller may not look up is listed. */
-async function isGone(inquiry: Inquiry, activity: RegionActivity): Promise<boolean> {
-  const { operation, target: principal = "", id } = activity;
-  if (id === undefined || operation === "BindIdentity") return false;
-  try {
-    const { credentials } = await inquiry.call("", "ListCredentials", { principal });
-    return !credentials.some((each) => each.id === id);
-  } catch (error) {
-    if (codeOf(error) === undefined) throw error;
-    return codeOf(error) === "entity_not_found";
   }
 }

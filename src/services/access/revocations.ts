@@ -138,9 +138,10 @@ export function setPersonState(
 ): boolean {
   const { kind, subject } = personRevocation(person, "person-disabled");
   const before = revocationCount(records, { kind, subject });
-  const count = (state === "disabled" ? revoked : lifted)(before);
+  // Each offboarding counts anew, so a reinstatement lifts only one that its region knew of.
+  const count = state === "disabled" ? revoked(nextMark(before, at)) : lifted(before);
   putRevocation(records, { kind, subject, holder: "", count, at });
-  return count !== before;
+  return isInForce(count) !== isInForce(before);
 }
 
 /**

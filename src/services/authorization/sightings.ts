@@ -61,7 +61,7 @@ export class Sightings {
 
   /** A token without an address is a workload's, and is not recorded. */
   noteToken(person: PersonNames | undefined, principal: string): void {
-    if (person === undefined || (person.name ?? person.claimed) === undefined) return;
+    if (!person?.subject || (person.name ?? person.claimed) === undefined) return;
     if (this.#buffered.has(keyOf(person))) return;
     const at = this.#clock.now();
     const sighting = sightingOf(person, "tokenUse", { at, principal, groups: [] });

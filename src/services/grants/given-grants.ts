@@ -40,8 +40,13 @@ export interface GivenGrant {
   readonly command: string;
 }
 
+const hidden: GivenGrant = {
+  name: "a grant that you may not see",
+  command: "ask someone who has holdfast:ListGrants",
+};
+
 /**
- * Those in force that reach the folder, as far as the caller may see them. `revoked`: grants of the
+ * Those in force that reach the folder. `revoked`: grants of the
  * holder, under which any of its members may have granted.
  */
 export async function givenBy(
@@ -66,10 +71,11 @@ export async function givenBy(
   const given: GivenGrant[] = [];
   for await (const [{ holder, grants }, id] of contentsOf(group.view, recordTables.grants)) {
     for (const grant of own.has(id) ? [] : grants.filter(isMeant)) {
-      if (holderNamed(records, holder)?.id !== id || !maySeeGrant(call, grant, folder)) continue;
+      if (holderNamed(records, holder)?.id !== id) continue;
       const to = byAddress(records, holder);
       const name = `${grant.level} ${prefixText(grant.prefix)} to ${to}`;
-      given.push({ name, command: closingCommand(to, grant) });
+      const isVisible = maySeeGrant(call, grant, folder);
+      given.push(isVisible ? { name, command: closingCommand(to, grant) } : hidden);
     }
   }
   return given;

@@ -165,7 +165,10 @@ export const deleteGrant: Handler<"DeleteGrant"> = async (call, request) => {
     });
   }
   const remaining = await remainingAccess(call, { holder, prefix, grants });
-  return { warnings: [...namesakeGrants(call, holder, prefix), ...remaining] };
+  const levels = [...ended, ...grants].map(({ level }) => level);
+  const several =
+    levels.length > 1 ? [`This ended ${levels.length} grants: ${levels.join(", ")}.`] : [];
+  return { warnings: [...several, ...namesakeGrants(call, holder, prefix), ...remaining] };
 };
 
 /** A secret and a folder may have the same name, and a grant on one is not a grant on the other. */

@@ -92,14 +92,14 @@ async function otherAccounts(call: OperationCall, { person: named }: Who): Promi
   return all
     .filter(([provider]) => issuerOf(provider) !== named?.issuer)
     .flatMap(([provider]) =>
-      addresses
-        .flatMap((address) => ownerOf(known.records, issuerOf(provider), address) ?? [])
-        .filter((person) => !known.isPersonDisabled(person))
-        .map((person) => ({
-          ...personRow(call, provider, person),
-          kind: "account with the same address",
-          givesAccess: true,
-        })),
+      addresses.flatMap((address) => {
+        const [issuer, name] = [issuerOf(provider), personHolder(provider, address)];
+        const person = ownerOf(known.records, issuer, address);
+        const isKnown = person !== undefined || known.grantsOf(name).length > 0;
+        if (!isKnown || known.isPersonDisabled(person ?? { issuer, subject: address })) return [];
+        const command = `holdfast access offboard ${shellWord(name)}`;
+        return [{ kind: "account with the same address", name, command, givesAccess: true }];
+      }),
     );
 }
 

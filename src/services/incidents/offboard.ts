@@ -27,6 +27,7 @@ import {
 import { changeRecords, PlannedRecords } from "../change-records.ts";
 import { revokeJoinToken, tokensCreatedBy } from "../cluster/join-tokens.ts";
 import { needPrincipal } from "../entity-names.ts";
+import { isDeniedSecret } from "../grants/folders.ts";
 import { allTables, closeRequest, stateOf, stepOf } from "../grants/request-records.ts";
 import type { AuthorizedCall, Handler } from "../operation-call.ts";
 import { decidesHere, resetIdentityCursor } from "../regions/identity-home.ts";
@@ -237,6 +238,6 @@ function revokeGrants(
     removeGrants(records, tables.grants, id, () => true),
   );
   const terms = ({ level, prefix }: Pick<AccessRequest, "level" | "prefix">): string =>
-    `${level} ${prefixText(prefix)}`;
+    `${level} ${isDeniedSecret(call, prefix) ? "a secret that you may not see" : prefixText(prefix)}`;
   return [...named("access request", open.map(terms)), ...named("grant", grants.map(terms))];
 }

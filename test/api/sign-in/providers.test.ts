@@ -2,6 +2,10 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { after, before, describe, it } from "mocha";
+import { HoldfastClient, optionsFromEnvironment } from "../../../src/client/client.ts";
+import { policyText } from "../../access/example-policy.ts";
+import { iam } from "../../services/authorization/search/random-policies.ts";
+import { trusting } from "../../services/authorization/search/region.ts";
 import { Background, holdfast } from "../../cli/background.ts";
 import { startDevNode, type DevNode } from "../../cli/dev-node.ts";
 import { runHoldfast } from "../../cli/run-holdfast.ts";
@@ -73,6 +77,7 @@ const accounts: Readonly<Record<string, readonly [Account, reads: string]>> = {
     { token: { email: "@", email_verified: true }, userInfo: 500 },
     "sso_provider",
   ],
+  "an empty subject": [{ token: { sub: "", email: "@", email_verified: true } }, "sso_provider"],
   "nothing but an unverified address": [{ token: { email: "@" } }, "sso_address_unverified"],
 };
 
@@ -200,6 +205,31 @@ describe("single sign-on", () => {
         /Nobody has signed in as .* Did you mean company:person\/dana@example\.com\?/,
       );
     }
+  });
+
+  it("prints commands that remove a leaver's token, with its sessions, and their binding", async () => {
+    const leaver = await node.user("leaver");
+    const policyDocument = policyText({ Effect: "Allow", Action: "*", Resource: "*" });
+    await node.client.putPolicy({ holder: "user/leaver", policyName: "all", policyDocument });
+    await node.holdfast("access user create service");
+    const trustPolicy = trusting(iam("user/service"));
+    await node.client.createPrincipal({ principal: "role/reader", trustPolicy });
+    await node.holdfast("access grant role/reader read own/");
+    const { token = "" } = await leaver.createToken({ principal: "user/service" });
+    const claims = [{ key: "sub", value: "job" }];
+    await leaver.bindIdentity({ provider: "provider/company", principal: "user/service", claims });
+    using service = new HoldfastClient({ ...optionsFromEnvironment(node.environment), token });
+    const session = await service.assumeRole({ role: "role/reader", sessionName: "kept" });
+    const commands = async () =>
+      (await node.holdfast("access offboard user/leaver -o text")).match(
+        /(?<=holdfast )access [^&\n]*[^&\s]/g,
+      ) ?? [];
+
+    const printed = await commands();
+    assert.equal(await reads(session.token ?? ""), "own");
+    for (const line of printed) await node.holdfast(line);
+
+    assert.deepEqual([await reads(session.token ?? ""), await commands()], ["", []]);
   });
 
   it("records a token that is bound by address, and rejects it after the offboarding", async () => {

@@ -91,6 +91,18 @@ describe("offboarding a person of single sign-on", () => {
     );
   });
 
+  it("says that they made a grant, also to a caller who may not list it", async () => {
+    await t.grant(who, "manage", "shop/");
+    await t.grant("user/dana", "read", "shop/prod/", leaver);
+    await t.region.putPolicy("user/lee", [
+      { Effect: "Allow", Action: "holdfast:Offboard", Resource: "*" },
+    ]);
+
+    const { remaining = [] } = await t.node.call("Offboard", { who }, t.lee);
+
+    assert.equal(remaining.at(-1)?.name, "a grant that you may not see");
+  });
+
   it("finds them by an address that they only claim, and leaves a similar one alone", async () => {
     const unverified = { ...verified("s1", "o'neil@example.com", "staff"), email_verified: false };
     const other = verified("s2", "o-neil@example.com", "staff");

@@ -116,6 +116,11 @@ describe("a person", () => {
       [`holdfast access offboard partner:person/${address}`, true],
     ]);
     assert.deepEqual(await left(`partner:person/${address}`), []);
+    await addProvider(t.node, "third");
+    await t.grant(`third:person/${address}`, "read", "shop/dev/");
+    assert.deepEqual(await left(dana), [
+      [`holdfast access offboard third:person/${address}`, true],
+    ]);
   });
 
   it("is found by address or subject in any case, but not with other punctuation", async () => {

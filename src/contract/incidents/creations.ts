@@ -1,0 +1,92 @@
+// What a leaver created, from the audit log, as far as it still exists.
+import { valueReads, valueWrites } from "./activity.ts";
+import { codeOf, type Inquiry, type RegionActivity, type Row } from "./inquiry.ts";
+
+/** Resolves to the command that removes it, or to undefined if it is gone. */
+type Removal = (
+  inquiry: Inquiry,
+  created: { readonly target: string; readonly id: string; readonly region: string },
+) => Promise<string | undefined>;
+
+/** What the caller cannot look up is taken to exist. */
+async function exists<Found>(lookUp: Promise<Found>, test: (found: Found) => boolean) {
+  try {
+    return test(await lookUp);
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === undefined) throw error;
+    return code !== "entity_not_found" && code !== "secret_not_found";
+  }
+}
+
+function credential(kind: "key" | "token"): Removal {
+  return async (inquiry, { target, id }) => {
+    const list = inquiry.call("", "ListCredentials", { principal: target });
+    const stays = await exists(list, (all) => all.credentials.some((each) => each.id === id));
+    // The role sessions that a credential has started outlive it.
+    const ending = `holdfast access ${target.replace("/", " end-sessions ")}`;
+    return stays ? `holdfast access ${kind} delete ${target} ${id} && ${ending}` : undefined;
+  };
+}
+
+const binding: Removal = async (inquiry, { target, id }) => {
+  let name = "PROVIDER";
+  const stays = await exists(inquiry.call("", "ListIdentityProviders", {}), (page) => {
+    const found = page.providers.find((each) =>
+      each.identities.some((one) => one.identityId === id),
+    );
+    name = found?.provider?.replace("provider/", "") ?? name;
+    return found !== undefined || page.nextToken !== undefined;
+  });
+  return stays ? `holdfast access provider unbind ${name} ${target} --id ${id}` : undefined;
+};
+
+const rotation: Removal = async (inquiry, { target, region }) => {
+  const secret = inquiry.call(region, "DescribeSecret", { secretId: target });
+  const stays = await exists(secret, (found) => found.rotationEnabled === true);
+  return stays ? `holdfast rotation cancel ${target}` : undefined;
+};
+
+const rotationFunction: Removal = async (inquiry, { target, region }) => {
+  const list = inquiry.call(region, "ListRotationFunctions", {});
+  const stays = await exists(list, (all) => all.functions.some(({ name }) => name === target));
+  return stays ? `holdfast rotation function remove ${target}` : undefined;
+};
+
+const noCommand: Removal = () => Promise.resolve("");
+
+const leasedSecret = [
+  "leased secret (take it over with lease update)",
+  (_inquiry, { target }) => Promise.resolve(`holdfast lease update ${target}`),
+] satisfies [string, Removal];
+
+const kinds: Readonly<Record<string, readonly [kind: string, Removal]>> = {
+  CreateAccessKey: ["access key", credential("key")],
+  CreateToken: ["token", credential("token")],
+  BindIdentity: ["binding", binding],
+  CreateBackup: ["backup", noCommand],
+  RotateSecret: ["rotation", rotation],
+  RegisterRotationFunction: ["rotation function", rotationFunction],
+  CreateLeasedSecret: leasedSecret,
+  UpdateLeasedSecret: leasedSecret,
+};
+
+/** Their own requests are among what is revoked. */
+const leavingNothing = [...valueReads, ...valueWrites, "RequestAccess"];
+
+/** `names`: the leaver's own. */
+export async function creations(
+  inquiry: Inquiry,
+  activities: readonly RegionActivity[],
+  names: ReadonlySet<string>,
+): Promise<readonly Row[]> {
+  const rows = new Map<string, Row>();
+  for (const { operation = "", target, id = "", region } of activities) {
+    if (leavingNothing.includes(operation) || target === undefined || names.has(target)) continue;
+    const [Kind, removal] = kinds[operation] ?? [`access change (${operation})`, noCommand];
+    const Command = await removal(inquiry, { target, id, region });
+    const Name = id === "" ? target : `${id} of ${target}`;
+    if (Command !== undefined) rows.set(Kind + Name, { Kind, Name, Region: region, Command });
+  }
+  return [...rows.values()];
+}
