@@ -367,6 +367,7 @@ describeConsole(
       assert.equal(await page.getByText("Site down").count(), 0);
       await page.goBack();
       await row.getByRole("link", { name: "Offboard" }).click();
+      await button(page, "Preview").click();
       await shown(page, "Would be revoked");
       await page.goBack();
       await row.getByRole("link", { name: "dana@example.com" }).click();

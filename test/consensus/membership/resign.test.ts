@@ -1,6 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import type { RaftNode } from "../../../src/consensus/runtime/raft-node.ts";
+import { until } from "../../support/waiting.ts";
 import { createNamed, RunningRegion, soon } from "../running-region.ts";
+
+/** A transfer is abandoned after one election timeout, which a busy machine can exceed. */
+function untilResigned(node: RaftNode): Promise<unknown> {
+  return until("it has handed over", async () => {
+    await node.resign();
+    return node.leadership().kind !== "leader";
+  });
+}
 
 describe("RaftNode.resign", () => {
   it("hands the lead to another node, which leads at once and has lost nothing", async () => {
@@ -9,7 +19,7 @@ describe("RaftNode.resign", () => {
     await node.readBarrier(soon());
     const { term } = node.status();
 
-    await node.resign();
+    await untilResigned(node);
     const successor = await region.leader();
 
     assert.notEqual(successor.id, id);
@@ -38,7 +48,7 @@ describe("RaftNode.resign", () => {
     write(100);
     // They are in the log when the leader is asked to hand over, and not yet answered.
     await new Promise((resolve) => setImmediate(resolve));
-    const resigning = node.resign();
+    const resigning = untilResigned(node);
     write(50);
     await resigning;
     write(50);

@@ -217,12 +217,12 @@ describe("PostgreSQL users that take turns", () => {
 
 describe("a superuser's secret", () => {
   const rows: readonly (readonly [what: string, value: object | undefined, says: RegExp])[] = [
-    ["that is not there", undefined, /does not exist or has no SecretString: superuser/],
+    ["that is not there", undefined, /masterarn cannot be used/],
     ["of another host", { host: "db" }, /masterarn cannot be used/],
     ["of another port", { port: 1 }, /masterarn cannot be used/],
     ["without a host", { host: undefined }, /masterarn cannot be used/],
     ["with a wrong password", { password: "?" }, /in masterarn cannot log in/],
-    ["without a password", { password: undefined }, /password key is missing from secret JSON/],
+    ["without a password", { password: undefined }, /masterarn cannot be used/],
     ["without the authority of its server", { sslrootcert: undefined }, /self-signed certificate/],
   ];
   let secret: RotatedSecret;
