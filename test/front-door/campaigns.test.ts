@@ -15,13 +15,17 @@ const measurements = {
   "protect --secrets 1": /Secrets moved to eu-west-1: 1/,
 };
 
+/** A history is named after its seed, and other tests write and delete those of lower seeds. */
+const keptSeed = 1_000;
+
 describe("npm run", () => {
   const terminal = new Terminal(packageFolder());
 
   afterEach(() => terminal.interrupt());
 
   for (const { command, smallest, seedOption, programs = [], figures } of campaigns) {
-    const line = `${command} ${smallest}${seedOption === undefined ? "" : ` ${seedOption} 1`}`;
+    const seed = smallest.includes("--keep") ? keptSeed : 1;
+    const line = `${command} ${smallest}${seedOption === undefined ? "" : ` ${seedOption} ${seed}`}`;
     it(line, async function () {
       for (const program of programs) requireProgram(this, program);
 
@@ -39,7 +43,7 @@ describe("npm run", () => {
   }
 
   it("check-history, on the history that test:nemesis kept", async () => {
-    const history = ".holdfast/nemesis/1-kill_leader.ndjson";
+    const history = `.holdfast/nemesis/${keptSeed}-kill_leader.ndjson`;
 
     const printed = await terminal.type(`npm run --silent check-history ${history}`);
 

@@ -182,7 +182,8 @@ function upgradeFrom(version: Version): void {
       const { Findings } = await runCli(current.cli, [command], fleet.environment(replicaRegion));
 
       assert.match(JSON.stringify(Findings), /"backups","Status":"warning"/);
-      assert.match(JSON.stringify(Findings), /"rotations","Status":"skipped"[^}]*older release/);
+      const rotations = featureLevel < 14 ? /skipped"[^}]*older release/ : /ok"/;
+      assert.match(JSON.stringify(Findings), RegExp(`"rotations","Status":"${rotations.source}`));
     }
   });
 

@@ -121,7 +121,7 @@ async function identitiesOf({ call, holder, person, requests }: Leaver) {
   const { known } = call.deps.access;
   const holders = requests.map((each) => each.holder?.name ?? "");
   if (person === undefined) {
-    return { isKnown: known.principal(holder) !== undefined || holders.length > 0 };
+    return { isKnown: known.principal(holder) !== undefined || holders.length > 0, aliases: [] };
   }
   const recorded = [...person.names].map((each) => personHolder(person.provider, each));
   const isKnown = person.persons.length + holders.length > 0;

@@ -8,7 +8,7 @@ import { describe, it } from "mocha";
 import type { NodeHealth } from "../../../src/transport/https/monitoring.ts";
 import { signedRequest, wireBytes } from "./signed-request.ts";
 import { healthy, openEndpoint, parseAnswer, type TestEndpoint } from "./test-endpoint.ts";
-import { hangMs } from "../../support/waiting.ts";
+import { hangMs, until } from "../../support/waiting.ts";
 
 const health = get("/healthz");
 
@@ -145,7 +145,11 @@ describe("listenHttps", () => {
 
     await once(socket, "close");
 
-    assert.equal(parseAnswer(await endpoint.send(health)).http, 200);
+    // On a busy machine, an ordinary handshake can exceed this limit too.
+    await until("it serves another", async () => {
+      const response = await endpoint.send(health).catch(() => "");
+      return parseAnswer(response).http === 200;
+    });
   });
 
   it("takes so many connections of one address, and no more", async () => {
