@@ -15,11 +15,17 @@ export interface FleetInUse extends AsyncDisposable {
 export async function ownFleet(shape: FleetShape, settings?: NodeSettings): Promise<FleetInUse> {
   const home = mkdtempSync(join(tmpdir(), "holdfast-fleet-"));
   const removeHome = (): void => {
-    process.off("exit", removeHome);
+    process.off("exit", removeAtExit);
     rmSync(home, { recursive: true, force: true, maxRetries: 5 });
   };
-  // The supervisor stops the nodes when this process ends.
-  process.on("exit", removeHome);
+  const removeAtExit = (): void => {
+    try {
+      removeHome();
+    } catch {
+      // The supervisor stops the nodes only after this process has ended, so they may still write.
+    }
+  };
+  process.on("exit", removeAtExit);
   giveAmpleLimits(home, settings);
   const fleet = await LocalFleet.launch({ home, shape });
   await fleet.waitReady();
