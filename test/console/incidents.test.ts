@@ -220,6 +220,7 @@ describeConsole(
         "join token",
       ]);
       assert.deepEqual(column(report, "Remaining", "Kind"), [
+        "grant to another",
         "webhook",
         "access change (PutGrant)",
         "access key",

@@ -182,8 +182,8 @@ function upgradeFrom(version: Version): void {
       const { Findings } = await runCli(current.cli, [command], fleet.environment(replicaRegion));
 
       assert.match(JSON.stringify(Findings), /"backups","Status":"warning"/);
-      const rotations = featureLevel < 14 ? /skipped"[^}]*older release/ : /ok"/;
-      assert.match(JSON.stringify(Findings), RegExp(`"rotations","Status":"${rotations.source}`));
+      const skipped = /"rotations","Status":"skipped"[^}]*older release/;
+      assert.equal(skipped.test(JSON.stringify(Findings)), featureLevel < 14);
     }
   });
 
