@@ -59,9 +59,8 @@ export class Sightings {
     this.#buffered.delete(key);
   }
 
-  /** A token without an address is a workload's, and is not recorded. */
   noteToken(person: PersonNames | undefined, principal: string): void {
-    if (!person?.subject || (person.name ?? person.claimed) === undefined) return;
+    if (person === undefined || !isOfPerson(person)) return;
     if (this.#buffered.has(keyOf(person))) return;
     const at = this.#clock.now();
     const sighting = sightingOf(person, "tokenUse", { at, principal, groups: [] });
@@ -89,6 +88,11 @@ export class Sightings {
 function keyOf(person: PersonNames & Partial<Pick<Person, "signOn">>): string {
   const id = personId({ issuer: person.issuer, subject: foldedAddress(person.subject) });
   return `${person.signOn === undefined ? "token" : "sign-on"} ${id}`;
+}
+
+/** A token without an address is a workload's, and is not recorded. */
+function isOfPerson({ subject, name, claimed }: PersonNames): boolean {
+  return subject !== "" && (name ?? claimed) !== undefined;
 }
 
 function ownedIn({ issuer, addresses }: Person): readonly string[] {
