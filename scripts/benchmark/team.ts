@@ -12,7 +12,7 @@ import { quantile } from "./load.ts";
 const [people, grants, groups] = [2_000, 5_000, 200];
 /** The secrets of one folder. */
 const visible = 50;
-const goals = { page: 2, read: 1.25 };
+const goals = { page: 2, reads: [1.1, 1.25] };
 const [pairs, rounds, readsPerTurn] = [3, 3, 4_000];
 
 const folderOf = (number: number): string => `team-${number}/dev/`;
@@ -169,9 +169,10 @@ export async function measureTeam(secrets: number): Promise<number> {
     );
     console.log(
       `A read with ${people} people and ${grants} grants, relative to one, when ${load}: ` +
-        `${ratio.toFixed(2)} (${low.toFixed(2)} to ${high.toFixed(2)}; goal ${goals.read})`,
+        `${ratio.toFixed(2)} (${low.toFixed(2)} to ${high.toFixed(2)}; goal ${goals.reads[at]})`,
     );
     return ratio;
   });
-  return page <= goals.page && Math.max(...ratios) <= goals.read ? 0 : 1;
+  const areMet = ratios.every((ratio, at) => ratio <= (goals.reads[at] ?? 0));
+  return page <= goals.page && areMet ? 0 : 1;
 }
