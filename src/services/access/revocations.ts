@@ -138,7 +138,7 @@ export function setPersonState(
 ): boolean {
   const { kind, subject } = personRevocation(person, "person-disabled");
   const before = revocationCount(records, { kind, subject });
-  // Each offboarding counts anew, so a reinstatement lifts only one that its region knew of.
+  // Each offboarding counts again, so a reinstatement lifts only one that its region knew of.
   const count = state === "disabled" ? revoked(nextMark(before, at)) : lifted(before);
   putRevocation(records, { kind, subject, holder: "", count, at });
   return isInForce(count) !== isInForce(before);

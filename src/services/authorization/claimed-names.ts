@@ -1,5 +1,5 @@
 // What the claims of a token say about who its holder is. Many providers let people edit their
-// address, so it names them only if the provider vouches for it, and if it is nobody else's.
+// address, so it names them only if the provider verifies it, and if it is nobody else's.
 import { foldedAddress, signOnName, type FederatedPerson } from "../../access/principal.ts";
 import type { Claims } from "../../access/web-identity.ts";
 import type { IdentityProvider } from "../../generated/record-types.ts";

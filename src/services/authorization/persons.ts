@@ -1,5 +1,5 @@
 // Finds the person whom a name means. A person is an issuer and a subject. An address is only a
-// name for one: it belongs to the first person for whom the provider vouched, until an
+// name for one: it belongs to the first person for whom the provider verified it, until an
 // administrator reassigns it.
 import { foldedAddress, personId, type FederatedPerson } from "../../access/principal.ts";
 import { withoutScheme } from "../../access/web-identity.ts";

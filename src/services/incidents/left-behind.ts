@@ -84,7 +84,7 @@ async function otherIdentities(call: OperationCall, who: Who): Promise<readonly 
   });
 }
 
-/** An address that another provider vouches for too is most likely the same person's. */
+/** An address that another provider has verified too is most likely the same person's. */
 async function otherAccounts(call: OperationCall, { person: named }: Who): Promise<Holding[]> {
   const { known } = call.deps.access;
   const addresses = named?.persons.flatMap((each) => addressOf(known.records, each) ?? []) ?? [];
