@@ -16,7 +16,6 @@ export interface RevokedHolder {
   readonly prefix: string;
 }
 
-/** One message for each rule that the caller may see. */
 export async function remainingRules(
   call: CallerInState,
   { holder, callers, prefix: revoked }: RevokedHolder,
@@ -28,12 +27,20 @@ export async function remainingRules(
   ]);
   const isMaker = makerTest(records, holder);
   const messages: string[] = [];
-  for (const [folder, rule] of await visibleRules(call, withoutExceptions(revoked))) {
-    if (isAmong([...rule.approvers, ...rule.breakGlass], ids)) {
+  for (const { folder, rule, isVisible } of await rulesAround(call, withoutExceptions(revoked))) {
+    const isParty = isAmong([...rule.approvers, ...rule.breakGlass], ids);
+    const isSetter = rule.setBy !== undefined && isMaker(rule.setBy);
+    if (!isVisible && (isParty || isSetter)) {
+      messages.push(
+        `${holder} is named in, or set, an approval rule that you may not see. Ask an administrator to check it.`,
+      );
+    }
+    if (isVisible && isParty) {
       messages.push(
         `An approval rule on ${folder} still lets ${holder} approve or break the glass. To take them, or their whole group, out of it: ${commandWithout(records, folder, rule, ids)}`,
       );
-    } else if (rule.setBy !== undefined && isMaker(rule.setBy)) {
+    }
+    if (isVisible && isSetter) {
       // Deleting it would let the rules of the folder around it apply.
       messages.push(
         `${holder} set an approval rule on ${folder}, which stays. To replace it: ${commandWithout(records, folder, { ...rule, approvers: [], breakGlass: [] }, ids)}`,
@@ -43,16 +50,16 @@ export async function remainingRules(
   return messages;
 }
 
-async function visibleRules(call: CallerInState, revoked: string) {
+async function rulesAround(call: CallerInState, revoked: string) {
   const { group, access } = call.deps;
   const own = holderIdsOf(access.known.records, call.caller.principal);
-  const found: (readonly [folder: string, ApprovalRule])[] = [];
+  const found: { folder: string; rule: ApprovalRule; isVisible: boolean }[] = [];
   for await (const [{ prefix, rules }] of contentsOf(group.view, recordTables.approvalRules)) {
     if (!overlaps(prefix, revoked)) continue;
     const isVisible =
       rules.some(({ approvers }) => isAmong(approvers, own)) ||
       mayOnFolder(call, "ListApprovalRules", prefix.length > revoked.length ? prefix : revoked);
-    if (isVisible) found.push(...rules.map((rule) => [prefixText(prefix), rule] as const));
+    found.push(...rules.map((rule) => ({ folder: prefixText(prefix), rule, isVisible })));
   }
   return found;
 }

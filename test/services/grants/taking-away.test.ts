@@ -107,6 +107,18 @@ describe("taking access away", () => {
     ]);
   });
 
+  it("says that a rule remains, to a caller who may not see it", async () => {
+    await t.grant("user/dana", "read", prefix);
+    const parties = { approvers: ["user/lee"], requesters: ["*"], breakGlass: ["user/dana"] };
+    await t.node.call("PutApprovalRule", { prefix, level: "read", ...parties });
+    const clerk = await t.user("clerk");
+    await t.region.putPolicy("user/clerk", [{ ...reading, Action: "holdfast:DeleteGrant" }]);
+
+    const { warnings } = await t.node.call("DeleteGrant", { holder: "user/dana", prefix }, clerk);
+
+    assert.match(warnings?.join() ?? "", /^user\/dana is named in, or set, an approval rule that/);
+  });
+
   it("names another request after one has ended", async () => {
     await t.node.call("PutApprovalRule", {
       prefix,
