@@ -3,6 +3,9 @@
 /** The `OwningService` of every leased secret. No service can be registered under this name. */
 export const leaseService = "holdfast.leases";
 
+/** Finds the name of a leased database user. */
+export const leasedName = /hf_[a-z\d]{29}/;
+
 export interface LeaseVersion {
   /** Of the secret's ARN without its region. Its database users are named `hf_` and this. */
   readonly hash: string;

@@ -1,9 +1,10 @@
 // Generates a password by the secret's own policy (`passwordLength` and `excludeCharacters`, from
 // its JSON fields or the rotation's metadata), and the function `random-value`, which does nothing
 // else.
+import { systemEntropy, type Entropy } from "../../base/entropy.ts";
 import { findingsOf, inFourSteps } from "./four-steps.ts";
 import { withStrings } from "../../base/json-object.ts";
-import { membersIfAny, textAt } from "./login.ts";
+import { membersIfAny, textAt, type SecretMembers } from "./login.ts";
 import { misconfigured, type CheckCall } from "./rotation-function.ts";
 
 export interface PasswordRules {
@@ -19,16 +20,50 @@ const lengths = { usual: 32, min: 8, max: 4096 };
 
 const printable = String.fromCharCode(...Array.from({ length: 94 }, (_, index) => 33 + index));
 
-/** `current`: the value that the password is for. Throws `misconfigured` for an invalid policy. */
-export async function newPassword(
-  { secrets, metadata = [] }: CheckCall,
+const evenClasses = [/[A-Z]/g, /[-._]/g, /[a-z]/g, /\d/g].map(
+  (kind) => printable.match(kind) ?? [],
+);
+
+/**
+ * A password for a database that takes each class of character in turn. Every one of a length has
+ * the same counts and no word, so a server's policy that accepts one accepts all. It has at least
+ * 114 bits, and is longer than usual if the secret's `passwordLength` says so.
+ */
+export function evenPassword({ passwordLength }: SecretMembers, entropy: Entropy): string {
+  const length = Math.max(lengths.usual, lengthFrom(passwordLength ?? lengths.usual));
+  return Array.from({ length }, (_, at) => {
+    const characters = evenClasses[at % evenClasses.length] ?? [];
+    return characters[entropy.below(characters.length)];
+  }).join("");
+}
+
+/** For a database. Like `newPassword`, but even unless the secret or the engine rules that out. */
+export async function databasePassword(
+  call: CheckCall,
   current: string,
-  { passwordLength = lengths.usual, forbiddenCharacters = "" }: PasswordRules = {},
+  rules: PasswordRules,
 ): Promise<string> {
-  const policy = {
+  const policy = policyOf(call, current);
+  const length = lengthFrom(policy["passwordLength"] ?? rules.passwordLength ?? lengths.usual);
+  const isFree = policy["excludeCharacters"] === undefined && length >= lengths.usual;
+  return isFree ? evenPassword(policy, systemEntropy) : await newPassword(call, current, rules);
+}
+
+function policyOf({ metadata = [] }: CheckCall, current: string): SecretMembers {
+  return {
     ...Object.fromEntries(metadata.map(({ key, value }) => [key, value])),
     ...membersIfAny(current),
   };
+}
+
+/** `current`: the value that the password is for. Throws `misconfigured` for an invalid policy. */
+async function newPassword(
+  call: CheckCall,
+  current: string,
+  { passwordLength = lengths.usual, forbiddenCharacters = "" }: PasswordRules = {},
+): Promise<string> {
+  const { secrets } = call;
+  const policy = policyOf(call, current);
   const excluded = policy["excludeCharacters"] === "" ? "" : textAt(policy, "excludeCharacters");
   const isForbidden = (character: string): boolean =>
     (excluded ?? excludedByDefault).includes(character) || forbiddenCharacters.includes(character);

@@ -23,7 +23,7 @@ import {
   quoted,
   type Login,
 } from "../functions/login.ts";
-import { newPassword } from "../functions/new-password.ts";
+import { databasePassword } from "../functions/new-password.ts";
 import {
   misconfigured,
   RotationError,
@@ -35,7 +35,7 @@ export function alternatingUsers(name: string, engine: DatabaseEngine): Rotation
   return inFourSteps(name, {
     async next(call, current) {
       const username = otherUser(read(current).username, engine);
-      const password = await newPassword(call, current, engine);
+      const password = await databasePassword(call, current, engine);
       const members = Object.entries({ username, password });
       return withStrings(current, new Map(members));
     },
@@ -63,7 +63,7 @@ export function alternatingUsers(name: string, engine: DatabaseEngine): Rotation
           look: async () =>
             tryTwin(
               { call, engine, members: parseMembers(current) },
-              await newPassword(call, current, engine),
+              await databasePassword(call, current, engine),
             ),
         },
       ]),

@@ -25,7 +25,7 @@ import {
   type Login,
   type LoginRules,
 } from "../functions/login.ts";
-import { newPassword } from "../functions/new-password.ts";
+import { databasePassword } from "../functions/new-password.ts";
 import {
   isLasting,
   misconfigured,
@@ -41,7 +41,7 @@ export function singleUser(name: string, engine: DatabaseEngine): RotationFuncti
       loginFrom(parseMembers(current), engine);
       return withStrings(
         current,
-        new Map([["password", await newPassword(call, current, engine)]]),
+        new Map([["password", await databasePassword(call, current, engine)]]),
       );
     },
 
@@ -57,7 +57,7 @@ export function singleUser(name: string, engine: DatabaseEngine): RotationFuncti
           look: async () =>
             tryChange(
               { call, engine, members: parseMembers(current) },
-              await newPassword(call, current, engine),
+              await databasePassword(call, current, engine),
             ),
         },
       ]),

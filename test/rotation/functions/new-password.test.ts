@@ -28,9 +28,16 @@ describe("a new password", () => {
     });
   }
 
-  it("has two characters of each class, and no hyphen first", async () => {
+  it("has the same number of each class, so that a database's policy passes all or none", async () => {
+    const passwords = await Promise.all([1, 2, 3].map(() => nextPassword({})));
+
+    for (const each of passwords) assert.match(each, /^([A-Z][-._][a-z]\d){8}$/);
+    assert.equal(new Set(passwords).size, 3);
+  });
+
+  it("has two characters of each class, and no hyphen first, if it is short", async () => {
     const drawn = ["-aaBB11_", "aaBB111_", "aaBB11__"];
-    const secret = new RotatedSecret("postgres-single-user", login);
+    const secret = new RotatedSecret("postgres-single-user", { ...login, passwordLength: 8 });
     secret.secrets.getRandomPassword = async () => drawn.shift() ?? "";
     secret.begin();
 
