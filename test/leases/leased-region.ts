@@ -127,6 +127,11 @@ export class LeasedRegion {
       const session = await this.#ifUp(() => postgres.open(login, signal));
       const users = session.leased ?? assert.fail();
       const leased: typeof users = {
+        foreign: (prefix) => users.foreign(prefix),
+        survey: (prefix) => users.survey(prefix),
+        isControlledBy: (role) => users.isControlledBy(role),
+        align: (...args) => users.align(...args),
+        ownObject: (role) => users.ownObject(role),
         now: async () => this.node.clock.now() - this.skewMs,
         list: (prefix) => this.#ifUp(() => users.list(prefix)),
         checkRole: (role) => users.checkRole(role),

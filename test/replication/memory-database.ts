@@ -12,7 +12,12 @@ export function memoryEngine(clock: Clock, passwords: Map<string, string>): Data
     leased: {
       now: async () => clock.now(),
       list: async (prefix) => [...passwords.keys()].filter((name) => name.startsWith(prefix)),
-      checkRole: succeed,
+      checkRole: async () => [],
+      foreign: async () => [],
+      survey: async () => ({ replicas: 0, definers: [] }),
+      isControlledBy: async () => false,
+      align: async () => [],
+      ownObject: succeed,
       create: async (_role, users) => {
         for (const { username, password } of users) passwords.set(username, password);
       },

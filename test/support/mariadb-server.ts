@@ -33,15 +33,19 @@ export const mariadbProgram = {
   install: "apt-get install mariadb-server",
 };
 
-export function mariadbServer(test: Context): Promise<MariadbServer> {
-  return serverOf("mariadb", requireProgram(test, mariadbProgram));
+export function mariadbServer(test: Context, ...flags: string[]): Promise<MariadbServer> {
+  return serverOf("mariadb", requireProgram(test, mariadbProgram), flags);
 }
 
-export function mysqlServer(test: Context): Promise<MariadbServer> {
-  return serverOf("mysql", requireCondaProgram(test, "mysql-server", "mysqld"));
+export function mysqlServer(test: Context, ...flags: string[]): Promise<MariadbServer> {
+  return serverOf("mysql", requireCondaProgram(test, "mysql-server", "mysqld"), flags);
 }
 
-async function serverOf(engine: "mariadb" | "mysql", program: string): Promise<MariadbServer> {
+async function serverOf(
+  engine: "mariadb" | "mysql",
+  program: string,
+  flags: readonly string[],
+): Promise<MariadbServer> {
   const account = accountFor("mysql");
   const folder = await folderInMemory();
   const { cert, key } = await loopbackCertificate();
@@ -71,7 +75,7 @@ async function serverOf(engine: "mariadb" | "mysql", program: string): Promise<M
     .concat(["--skip-name-resolve", `--socket=${place("socket")}`])
     .concat([`--init-file=${place("begin")}`])
     .concat([`--ssl-cert=${place("cert")}`, `--ssl-key=${place("key")}`])
-    .concat(["--general-log", `--general-log-file=${place("log")}`]);
+    .concat(["--general-log", `--general-log-file=${place("log")}`], flags);
   const start = () => startServer(program, words, { ready: /ready for connections/, account });
   let server = await start();
   return {

@@ -14,12 +14,14 @@ interface PoolerOptions {
   readonly mode: "session" | "transaction" | "statement";
   /** Passwords or verifiers for its `auth_file`. It looks up other users with `auth_query`. */
   readonly listed?: Readonly<Record<string, string>>;
+  /** The databases to which it has a route. */
+  readonly databases?: "postgres" | "*";
 }
 
 export async function pgbouncerServer(
   test: Context,
   { place: { host, port: serverPort }, superuser }: PostgresServer,
-  { mode, listed }: PoolerOptions,
+  { mode, listed, databases = "postgres" }: PoolerOptions,
 ): Promise<Pooler> {
   const install = "apt-get install pgbouncer";
   const program = requireProgram(test, { places: ["/usr/sbin/pgbouncer"], install });
@@ -31,7 +33,7 @@ export async function pgbouncerServer(
   const port = await freePort();
   const settings = [
     "[databases]",
-    `postgres = host=${host} port=${serverPort} auth_user=${superuser.username}`,
+    `${databases} = host=${host} port=${serverPort} auth_user=${superuser.username}`,
     "[pgbouncer]",
     `listen_addr = ${host}`,
     `listen_port = ${port}`,

@@ -133,11 +133,33 @@ export interface Account {
 }
 
 /** The same string with the inside of all quotes blanked, so that a search finds only keywords. */
-function masked(statement: string): string {
+export function masked(statement: string): string {
   return statement.replaceAll(
     /`(?:[^`]|``)*`|'(?:[^'\\]|\\.|'')*'/gs,
     (quoted) => `'${"_".repeat(quoted.length - 2)}'`,
   );
+}
+
+/** Gives an account exactly the privileges of `wanted`: lines of `SHOW GRANTS`, written for it. */
+export async function setGrants(
+  { run }: Pick<MysqlClient, "run">,
+  account: Account,
+  wanted: readonly string[],
+): Promise<void> {
+  const present = async (): Promise<readonly string[]> => {
+    const lines = await run(`SHOW GRANTS FOR ${quotedAccount(account.username, account.host)}`);
+    return lines.map((line) => grantFor(String(line), account, account));
+  };
+  const grantMissing = async (there: readonly string[]): Promise<readonly string[]> => {
+    const missing = wanted.filter((grant) => !there.includes(grant));
+    for (const grant of missing) await run(grant);
+    return missing.length === 0 ? there : await present();
+  };
+  // Grant first, so that an active user never lacks a privilege. Grant again afterwards, because
+  // revoking ALL removes too much.
+  const excess = revocations(await grantMissing(await present()), wanted, account);
+  for (const revoke of excess) await run(revoke);
+  if (excess.length > 0) await grantMissing(await present());
 }
 
 /**
@@ -184,7 +206,7 @@ function rightsIn(line: string, account: string): readonly Right[] {
 }
 
 /** `SELECT (a, b), INSERT` has the items `SELECT (a)`, `SELECT (b)` and `INSERT`. */
-function itemsOf(list: string): readonly string[] {
+export function itemsOf(list: string): readonly string[] {
   const pieces = (text: string, pattern: RegExp): readonly string[] =>
     Array.from(masked(text).matchAll(pattern), ({ 0: found, index }) =>
       text.slice(index, index + found.length).trim(),

@@ -1,16 +1,12 @@
 // Creates and drops the users of leases in MySQL and MariaDB. Each has one account, for any host.
-import { quoted } from "../functions/login.ts";
-import { misconfigured, RotationError } from "../functions/rotation-function.ts";
-import { displayText } from "../functions/target-failure.ts";
-import type { LeasedUser, LeasedUsers } from "../strategies/leased-users.ts";
+import { RotationError } from "../functions/rotation-function.ts";
+import type { LeasedUser, LeasedUsers, Survey } from "../strategies/leased-users.ts";
 import { quotedAccount } from "./mysql-accounts.ts";
 import type { MysqlClient } from "./mysql-client.ts";
+import { alignWithRole, checkLeasedRole, definersAmong } from "./mysql-leased-role.ts";
 import { defaultIdentification } from "./mysql-passwords.ts";
-import { maxWaitMs, problemOf, UserRemoval } from "./user-removal.ts";
-
-/** Lines of `SHOW GRANTS` that allow managing accounts, directly or through the grant tables. */
-const managesAccounts =
-  /^GRANT (?:.*[ ,])?(?:ALL PRIVILEGES|CREATE USER|CREATE ROLE|ROLE_ADMIN|SUPER|INSERT|UPDATE)\b.* ON (?:\*|`mysql`)\./;
+import { disguisedSession, endSessions } from "./mysql-sessions.ts";
+import { maxWaitMs, UserRemoval } from "./user-removal.ts";
 
 const accountOf = (username: string): string => quotedAccount(username, "%");
 const accountsOf = (usernames: readonly string[]): string => usernames.map(accountOf).join(", ");
@@ -33,33 +29,36 @@ export class MysqlLeasedUsers implements LeasedUsers {
     return this.#users(`INSTR(User, ${this.#client.text(prefix)}) = 1`);
   }
 
-  async checkRole(role: string): Promise<void> {
-    const { text, isMariadb } = this.#client;
-    // A role of MySQL is a locked account.
-    const [isRole] = await this.#select(
-      isMariadb
-        ? `SELECT is_role FROM mysql.user WHERE User = ${text(role)} ORDER BY 1 DESC`
-        : `SELECT account_locked FROM mysql.user WHERE User = ${text(role)} AND Host = '%'`,
+  /** CREATE USER covers every account. */
+  async foreign(): Promise<readonly string[]> {
+    return [];
+  }
+
+  async survey(prefix: string): Promise<Survey> {
+    const [senders, otherNodes = 0] = await this.#select(
+      "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' " +
+        "/*M! UNION ALL SELECT GREATEST(VARIABLE_VALUE - 1, 0) FROM information_schema.GLOBAL_STATUS " +
+        "WHERE VARIABLE_NAME = 'WSREP_CLUSTER_SIZE' */",
     );
-    if (isRole === undefined) throw misconfigured(`The role ${quoted(role)} does not exist.`);
-    if (isRole !== "Y") {
-      throw misconfigured(`${quoted(role)} can log in. Use a role made with CREATE ROLE.`);
-    }
-    // MariaDB includes the privileges of granted roles by itself.
-    const granted = isMariadb
-      ? []
-      : await this.#select(
-          "SELECT CONCAT(QUOTE(FROM_USER), '@', QUOTE(FROM_HOST)) FROM mysql.role_edges " +
-            `WHERE TO_USER = ${text(role)} AND TO_HOST = '%'`,
-        );
-    const using = granted.length === 0 ? "" : ` USING ${granted.join(", ")}`;
-    const grants = await this.#select(`SHOW GRANTS FOR ${text(role)}${using}`);
-    const grant = grants.find((line) => managesAccounts.test(line));
-    if (grant === undefined) return;
-    throw misconfigured(
-      `The role ${quoted(role)} can create roles or users (${displayText(grant, [])}). Use a role ` +
-        "with fewer privileges.",
-    );
+    const definers = await definersAmong(this.#client, prefix);
+    return { replicas: Number(senders) + Number(otherNodes), definers };
+  }
+
+  /** A session does not depend on its default database. */
+  async isControlledBy(): Promise<boolean> {
+    return false;
+  }
+
+  checkRole(role: string): Promise<readonly string[]> {
+    return checkLeasedRole(this.#client, role);
+  }
+
+  align(role: string, usernames: readonly string[]): Promise<readonly string[]> {
+    return this.#prepare().then(() => alignWithRole(this.#client, role, usernames));
+  }
+
+  async ownObject(): Promise<void> {
+    // An account owns nothing. `drop` looks for what it defines, whether or not there is any.
   }
 
   async create(role: string, users: readonly LeasedUser[]): Promise<void> {
@@ -87,13 +86,14 @@ export class MysqlLeasedUsers implements LeasedUsers {
       ? usernames.map((username) => `FOR ${accountOf(username)}`)
       : [`TO ${accountsOf(usernames)}`];
     for (const target of targets) await run(`SET DEFAULT ROLE ${text(role)} ${target}`);
+    await alignWithRole(this.#client, role, usernames);
   }
 
-  async drop(_role: string, usernames: readonly string[]): Promise<Record<string, string>> {
+  async drop(role: string, usernames: readonly string[]): Promise<Record<string, string>> {
     if (usernames.length === 0) return {};
     await this.#prepare().catch(async (error: unknown) => {
       // A read-only server can still end sessions.
-      await this.#endSessions(new UserRemoval(), usernames);
+      await endSessions(this.#client, new UserRemoval(), usernames);
       throw error;
     });
     const removal = new UserRemoval();
@@ -101,12 +101,15 @@ export class MysqlLeasedUsers implements LeasedUsers {
     const lock = (accounts: string): string => `ALTER USER IF EXISTS ${accounts} ACCOUNT LOCK`;
     await this.#change(removal, users, lock);
     // Ends the sessions of users that could not be locked too: they may hold the lock in the way.
-    if (removal.problems.size > 0) await this.#endSessions(new UserRemoval(), usernames);
-    await this.#endSessions(removal, usernames);
-    await this.#keepDefiners(removal, users);
-    await this.#change(removal, users, (accounts) => `DROP USER IF EXISTS ${accounts}`);
+    if (removal.problems.size > 0) await endSessions(this.#client, new UserRemoval(), usernames);
+    await endSessions(this.#client, removal, usernames);
+    const unused = await this.#withoutDefiners(removal, users);
+    await this.#change(removal, unused, (accounts) => `DROP USER IF EXISTS ${accounts}`);
     // A login may have been in progress. A session keeps its user's name after DROP USER.
-    await this.#endSessions(removal, usernames);
+    const end = (): Promise<void> => endSessions(this.#client, removal, usernames);
+    const disguised = await disguisedSession(this.#client, role, end);
+    await end();
+    if (disguised !== undefined) removal.fail(usernames, disguised);
     return Object.fromEntries(removal.problems);
   }
 
@@ -136,30 +139,11 @@ export class MysqlLeasedUsers implements LeasedUsers {
     });
   }
 
-  async #endSessions(removal: UserRemoval, users: readonly string[]): Promise<void> {
-    const { run } = this.#client;
-    // Without PROCESS, the list silently omits other users' sessions. This statement fails instead.
-    const unseen = await problemOf(run("SHOW ENGINE INNODB STATUS"));
-    if (unseen !== undefined) removal.fail(users, `Cannot see the user's sessions: ${unseen}`);
-    const sessions = (column: string, batch: readonly string[]): Promise<readonly string[]> =>
-      this.#select(
-        `SELECT DISTINCT ${column} FROM information_schema.PROCESSLIST ` +
-          `WHERE CAST(USER AS BINARY) ${this.#among(batch)}`,
-      );
-    await removal.endSessions(
-      () => sessions("USER", users),
-      async (batch) => {
-        for (const id of await sessions("ID", batch)) {
-          await run(`KILL CONNECTION ${Number(id)}`).catch(async (error: unknown) => {
-            if ((await sessions("ID", batch)).includes(id)) throw error;
-          });
-        }
-      },
-    );
-  }
-
-  /** These objects cannot be reassigned. They need their definer, even if it is locked. */
-  async #keepDefiners(removal: UserRemoval, users: readonly string[]): Promise<void> {
+  /** What a user defines cannot be reassigned, and needs its account, even if that is locked. */
+  async #withoutDefiners(
+    removal: UserRemoval,
+    users: readonly string[],
+  ): Promise<readonly string[]> {
     // information_schema silently omits the objects on which the session has no privilege.
     const global = (await this.#select("SHOW GRANTS"))
       .filter((line) => line.includes(" ON *.* "))
@@ -173,17 +157,8 @@ export class MysqlLeasedUsers implements LeasedUsers {
         "Cannot see the objects that it defines without SELECT, TRIGGER and EVENT on *.*.",
       );
     }
-    const definers = await this.#select(
-      "/*M! SET STATEMENT max_statement_time = 0 FOR */ " +
-        ["VIEWS", "ROUTINES", "TRIGGERS", "EVENTS"]
-          .map((table) => `SELECT CAST(DEFINER AS BINARY) FROM information_schema.${table}`)
-          .join(" UNION "),
-    );
-    removal.fail(
-      users.filter((username) => definers.includes(`${username}@%`)),
-      "The user is locked, but is the DEFINER of a view, routine, trigger or event, which would " +
-        "stop working without it. Find it in information_schema, and recreate it with another DEFINER.",
-    );
+    const definers = await definersAmong(this.#client, "hf_");
+    return users.filter((user) => !definers.some(({ username }) => username === user));
   }
 
   #users(condition: string): Promise<readonly string[]> {

@@ -23,7 +23,7 @@ import {
   dropUser,
   grantFor,
   quotedAccount,
-  revocations,
+  setGrants,
   type Account,
   type DescribedAccount,
 } from "./mysql-accounts.ts";
@@ -239,20 +239,12 @@ async function makeAlike(
       await client.run(`ALTER USER ${to.name} ${clause}`);
     }
   }
-  const grantsOf = async (account: DescribedAccount): Promise<readonly string[]> => {
-    const lines = await client.run(`SHOW GRANTS FOR ${account.name}`);
-    return lines.map((line) => grantFor(String(line), account, to));
-  };
-  const wanted = await grantsOf(from);
-  const grantMissing = async (): Promise<void> => {
-    const there = await grantsOf(to);
-    for (const grant of wanted) if (!there.includes(grant)) await client.run(grant);
-  };
-  // Grant first, so that an active user never lacks a privilege. Grant again afterwards, because
-  // revoking ALL removes too much.
-  await grantMissing();
-  for (const revoke of revocations(await grantsOf(to), wanted, to)) await client.run(revoke);
-  await grantMissing();
+  const lines = await client.run(`SHOW GRANTS FOR ${from.name}`);
+  await setGrants(
+    client,
+    to,
+    lines.map((line) => grantFor(String(line), from, to)),
+  );
   if (!client.isMariadb) await copyDefaultRoles(client, from, to);
 }
 

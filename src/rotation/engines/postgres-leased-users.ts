@@ -1,9 +1,11 @@
 // Creates and drops the users of leases in PostgreSQL, as a superuser or with CREATEROLE.
 import { quoted, type Login } from "../functions/login.ts";
 import { misconfigured } from "../functions/rotation-function.ts";
-import type { LeasedUser, LeasedUsers } from "../strategies/leased-users.ts";
+import type { LeasedUser, LeasedUsers, Survey } from "../strategies/leased-users.ts";
 import type { PostgresClient } from "./postgres-client.ts";
-import { roleOf, transactionSettings, untimed, verifierMaker } from "./postgres-roles.ts";
+import { ownsDatabase, requireSafeRole } from "./postgres-leased-role.ts";
+import { rollBackRoleChanges } from "./postgres-prepared.ts";
+import { missingClauses, transactionSettings, untimed, verifierMaker } from "./postgres-roles.ts";
 import { maxWaitMs, problemOf, untilNone, UserRemoval } from "./user-removal.ts";
 
 type Owners = readonly [dbname: string | null, owners: string[]][];
@@ -13,6 +15,9 @@ type ConnectTo = (dbname: string) => Promise<PostgresClient>;
 const startingSessions = `SELECT virtualtransaction FROM pg_locks
   WHERE classid = 'pg_database'::regclass AND locktype = 'object' AND mode = 'RowExclusiveLock'
     AND pid NOT IN (SELECT pid FROM pg_stat_activity WHERE usesysid IS NOT NULL)`;
+
+/** From release 16, CREATEROLE covers only the roles on which the user has the ADMIN OPTION. */
+const hasRoleOptions = "current_setting('server_version_num')::int >= 160000";
 
 export class PostgresLeasedUsers implements LeasedUsers {
   readonly #client: PostgresClient;
@@ -35,24 +40,42 @@ export class PostgresLeasedUsers implements LeasedUsers {
     );
   }
 
-  async checkRole(role: string): Promise<void> {
-    const found = await roleOf(this.#client, role);
-    if (found === undefined) throw misconfigured(`The role ${quoted(role)} does not exist.`);
-    if (found.canLogIn) {
-      throw misconfigured(`The role ${quoted(role)} can log in. Use a role with NOLOGIN.`);
+  foreign(prefix: string): Promise<readonly string[]> {
+    return this.#select(
+      `SELECT rolname FROM pg_roles WHERE strpos(rolname, ${this.#client.text(prefix)}) = 1
+        AND NOT (SELECT rolsuper OR rolcreaterole AND NOT (${hasRoleOptions} AND NOT
+          pg_has_role(pg_roles.oid, 'MEMBER WITH ADMIN OPTION'))
+          FROM pg_roles own WHERE own.rolname = current_user)`,
+    );
+  }
+
+  async survey(): Promise<Survey> {
+    // The sender of a logical subscription has a database, and passes on no users.
+    const senders = await this.#select(
+      "SELECT pid FROM pg_stat_replication JOIN pg_stat_activity USING (pid) WHERE datid IS NULL",
+    );
+    return { replicas: senders.length, definers: [] };
+  }
+
+  isControlledBy(role: string): Promise<boolean> {
+    return ownsDatabase(this.#client, role);
+  }
+
+  async checkRole(role: string): Promise<readonly string[]> {
+    await requireSafeRole(this.#client, role);
+    const [lacksInherit] = await this.#select(
+      `SELECT rolname FROM pg_roles WHERE rolname = current_user
+        AND NOT (rolinherit OR rolsuper OR ${hasRoleOptions})`,
+    );
+    if (lacksInherit !== undefined) {
+      throw misconfigured(
+        `The superuser cannot end sessions without INHERIT. Run ALTER ROLE ${this.#client.name(lacksInherit)} INHERIT.`,
+      );
     }
-    // A member may SET ROLE to any role above it. The two predefined ones can become a superuser.
-    const name = this.#client.text(role);
-    const [privileged] = await this.#select(
-      `SELECT rolname FROM pg_roles WHERE pg_has_role(${name}, oid, 'MEMBER') AND (rolsuper OR
-        rolcreaterole OR rolname IN ('pg_execute_server_program', 'pg_write_server_files'))
-        ORDER BY rolname <> ${name}`,
-    );
-    if (privileged === undefined) return;
-    const how = privileged === role ? "" : ` as a member of ${quoted(privileged)}`;
-    throw misconfigured(
-      `The role ${quoted(role)} can create roles${how}. Use a role with fewer privileges.`,
-    );
+    if (!(await this.isControlledBy(role))) return [];
+    return [
+      `The role ${quoted(role)} owns the only database that the superuser can reach, so a holder could close it to block its revocation. Give the superuser's secret the dbname of another.`,
+    ];
   }
 
   async create(role: string, users: readonly LeasedUser[]): Promise<void> {
@@ -73,6 +96,32 @@ export class PostgresLeasedUsers implements LeasedUsers {
     });
     const grant = `GRANT ${name(role)} TO ${usernames.map(name).join(", ")}`;
     await commit(this.#client, maxWaitMs, [...statements, grant]);
+    await this.align(role, usernames);
+  }
+
+  async align(role: string, usernames: readonly string[]): Promise<readonly string[]> {
+    const client = this.#client;
+    const warnings: string[] = [];
+    for (const [clause, users] of await missingClauses(client, role, this.#anyOf(usernames))) {
+      const statements = users.map((user) => `ALTER ROLE ${client.name(user)} ${clause}`);
+      const problem = await problemOf(commit(client, maxWaitMs / 4, statements));
+      if (problem === undefined) continue;
+      // The value may be confidential.
+      const setting = clause.replace(/ TO .*/s, "");
+      warnings.push(
+        `Logins lack a setting of the role ${quoted(role)} (${setting}): ${problem}. Give the superuser SET on that parameter, or set it on the database.`,
+      );
+    }
+    return warnings;
+  }
+
+  /** Default privileges need no privilege, and leave nothing behind. */
+  async ownObject(role: string): Promise<void> {
+    const grant = `GRANT SELECT ON TABLES TO ${this.#client.name(role)}`;
+    await commit(this.#client, maxWaitMs, [
+      "SET LOCAL ROLE NONE",
+      `ALTER DEFAULT PRIVILEGES ${grant}`,
+    ]);
   }
 
   async drop(role: string, usernames: readonly string[]): Promise<Record<string, string>> {
@@ -80,17 +129,9 @@ export class PostgresLeasedUsers implements LeasedUsers {
     const users = await this.#existing(usernames);
     if (users.length === 0) return {};
     const removal = new UserRemoval();
-    const forbid = (batch: readonly string[], waitMs: number): Promise<void> =>
-      commit(
-        client,
-        waitMs,
-        batch.map((user) => `ALTER ROLE ${client.name(user)} NOLOGIN`),
-      );
-    if ((await problemOf(forbid(users, maxWaitMs / 4))) !== undefined) {
-      // A user's own transaction can hold the lock on its role.
-      await this.#endSessions(new UserRemoval(), users);
-      await removal.run(users, forbid);
-    }
+    // A user that cannot be joined is still locked out. The step that needs it reports the error.
+    await new UserRemoval().run(users, (batch, waitMs) => this.#join(batch, waitMs));
+    await this.#lockOut(removal, users);
     const starting = await this.#awaitStartingSessions();
     await this.#endSessions(removal, users);
     // Once the role is dropped, its sessions can no longer be found by name.
@@ -102,6 +143,58 @@ export class PostgresLeasedUsers implements LeasedUsers {
       commit(client, waitMs, [`DROP ROLE IF EXISTS ${batch.map(client.name).join(", ")}`]),
     );
     return await this.#withRemedies(removal.problems, role, owners);
+  }
+
+  /** Gives an administrator with only CREATEROLE the users' privileges, until they are dropped. */
+  async #join(users: readonly string[], waitMs: number): Promise<void> {
+    const lacking = await this.#select(
+      `SELECT rolname FROM pg_roles
+        WHERE rolname = ${this.#anyOf(users)} AND NOT pg_has_role(oid, 'USAGE')`,
+    );
+    if (lacking.length === 0) return;
+    await commit(this.#client, waitMs, [await this.#grantToSelf(lacking)]);
+  }
+
+  async #grantToSelf(roles: readonly string[]): Promise<string> {
+    const [option = ""] = await this.#select(`SELECT 'WITH INHERIT TRUE' WHERE ${hasRoleOptions}`);
+    return `GRANT ${roles.map(this.#client.name).join(", ")} TO CURRENT_USER ${option}`;
+  }
+
+  /**
+   * DROP OWNED revokes a privilege as the nearest role that could have granted it. For what `role`
+   * gave a user WITH GRANT OPTION, that is the user, unless we are a direct member of `role`.
+   */
+  async #asMemberOf(role: string, statements: readonly string[]): Promise<readonly string[]> {
+    const { name, text } = this.#client;
+    const [isMember] = await this.#select(
+      `SELECT 1 FROM pg_roles own WHERE rolname = current_user AND (rolsuper OR EXISTS (
+        SELECT FROM pg_auth_members held JOIN pg_roles above ON above.oid = roleid
+        WHERE member = own.oid AND above.rolname = ${text(role)}
+          AND (grantor = own.oid OR to_jsonb(held) ->> 'inherit_option' IS DISTINCT FROM 'false')))`,
+    );
+    if (isMember !== undefined) return statements;
+    return [
+      await this.#grantToSelf([role]),
+      ...statements,
+      `REVOKE ${name(role)} FROM CURRENT_USER`,
+    ];
+  }
+
+  async #lockOut(removal: UserRemoval, users: readonly string[]): Promise<void> {
+    const client = this.#client;
+    const forbid = (batch: readonly string[]): readonly string[] =>
+      batch.map((user) => `ALTER ROLE ${client.name(user)} NOLOGIN`);
+    if ((await problemOf(commit(client, maxWaitMs / 4, forbid(users)))) === undefined) return;
+    // A user that changes its password locks its role. It must not have time to connect again.
+    const force = (batch: readonly string[], waitMs: number): Promise<void> =>
+      commit(client, waitMs, [this.#terminate(batch), ...forbid(batch)]);
+    const left = await untilNone(async () => {
+      await problemOf(rollBackRoleChanges(client, this.#anyOf(users), this.#connectTo));
+      const attempt = new UserRemoval();
+      await attempt.run(users, (batch, waitMs) => force(batch, Math.ceil(waitMs / 10)));
+      return [...attempt.problems.keys()];
+    });
+    await removal.run(left, force);
   }
 
   async #withRemedies(
@@ -138,15 +231,15 @@ export class PostgresLeasedUsers implements LeasedUsers {
   }
 
   async #endSessions(removal: UserRemoval, users: readonly string[]): Promise<void> {
-    const sessionsOf = (batch: readonly string[]): string =>
-      `FROM pg_stat_activity WHERE usename = ${this.#anyOf(batch)}`;
+    const connected = `SELECT DISTINCT usename FROM pg_stat_activity WHERE usename = ${this.#anyOf(users)}`;
     await removal.endSessions(
-      () => this.#select(`SELECT DISTINCT usename ${sessionsOf(users)}`),
-      async (batch, waitMs) => {
-        const terminate = `SELECT pg_terminate_backend(pid) ${sessionsOf(batch)}`;
-        await commit(this.#client, waitMs, await this.#asMemberOf(batch, [terminate]));
-      },
+      () => this.#select(connected),
+      (batch, waitMs) => commit(this.#client, waitMs, [this.#terminate(batch)]),
     );
+  }
+
+  #terminate(users: readonly string[]): string {
+    return `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = ${this.#anyOf(users)}`;
   }
 
   /** REASSIGN OWNED covers only the current database and shared objects. */
@@ -169,21 +262,10 @@ export class PostgresLeasedUsers implements LeasedUsers {
           `DROP OWNED BY ${names}`,
         ];
         await using other = dbname === null ? undefined : await this.#connectTo(dbname);
-        await commit(other ?? this.#client, waitMs, await this.#asMemberOf(batch, statements));
+        await commit(other ?? this.#client, waitMs, await this.#asMemberOf(role, statements));
       });
     }
     return databases;
-  }
-
-  /** Lends the privileges of `roles` to an administrator with only CREATEROLE, for `statements`. */
-  async #asMemberOf(roles: readonly string[], statements: string[]): Promise<readonly string[]> {
-    const lacking = await this.#select(
-      `SELECT rolname FROM pg_roles
-        WHERE rolname = ${this.#anyOf(roles)} AND NOT pg_has_role(oid, 'USAGE')`,
-    );
-    if (lacking.length === 0) return statements;
-    const names = lacking.map(this.#client.name).join(", ");
-    return [`GRANT ${names} TO CURRENT_USER`, ...statements, `REVOKE ${names} FROM CURRENT_USER`];
   }
 
   #existing(usernames: readonly string[]): Promise<readonly string[]> {

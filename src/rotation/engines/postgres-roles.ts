@@ -22,6 +22,11 @@ interface Role {
   readonly settings: readonly Setting[];
 }
 
+const settingsColumn = `ARRAY(SELECT json_build_object('database', datname,
+    'key', split_part(setting, '=', 1), 'value', substr(setting, strpos(setting, '=') + 1))
+  FROM pg_db_role_setting LEFT JOIN pg_database ON pg_database.oid = setdatabase,
+    unnest(setconfig) AS setting WHERE setrole = one.oid) AS settings`;
+
 /** `pg_has_role` counts a superuser as a member of every role. */
 const roleColumns = `
   one.rolcanlogin AS "canLogIn", one.rolreplication AS "canReplicate",
@@ -31,10 +36,7 @@ const roleColumns = `
   COALESCE(CASE WHEN one.rolsuper
     THEN EXISTS (SELECT 1 FROM pg_auth_members WHERE member = one.oid AND roleid = other.oid)
     ELSE pg_has_role(one.oid, other.oid, 'MEMBER') END, false) AS "isMember",
-  ARRAY(SELECT json_build_object('database', datname, 'key', split_part(setting, '=', 1),
-      'value', substr(setting, strpos(setting, '=') + 1))
-    FROM pg_db_role_setting LEFT JOIN pg_database ON pg_database.oid = setdatabase,
-      unnest(setconfig) AS setting WHERE setrole = one.oid) AS settings`;
+  ${settingsColumn}`;
 
 export async function roleOf(
   client: PostgresClient,
@@ -98,7 +100,36 @@ function cloneInUse(
   return alterations(client, cloneName, clone, wanted);
 }
 
-/** The clone's sessions act as the first user, so that both own what either creates. */
+/**
+ * What the members of `role` lack to be like it, because settings and limits are not inherited:
+ * each clause of `ALTER ROLE`, with the users that need it. `members` is SQL for their names.
+ */
+export async function missingClauses(
+  client: PostgresClient,
+  role: string,
+  members: string,
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const missing = new Map<string, string[]>();
+  const found = await roleOf(client, role);
+  if (found === undefined) return missing;
+  const wanted = actingAs(role, found);
+  // A limit of zero on a role that cannot log in is not meant for its members.
+  const limit = wanted.connectionLimit || -1;
+  const present = (await untimed(
+    client,
+    `SELECT to_json(found) FROM (SELECT rolname AS name, rolconnlimit AS "connectionLimit",
+      ${settingsColumn} FROM pg_roles one WHERE rolname = ${members}) found`,
+  )) as (Pick<Role, "connectionLimit" | "settings"> & { readonly name: string })[];
+  for (const { name, connectionLimit, settings } of present) {
+    const limits = connectionLimit === limit ? [] : [`CONNECTION LIMIT ${limit}`];
+    for (const clause of [...limits, ...settingChanges(client, settings, wanted.settings)]) {
+      missing.set(clause, [...(missing.get(clause) ?? []), name]);
+    }
+  }
+  return missing;
+}
+
+/** A member's sessions act as the role, so that all members own what any of them creates. */
 function actingAs(username: string, role: Role): Role {
   const acting = { database: null, key: "role", value: username };
   if (role.settings.some(isSameSetting(acting))) return role;
@@ -119,18 +150,28 @@ function alterations(
     role.canLogIn === true ? "LOGIN" : "NOLOGIN",
     role.canReplicate === true ? "REPLICATION" : "NOREPLICATION",
   ];
-  const settings = present?.settings ?? [];
+  return [
+    ...attributes(wanted).filter((each) => !attributes(present).includes(each)),
+    ...settingChanges(client, present?.settings ?? [], wanted.settings),
+  ].map((clause) => `ALTER ROLE ${name(username)} ${clause}`);
+}
+
+function settingChanges(
+  client: PostgresClient,
+  present: readonly Setting[],
+  wanted: readonly Setting[],
+): readonly string[] {
+  const { name } = client;
   const scope = ({ database }: Setting): string =>
     database === null ? "" : `IN DATABASE ${name(database)} `;
   return [
-    ...attributes(wanted).filter((each) => !attributes(present).includes(each)),
-    ...settings
-      .filter((each) => !wanted.settings.some(isSameSetting(each)))
+    ...present
+      .filter((each) => !wanted.some(isSameSetting(each)))
       .map((each) => `${scope(each)}RESET ${name(each.key)}`),
-    ...wanted.settings
-      .filter((each) => settings.find(isSameSetting(each))?.value !== each.value)
+    ...wanted
+      .filter((each) => present.find(isSameSetting(each))?.value !== each.value)
       .map((each) => `${scope(each)}SET ${name(each.key)} TO ${writtenValue(client, each)}`),
-  ].map((clause) => `ALTER ROLE ${name(username)} ${clause}`);
+  ];
 }
 
 /** A setting made with `ALTER ROLE … SET`. */
@@ -162,14 +203,25 @@ function writtenValue({ text }: PostgresClient, { key, value }: Setting): string
   return plain.map(text).join(", ");
 }
 
-/**
- * Overrides, for one transaction, settings from `ALTER ROLE … SET` that could interfere. Nothing is
- * set for the session, which a pooler passes on to other clients.
- */
-export const transactionSettings = [
+const ownSettings = [
   "SET LOCAL statement_timeout = 0",
   // Otherwise a user-defined operator could run as the superuser (CVE-2018-1058).
   "SET LOCAL search_path = pg_catalog, pg_temp",
+  // The owner of the database can make every session start as another role. The user's own setting
+  // has precedence, and a clone needs it. `WHERE` makes the change, so that no row is returned.
+  `SELECT WHERE set_config('role', COALESCE((SELECT current_setting('role')
+    FROM pg_db_role_setting, unnest(setconfig) AS setting WHERE setting LIKE 'role=%'
+      AND setrole = (SELECT oid FROM pg_roles WHERE rolname = session_user)
+      AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+    LIMIT 1), 'none'), true) IS NULL`,
+].join("; ");
+
+/**
+ * Overrides, for one transaction, settings of the role or the database that could interfere.
+ * Nothing is set for the session, which a pooler passes on to other clients.
+ */
+export const transactionSettings = [
+  ownSettings,
   "SELECT set_config(name, '0', true) FROM pg_settings WHERE name IN " +
     "('lock_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout')",
   // A crash must not undo a change that was reported as done.
@@ -179,9 +231,7 @@ export const transactionSettings = [
 
 /** Runs a query without the role's `statement_timeout`, inside or outside a transaction. */
 export function untimed({ run }: PostgresClient, query: string): Promise<readonly unknown[]> {
-  return run(
-    `SET LOCAL statement_timeout = 0; SET LOCAL search_path = pg_catalog, pg_temp; ${query}`,
-  );
+  return run(`${ownSettings}; ${query}`);
 }
 
 /**

@@ -101,12 +101,21 @@ function sessionIn(target: TargetProcess): Session {
 }
 
 function leasedUsersIn(target: TargetProcess): LeasedUsers {
+  const remote =
+    (method: keyof LeasedUsers) =>
+    <Result>(...args: unknown[]): Promise<Result> =>
+      target.ask({ kind: "leased", method, args });
   return {
-    now: (...args) => target.ask({ kind: "leased", method: "now", args }),
-    list: (...args) => target.ask({ kind: "leased", method: "list", args }),
-    checkRole: (...args) => target.ask({ kind: "leased", method: "checkRole", args }),
-    create: (...args) => target.ask({ kind: "leased", method: "create", args }),
-    drop: (...args) => target.ask({ kind: "leased", method: "drop", args }),
+    now: remote("now"),
+    list: remote("list"),
+    foreign: remote("foreign"),
+    survey: remote("survey"),
+    isControlledBy: remote("isControlledBy"),
+    checkRole: remote("checkRole"),
+    create: remote("create"),
+    align: remote("align"),
+    ownObject: remote("ownObject"),
+    drop: remote("drop"),
   };
 }
 

@@ -202,14 +202,12 @@ for (const [release, attribute] of [
       assert.deepEqual(await dropBoth(), {});
     });
 
-    it("names the remedy if a prepared transaction locks a user's role", async () => {
+    it("rolls back a prepared transaction that locks a user's role", async () => {
       const holder = await connect(one);
       await holder("SET ROLE NONE", "BEGIN", "ALTER ROLE $one PASSWORD 'other'");
       await holder("SET ROLE $role", "PREPARE TRANSACTION 'held'");
-      const problem = (await dropBoth())[one.username] ?? "";
-      await admin("ROLLBACK PREPARED 'held'");
-      assert.match(problem, /lock timeout\. .*pg_prepared_xacts.*ROLLBACK PREPARED/);
       assert.deepEqual(await dropBoth(), {});
+      assert.deepEqual(await admin("SELECT gid FROM pg_prepared_xacts"), []);
     });
 
     it("reports no success while a login is under way", async () => {
@@ -326,14 +324,14 @@ for (const [title, start] of [
       await (
         await connect(definer)
       )("CREATE VIEW shop.seven AS SELECT 7 AS id");
-      assert.match(
-        (await leased.drop(role, [definer.username]))[definer.username] ?? "",
-        /DEFINER/,
-      );
+      assert.deepEqual(await leased.drop(role, [definer.username]), {});
+      const [kept] = (await leased.survey("hf_")).definers;
+      assert.deepEqual([kept?.username, kept?.isLocked], [definer.username, true]);
       await assert.rejects(connect(definer));
       assert.deepEqual(await (await connect(two))("SELECT id FROM shop.seven"), ["7"]);
       await admin("DROP VIEW shop.seven");
       assert.deepEqual(await leased.drop(role, [definer.username]), {});
+      assert.deepEqual(await leased.list(definer.username), []);
     });
 
     it("ends sessions, and stops waiting, while a backup locks the accounts", async () => {
