@@ -5,7 +5,7 @@ import { wellFormed } from "../base/bytes.ts";
 import { jsonFields, plainValue, withField } from "../base/json-object.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 import { HoldfastError } from "./call-errors.ts";
-import { loginExpiry } from "./leased-login.ts";
+import { lastLoginNotice, loginExpiry } from "./leased-login.ts";
 import {
   nameOf,
   parseTemplate,
@@ -149,7 +149,8 @@ export class Resolver {
       const expiry = loginExpiry(stored);
       if (expiry !== Infinity) {
         const time = new Date(expiry).toJSON();
-        this.expiryNotices.add(`The login from ${stored.name ?? ""} expires at ${time}.`);
+        const notice = `The login from ${stored.name ?? ""} expires at ${time}.`;
+        this.expiryNotices.add(lastLoginNotice(stored) ?? notice);
       }
       return stored;
     } catch (error) {

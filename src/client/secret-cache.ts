@@ -26,7 +26,7 @@ import {
   isUnauthenticated,
   type CallErrorCode,
 } from "./call-errors.ts";
-import { isLoginUnavailable, moveDelayMs, recheckMs } from "./leased-login.ts";
+import { isLoginUnavailable, moveDelayMs, recheckMs, type TimedVersion } from "./leased-login.ts";
 import type { WatchOptions } from "./watch.ts";
 
 /** The methods of a client that the cache uses. */
@@ -250,9 +250,10 @@ export class SecretCache implements Disposable {
   #choose({ key, waiters }: Reading, current: KeptValue): { value: KeptValue; forMs: number } {
     const now = this.#wallTime();
     const held = this.#store.find(key)?.value ?? current;
-    const forMs = moveDelayMs(held.facts, current.facts, now, this.#turn);
+    const timed = ({ facts, validUntil }: KeptValue): TimedVersion => ({ ...facts, validUntil });
+    const forMs = moveDelayMs(timed(held), timed(current), now, this.#turn);
     const isUrgent = waiters.some(({ cause }) => cause === "requested" || cause === "auth_failure");
-    if (forMs === 0 || isUrgent) return { value: current, forMs: recheckMs(current.facts, now) };
+    if (forMs === 0 || isUrgent) return { value: current, forMs: recheckMs(current, now) };
     held.readAt = current.readAt;
     current[Symbol.dispose]();
     return { value: held, forMs };

@@ -9,7 +9,13 @@ import { systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { LruCache } from "../base/lru-cache.ts";
 import { codeOf, isOutage } from "./call-errors.ts";
-import { loginExpiry, moveDelayMs, recheckMs } from "./leased-login.ts";
+import {
+  lastLoginNotice,
+  loginExpiry,
+  moveDelayMs,
+  recheckMs,
+  type TimedVersion,
+} from "./leased-login.ts";
 import type { CacheWorld, SecretSource } from "./secret-cache.ts";
 
 interface Seen {
@@ -29,7 +35,7 @@ export class SeenVersions {
   /** When each leased login needs another read, in epoch milliseconds. */
   readonly #dueAt = new Map<string, number>();
 
-  /** `onKept` is called once for a version in use that the region lacks, or that has expired. */
+  /** `onKept` is called once for a version in use that the region lacks, or whose login ends. */
   constructor(
     onKept: (message: string) => void,
     { clock, entropy }: Pick<CacheWorld, "entropy"> & { readonly clock: Clock } = {
@@ -60,7 +66,7 @@ export class SeenVersions {
   ): Promise<GetSecretValueResponse> {
     const key = JSON.stringify([request.secretId, request.versionStage, request.versionId]);
     const response = await source.getSecretValue(request).catch((error: unknown) => {
-      this.#reportExpiry(this.#seen.get(key));
+      this.#reportExpiry(this.#seen.get(key), error);
       throw error;
     });
     const seen = this.#seen.get(key);
@@ -73,6 +79,7 @@ export class SeenVersions {
       (await knows(source, request, seen))
     ) {
       this.#seen.set(key, { response });
+      this.#reportLastLogin(response, seen);
       return response;
     }
     if (seen.isReported === undefined) {
@@ -87,21 +94,33 @@ export class SeenVersions {
   /** Whether it is too early to move to `current`. Schedules the next read of a leased login. */
   #keepsLogin(key: string, held: GetSecretValueResponse, current: GetSecretValueResponse): boolean {
     const now = this.#clock.now();
-    const delayMs = moveDelayMs(held, current, now, this.#turn);
-    const pauseMs = delayMs > 0 ? delayMs : Math.max(recheckMs(current, now), minRecheckMs);
+    const delayMs = moveDelayMs(timed(held), timed(current), now, this.#turn);
+    const pauseMs = delayMs > 0 ? delayMs : Math.max(recheckMs(timed(current), now), minRecheckMs);
     if (pauseMs !== Infinity) this.#dueAt.set(key, now + pauseMs);
     return delayMs > 0;
   }
 
-  #reportExpiry(seen: Seen | undefined): void {
+  #reportLastLogin(response: GetSecretValueResponse, before: Seen | undefined): void {
+    const notice = lastLoginNotice(response);
+    if (notice !== undefined && notice !== lastLoginNotice(before?.response ?? {})) {
+      this.#onKept(notice);
+    }
+  }
+
+  #reportExpiry(seen: Seen | undefined, error: unknown): void {
     if (seen === undefined || seen.isExpiryReported === true) return;
     const expiry = loginExpiry(seen.response);
-    if (this.#clock.now() < expiry) return;
+    const hasExpired = this.#clock.now() >= expiry;
+    if (!hasExpired && (expiry === Infinity || codeOf(error) !== "access_denied")) return;
     seen.isExpiryReported = true;
-    this.#onKept(
-      `The login from ${seen.response.name ?? ""} expired at ${new Date(expiry).toJSON()}, and no new one can be read.`,
-    );
+    const end = hasExpired ? `expired at ${new Date(expiry).toJSON()}` : "may have been revoked";
+    this.#onKept(`The login from ${seen.response.name ?? ""} ${end}, and no new one can be read.`);
   }
+}
+
+function timed(response: GetSecretValueResponse): TimedVersion {
+  const { versionId, createdDate } = response;
+  return { versionId, createdDate, validUntil: loginExpiry(response) };
 }
 
 /** A recreated secret has another ARN suffix and may have imported dates, so it is never older. */

@@ -111,6 +111,35 @@ describe("readers of a leased secret", () => {
     });
   }
 
+  it("follow the expiry of a login that ends with its grant, and say when that is", async () => {
+    using bench = await openReaders(0.75);
+    const expiresAt = new Date(bench.clock.now() + 20_000).toJSON();
+    await bench.publish(0, 1, JSON.stringify({ expiresAt }));
+    await bench.read();
+    await bench.read();
+    assert.equal(bench.versions.pauseMs(dayMs), 10_000);
+
+    bench.region.set("db", refused("unreachable"));
+    bench.clock.advance(20_000);
+
+    await assert.rejects(bench.cache.get("db"), { code: "unreachable" });
+    await assert.rejects(bench.steady());
+    assert.deepEqual(bench.warnings, [
+      `The login from db expires at ${expiresAt}, when your access ends.`,
+      `The login from db expired at ${expiresAt}, and no new one can be read.`,
+    ]);
+  });
+
+  it("drop a login when their access is revoked, and say so", async () => {
+    using bench = await openReaders(0.75);
+    bench.region.set("db", refused("access_denied"));
+    bench.clock.advance(minuteMs);
+
+    await assert.rejects(bench.cache.get("db"), { code: "access_denied" });
+    await assert.rejects(bench.steady());
+    assert.match(bench.warnings.join(), /^The login from db may have been revoked/);
+  });
+
   it("try three times to get a leased login", async () => {
     let attempts = 0;
     await using region = await serveRegion(() => {

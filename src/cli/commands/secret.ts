@@ -4,6 +4,7 @@ import { textOf } from "../../base/bytes.ts";
 import { closestWord } from "../../base/closest-word.ts";
 import { compactJson, jsonFields, plainValue } from "../../base/json-object.ts";
 import { printErr } from "../../base/terminal.ts";
+import { lastLoginNotice } from "../../client/leased-login.ts";
 import type { GetSecretValueResponse, ReplicaRegion } from "../../generated/public-contract.ts";
 import {
   collect,
@@ -16,7 +17,7 @@ import {
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { readBytes } from "../core/input.ts";
-import { isStructured, reply, type Output } from "../core/output.ts";
+import { isStructured, printWarning, reply, type Output } from "../core/output.ts";
 import { days } from "../core/time.ts";
 import { editCommands } from "./secret-edit.ts";
 import { historyCommands } from "./changes.ts";
@@ -110,6 +111,8 @@ export const commands = [
               await import("../../client/resolver.ts")
             ).resolvedVersion(client, request, options.field)
           : await client.getSecretValue(request);
+        const notice = lastLoginNotice(found);
+        if (notice !== undefined) printWarning(notice, self);
         if (options.field !== undefined) return fieldOf(found, options.field, self);
         if (valueOnly === undefined) return reply("GetSecretValueResponse", found);
         return { raw: found.secretBinary ?? found.secretString ?? "" };

@@ -104,14 +104,17 @@ class Supervisor {
 
   async #prepare(): Promise<Launch> {
     const { argv, sources, mask, descriptors, watch } = this.#plan;
-    const resolver = (this.#resolver = new Resolver(this.#versions.steady(this.#client)));
+    const source = watch === undefined ? this.#client : this.#versions.steady(this.#client);
+    const resolver = (this.#resolver = new Resolver(source));
     const environment = await buildEnvironment(
       sources,
       { client: this.#client, listed: this.#listed },
       resolver,
     );
     for (const notice of watch === undefined ? resolver.expiryNotices : []) {
-      sources.warn(`${notice} With --watch, the program is restarted with a new one in time.`);
+      sources.warn(
+        `${notice} With --watch, the program is restarted in time if there is a new one.`,
+      );
     }
     const patterns = mask ? patternsFor(resolver.revealed) : [];
     // The kernel does not let a signal without a handler end PID 1, so the program must not be it.
