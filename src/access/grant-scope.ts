@@ -42,6 +42,11 @@ export function prefixText(prefix: string): string {
   return whole === "" ? "*" : (secretOf(whole) ?? whole);
 }
 
+export function includesSecret(prefix: string, name: string): boolean {
+  const isIn = (scope: string): boolean => secretPrefix(name).startsWith(scope);
+  return isIn(withoutExceptions(prefix)) && !exceptionsOf(prefix).some(isIn);
+}
+
 /** Whether one prefix contains the other. */
 export function overlaps(one: string, other: string): boolean {
   return one.startsWith(other) || other.startsWith(one);

@@ -786,7 +786,7 @@ export const nodeRows = {
       name: required(text({ min: 1, max: 512 })),
       versionId: required(text({ min: 32, max: 64 })),
       /** JSON. The node that sends it has authorized the read. */
-      holder: required(text({ min: 1, max: 16_384 })),
+      holder: required(text({ min: 1, max: 131_072 })),
     },
   },
   AnnounceListener: {

@@ -185,12 +185,21 @@ function firstOf(
 
 async function failingLeases({ group }: ServiceDeps): Promise<Problem[]> {
   const all = await allOf(group.view, recordTables.leaseStatus);
-  return all.flatMap(([{ name, problem, isStuck }]) => {
-    if (problem === undefined) return [];
+  return all.flatMap(([{ name, problem, isStuck, warnings, withoutAccess }]) => {
     const retry = group.view.secret(name)?.deletion ? "revoke --secret" : "update";
     const subject = isStuck ? `A revocation for ${name} is stuck` : `${name} cannot create logins`;
-    const remedy = `Fix the cause. "holdfast lease ${retry} ${name}" then retries; otherwise the leader does within an hour.`;
-    return { ...errorOf(`${subject}. ${withoutPeriod(problem)}.`, remedy), secret: name };
+    const remedy = `Fix the cause. "holdfast lease ${retry} ${name}" then retries; otherwise the leader does within minutes.`;
+    const problems = warnings.map((each) => warningOf(`${name}: ${each}`));
+    if (withoutAccess.length > 0) {
+      const message = `These holders could no longer read ${name}, and their logins still work: ${withoutAccess.join(", ")}.`;
+      problems.unshift(
+        warningOf(message, `"holdfast lease list ${name}" has the command that revokes each.`),
+      );
+    }
+    if (problem !== undefined) {
+      problems.unshift(errorOf(`${subject}. ${withoutPeriod(problem)}.`, remedy));
+    }
+    return problems.map((each) => ({ ...each, secret: name }));
   });
 }
 

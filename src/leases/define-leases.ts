@@ -2,9 +2,12 @@
 import { mintSecretArn } from "../base/arn.ts";
 import { textOf } from "../base/bytes.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
+import { withoutPeriod } from "../contract/health/finding.ts";
 import { leaseService } from "../contract/leases.ts";
 import type { SecretMembers } from "../rotation/functions/login.ts";
-import { misconfigured } from "../rotation/functions/rotation-function.ts";
+import { evenPassword } from "../rotation/functions/new-password.ts";
+import { misconfigured, RotationError } from "../rotation/functions/rotation-function.ts";
+import type { Credential } from "../rotation/strategies/database-engine.ts";
 import { isHiddenTombstone } from "../secrets/placement.ts";
 import { currentLabel } from "../secrets/secret.ts";
 import { invalid } from "../services/access/provider-check.ts";
@@ -18,7 +21,8 @@ import {
 } from "../services/secrets/find-secret.ts";
 import { definitionOf, type LeaseDefinition } from "../services/secrets/lease-definition.ts";
 import { requireNotOnHold } from "../storage/recovery-hold.ts";
-import { newPassword, requireSameTime } from "./issuer.ts";
+import { foreignLogins, replicaWarning } from "./inspect-database.ts";
+import { requireSameTime } from "./issuer.ts";
 import { expiryAt, sealDefinition } from "./lease-store.ts";
 import type { Leases } from "./leases.ts";
 import {
@@ -47,7 +51,7 @@ export function createLeasedSecret(leases: Leases): Handler<"CreateLeasedSecret"
     const definition = { format: 1, ...terms, ...originOf(call, request.superuser) } as const;
     const arn = mintSecretArn(identity, name, (limit) => entropy.below(limit));
     const hash = hashOfSecret(arn);
-    await check(leases, call, { hash }, definition);
+    const warnings = await check(leases, call, { hash }, definition);
     const period = { hash, counter: 0, expiresAt: expiryAt(clock.now(), definition) };
     const home = { name, arn, kmsKeyId: undefined };
     const version = sealDefinition(call, home, period, definition);
@@ -64,7 +68,7 @@ export function createLeasedSecret(leases: Leases): Handler<"CreateLeasedSecret"
       keepsToken: true,
       owningService: leaseService,
     });
-    return { arn, name, warnings: warningsFor(definition) };
+    return { arn, name, warnings };
   };
 }
 
@@ -81,11 +85,15 @@ export function updateLeasedSecret(leases: Leases): Handler<"UpdateLeasedSecret"
     };
     const present = await superuserFields(leases.deps, before, currentLabel).catch(() => undefined);
     const { store, revoker } = leases.of(secret);
-    await check(leases, call, { hash: store.hash, present }, settings);
+    const warnings = await check(leases, call, { hash: store.hash, present }, settings);
     await store.advance({ settings });
     revoker.noteIssue(undefined);
-    await inTime(call, revoker.pass({ sweep: true, awaited: () => true }));
-    return { ...store.target, warnings: warningsFor(settings) };
+    const sweeping = revoker.pass({ isSweep: true, awaited: () => true });
+    await inTime(
+      call,
+      sweeping.then(() => revoker.inspect()),
+    );
+    return { ...store.target, warnings };
   };
 }
 
@@ -104,13 +112,13 @@ function warningsFor({ graceSeconds }: LeaseDefinition): readonly string[] {
   ];
 }
 
-/** Throws `lease_check_failed`. */
+/** Returns warnings. Throws `lease_check_failed`. */
 async function check(
   leases: Leases,
   call: AuthorizedCall,
   { hash, present }: { readonly hash: string; readonly present?: SecretMembers | undefined },
   definition: LeaseDefinition,
-): Promise<void> {
+): Promise<readonly string[]> {
   requireNotOnHold(call.deps.group.view);
   const session = new SuperuserSession(leases.deps, leases.issuing);
   const trying = session.use(definition, async (database) => {
@@ -120,35 +128,60 @@ async function check(
     }
     throw misconfigured("The superuser's secret must have the host and port of the present one.");
   });
-  const problem = await inTime(call, trying.catch(problemOf));
-  if (problem !== undefined) {
-    const reason = problem === "late" ? "The database did not respond in time." : problem;
+  const outcome = await inTime(call, trying.catch(problemOf));
+  if (typeof outcome === "string") {
+    const reason = outcome === "late" ? "The database did not respond in time." : outcome;
     throw refuseCall("lease_check_failed", { reason });
   }
   await call.reauthorize();
+  return [...warningsFor(definition), ...outcome];
 }
 
-/** Creates a user, logs in, and revokes it while it is connected. */
+/** Takes a user through its whole life, and returns warnings. */
 async function tryLogin(
   { deps: { clock, entropy } }: AuthorizedCall,
-  { users, engine, login, signal }: Database,
+  database: Database,
   hash: string,
-  { databaseRole: role, database: dbname = login.dbname }: LeaseDefinition,
-): Promise<undefined> {
+  definition: LeaseDefinition,
+): Promise<readonly string[]> {
+  const { users, members } = database;
+  const { databaseRole: role } = definition;
   const now = await users.now();
   requireSameTime(clock.now(), now);
-  await users.checkRole(role);
+  const warnings = await users.checkRole(role);
+  const foreign = await foreignLogins(users, `hf_${hash}`);
+  if (foreign !== undefined) throw misconfigured(foreign);
   const expiresAt = Math.ceil(now / 1_000 + 60) * 1_000;
   const username = `${periodPrefix({ hash, expiresAt })}throwaway${base36(entropy.below(36 ** 6), 6)}`;
-  const credential = { username, password: newPassword(entropy) };
+  const user = { username, password: evenPassword(members, entropy), expiresAt };
   try {
-    await users.create(role, [{ ...credential, expiresAt }]);
-    await using session = await engine.open({ ...login, ...credential, dbname }, signal);
-    await session.prove();
-    const left = (await users.drop(role, [username]))[username];
-    if (left !== undefined) throw misconfigured(`The user ${username} cannot be dropped: ${left}`);
+    await users.create(role, [user]).catch(explainPolicy);
+    const lacking = await users.align(role, [username]);
+    await useAndRevoke(database, definition, user);
+    const { replicas } = await users.survey(username);
+    return [...warnings, ...lacking, ...replicaWarning(replicas)];
   } catch (error) {
     await users.drop(role, [username]).catch(problemOf);
     throw error;
   }
+}
+
+function explainPolicy(error: unknown): never {
+  if (!(error instanceof RotationError) || error.failure !== "refused") throw error;
+  throw misconfigured(
+    `${withoutPeriod(error.message)}. For longer passwords, with more characters of each class, set passwordLength in the superuser's secret.`,
+  );
+}
+
+/** Revokes the user while it is connected and owns something. */
+async function useAndRevoke(
+  { users, engine, login, signal }: Database,
+  { databaseRole: role, database: dbname = login.dbname }: LeaseDefinition,
+  { username, password }: Credential,
+): Promise<void> {
+  await using session = await engine.open({ ...login, username, password, dbname }, signal);
+  await session.prove();
+  await session.leased?.ownObject(role);
+  const left = (await users.drop(role, [username]))[username];
+  if (left !== undefined) throw misconfigured(`The user ${username} cannot be dropped: ${left}`);
 }

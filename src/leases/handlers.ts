@@ -18,8 +18,8 @@ import { currentPeriod, definitionOf } from "../services/secrets/lease-definitio
 import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
 import { createLeasedSecret, updateLeasedSecret } from "./define-leases.ts";
 import { isHeldBy } from "./holders.ts";
-import { forgetLeases } from "./lease-store.ts";
 import type { Leases, Selection } from "./leases.ts";
+import { accessOf } from "./review-holders.ts";
 
 const { lease: live, leaseRevocation: revocations, leaseStatus: statuses } = recordTables;
 const limit = 500;
@@ -38,9 +38,9 @@ const listLeases: Handler<"ListLeases"> = async (call, { secretId, nextToken }) 
   const { view } = call.deps.group;
   const secret = findSecret(call, secretId);
   const { hash } = currentPeriod(secret);
-  const { masterarn, creator, ...terms } = definitionOf(call.deps, secret);
+  const { masterarn, creator, revoked: _, ...terms } = definitionOf(call.deps, secret);
   const superuser = nameVisibleTo(call)(secretNameIn(masterarn)) ? masterarn : undefined;
-  const { problem, isStuck } = readRecord(view, statuses, hash) ?? {};
+  const { problem, isStuck, warnings } = readRecord(view, statuses, hash) ?? {};
   const listing = { operation: "ListLeases", query: hash } as const;
   const cursors = (openPosition(call, listing, nextToken) ?? []) as readonly string[];
   const pages = await Promise.all(
@@ -53,10 +53,12 @@ const listLeases: Handler<"ListLeases"> = async (call, { secretId, nextToken }) 
     ...held.map(({ content }) => {
       const lease = live.decode(content);
       const state = lease.state === "exposed" ? "revoking" : lease.state;
-      return { leaseId: lease.username, holder: holderText(lease), state };
+      const hasLostAccess = !accessOf(call.deps, secret, lease).mayRead || undefined;
+      return { leaseId: lease.username, holder: holderText(lease), state, hasLostAccess };
     }),
-    ...revoked.map(({ id: leaseId, content }) => {
+    ...revoked.flatMap(({ id: leaseId, content }) => {
       const { error = isStuck ? problem : undefined, ...holder } = revocations.decode(content);
+      if (holder.isDropped === true) return [];
       return {
         leaseId,
         holder: holderText(holder),
@@ -74,6 +76,7 @@ const listLeases: Handler<"ListLeases"> = async (call, { secretId, nextToken }) 
     problem: isReplica(secret)
       ? `Only the primary region, ${homeRegionOf(secret)}, has the logins.`
       : problem,
+    warnings,
   };
 };
 
@@ -86,21 +89,16 @@ function revokeLeases(leases: Leases): Handler<"RevokeLeases"> {
       if (secret.deletion === undefined || (request.leaseId ?? request.who) !== undefined) {
         throw invalid("forget", "be used for a whole secret that is scheduled for deletion");
       }
-      await forgetLeases(leases.deps, hash);
-      await leases
-        .of(secret)
-        .store.report({ isStuck: false, clearedFor: secret.deletion.requestedAt });
-      return { revoked: 0, pending: 0 };
+      const forgotten = await leases.forget(call.caller, secret);
+      return { ...forgotten, revoked: forgotten.revoked.length };
     }
     const { leaseId } = request;
     const isKnown = leaseId === undefined || readRecord(call.deps.group.view, revocations, leaseId);
-    const { revoked, pending, problem } = await leases.revoke(
-      call.caller,
-      secret,
-      selectionOf(call, hash, request),
-    );
-    if (![isKnown, revoked.length, problem].some(Boolean)) throw refuseCall("lease_not_found", {});
-    return { revoked: revoked.length, pending, problem };
+    const result = await leases.revoke(call.caller, secret, selectionOf(call, hash, request));
+    if (!isKnown && result.revoked.length === 0 && result.problem === undefined) {
+      throw refuseCall("lease_not_found", {});
+    }
+    return { ...result, revoked: result.revoked.length };
   };
 }
 

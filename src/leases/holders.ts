@@ -1,18 +1,24 @@
 // Whose a login is, and whether its holder has left. Only positive knowledge revokes: a restored
 // region must not drop the login of a principal that it has never heard of.
+import { foldedAddress, type Principal } from "../access/principal.ts";
 import { digestOf } from "../crypto/digest.ts";
-import type { Lease, LeasePrincipal } from "../generated/record-types.ts";
+import type { Lease, LeasePerson, LeasePrincipal } from "../generated/record-types.ts";
 import { allOf, contentsOf } from "../services/all-records.ts";
-import { isNamedBy } from "../services/authorization/persons.ts";
+import { addressOf, isNamedBy } from "../services/authorization/persons.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import type { Who } from "../services/incidents/who.ts";
 import {
+  expiryIn,
   holderHashesIn,
+  holderOf,
+  leaseRecordId,
   personKey,
   shortDigest,
+  stemOf,
   type Holder,
 } from "../services/leases/lease-names.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
+import { asItself, asSession, callersOfPerson } from "../services/prediction/callers.ts";
+import { recordsIn, recordTables } from "../storage/codecs/record-table.ts";
 
 export function hasLeft(
   { access: { known } }: ServiceDeps,
@@ -50,18 +56,46 @@ export function isHeldBy(
   );
 }
 
-/** Finds the principals behind users' names, including those whose deletion is recorded. */
+/** Finds the holders behind users' names, including principals whose deletion is recorded. */
 export async function holderLookup({
   group: { view },
-}: ServiceDeps): Promise<(username: string) => readonly LeasePrincipal[]> {
-  const byHash = new Map<string, LeasePrincipal>();
+}: ServiceDeps): Promise<(username: string) => Holder> {
+  const principals = new Map<string, LeasePrincipal>();
   const add = (id: string, uniqueId: string) =>
-    byHash.set(shortDigest(digestOf(uniqueId)), { id, uniqueId });
+    principals.set(shortDigest(digestOf(uniqueId)), { id, uniqueId });
   for await (const [each] of contentsOf(view, recordTables.revocation, "principal-deleted ")) {
     add(each.holder, each.subject);
   }
   for await (const [{ uniqueId }, id] of contentsOf(view, recordTables.principal)) {
     add(id, uniqueId);
   }
-  return (username) => holderHashesIn(username).flatMap((hash) => byHash.get(hash) ?? []);
+  const persons = new Map<string, LeasePerson>();
+  for await (const [person] of contentsOf(view, recordTables.person)) {
+    const { issuer, subject } = person;
+    const name = addressOf(recordsIn(view), person);
+    persons.set(shortDigest(digestOf(personKey(person))), { issuer, subject, name });
+  }
+  return (username) => ({
+    principals: holderHashesIn(username).flatMap((hash) => principals.get(hash) ?? []),
+    person: persons.get(holderHashesIn(username)[1]),
+  });
+}
+
+/** The holder as it would authenticate now. Empty unless this region knows all of it. */
+export function callersBehind(deps: ServiceDeps, lease: Lease): readonly Principal[] {
+  const { known } = deps.access;
+  const { username, principals, person } = lease;
+  const record = known.principal(principals[0]?.id ?? "")?.record;
+  const id = leaseRecordId({ hash: username.slice(3, 10), expiresAt: expiryIn(username) }, lease);
+  if (record === undefined || stemOf(id) !== stemOf(username)) return [];
+  const plain = record.kind === "role" ? asSession(deps, record) : asItself(deps, record);
+  if (person === undefined) return [plain];
+  const recorded = known.person({ ...person, subject: foldedAddress(person.subject) });
+  const provider = known.identityProviderOf(person.issuer);
+  if (recorded === undefined || provider === undefined) return [];
+  const callers = callersOfPerson(deps, provider, recorded);
+  return [
+    plain,
+    ...callers.filter((each) => holderOf(each).principals[0]?.id === principals[0]?.id),
+  ];
 }

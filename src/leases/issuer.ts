@@ -1,25 +1,18 @@
 // Creates logins: commit the leases, create the users, then mark them active. A leader that dies in
 // between leaves leases that the next read completes, with the same names and passwords.
 import { textOf, utf8 } from "../base/bytes.ts";
-import type { Entropy } from "../base/entropy.ts";
 import { Plaintext } from "../base/plaintext.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
 import type { LeaseVersion } from "../contract/leases.ts";
 import type { Lease } from "../generated/record-types.ts";
-import { misconfigured } from "../rotation/functions/rotation-function.ts";
+import { evenPassword } from "../rotation/functions/new-password.ts";
+import { misconfigured, RotationError } from "../rotation/functions/rotation-function.ts";
 import type { LeasedUser } from "../rotation/strategies/leased-users.ts";
 import { isReplica } from "../secrets/placement.ts";
 import type { PlannedRecords } from "../services/change-records.ts";
 import { requireKeyring } from "../services/deps.ts";
-import {
-  base36,
-  expiryIn,
-  leaseRecordId,
-  periodPrefix,
-  stemOf,
-  type Holder,
-} from "../services/leases/lease-names.ts";
-import { leaseUnavailable } from "../services/leases/read-lease.ts";
+import { base36, expiryIn, leaseRecordId, stemOf } from "../services/leases/lease-names.ts";
+import { leaseUnavailable, type WantedLogin } from "../services/leases/read-lease.ts";
 import type { LeaseDefinition } from "../services/secrets/lease-definition.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { hasLeft } from "./holders.ts";
@@ -29,11 +22,6 @@ import { requireCreator, type Database, type SuperuserSession } from "./superuse
 const { lease: leases, leaseRevocation: revocations } = recordTables;
 const maxSkewMs = 300_000;
 
-/** It needs no escaping in a URL, and has every class of character that password policies want. */
-export function newPassword(entropy: Entropy): string {
-  return `Hf1-${Buffer.from(entropy.bytes(21)).toString("base64url")}`;
-}
-
 /** No expiry ever moves, so none may come from a wrong clock. */
 export function requireSameTime(ours: number, theirs: number): void {
   if (Math.abs(ours - theirs) <= maxSkewMs) return;
@@ -42,7 +30,7 @@ export function requireSameTime(ours: number, theirs: number): void {
 
 interface Wanted {
   readonly id: string;
-  readonly holder: Holder;
+  readonly holder: WantedLogin;
   readonly period: LeaseVersion;
   isOverLimit?: boolean;
 }
@@ -56,7 +44,7 @@ export class Issuer {
   /** The batch that waits for the session, and still takes holders. */
   #filling: { readonly wanted: Wanted[]; readonly done: Promise<void> } | undefined;
   /** By session and period: at least the number of holders. */
-  readonly #counts = new WeakMap<Database, Map<string, number>>();
+  readonly #counts = new WeakMap<Database, Map<number, number>>();
 
   constructor(store: LeaseStore, session: SuperuserSession) {
     this.#store = store;
@@ -64,8 +52,8 @@ export class Issuer {
   }
 
   /** Throws `RotationError` and `RefusedError`. */
-  issue(period: LeaseVersion, holder: Holder): Promise<void> {
-    const id = leaseRecordId(period, holder);
+  issue(period: LeaseVersion, holder: WantedLogin): Promise<void> {
+    const id = leaseRecordId({ ...period, expiresAt: holder.endsAt ?? period.expiresAt }, holder);
     const running =
       this.#inFlight.get(id) ??
       this.#enqueue({ id, holder, period }).finally(() => this.#inFlight.delete(id));
@@ -111,23 +99,31 @@ export class Issuer {
         if (known !== undefined) {
           return known.state === "creating" ? [[each.id, known] as const] : [];
         }
-        const count = counts.get(periodPrefix(each.period)) ?? 0;
+        const count = counts.get(each.period.expiresAt) ?? 0;
         each.isOverLimit = count >= definition.maxHolders;
         if (each.isOverLimit) return [];
-        counts.set(periodPrefix(each.period), count + 1);
+        counts.set(each.period.expiresAt, count + 1);
         return [[each.id, this.#plan(records, each, database, definition)] as const];
       });
     });
     if (planned.length === 0) return;
-    await database.users.create(
-      definition.databaseRole,
-      planned.map((each) => this.#userOf(...each)),
-    );
+    const users = planned.map((each) => this.#userOf(...each));
+    await database.users.create(definition.databaseRole, users).catch(async (error: unknown) => {
+      // The server would reject the same passwords for the whole period.
+      if (error instanceof RotationError && error.failure === "refused") {
+        await store.revoke((lease) => users.some(({ username }) => username === lease.username));
+      }
+      throw error;
+    });
     await store.change((records) => {
       for (const [id, lease] of planned) {
-        if (records.get(leases, id)?.username === lease.username) {
-          records.put(leases, id, { ...lease, state: "active" });
-        } else if (records.get(revocations, lease.username) === undefined) {
+        const stored = records.get(leases, id);
+        const { isDropped = false } = records.get(revocations, lease.username) ?? {
+          isDropped: true,
+        };
+        if (stored?.username === lease.username) {
+          records.put(leases, id, { ...stored, state: "active" });
+        } else if (isDropped) {
           // It was revoked, and dropped before it existed.
           records.put(revocations, lease.username, revocationOf(lease));
         }
@@ -149,19 +145,21 @@ export class Issuer {
     database: Database,
     { databaseRole, maxHolders }: LeaseDefinition,
     wanted: readonly Wanted[],
-  ): Promise<Map<string, number>> {
+  ): Promise<Map<number, number>> {
     const store = this.#store;
-    const counts = this.#counts.get(database) ?? new Map<string, number>();
+    const counts = this.#counts.get(database) ?? new Map<number, number>();
     if (counts.size === 0) await database.users.checkRole(databaseRole);
-    for (const prefix of new Set(wanted.map(({ period }) => periodPrefix(period)))) {
-      if ((counts.get(prefix) ?? Infinity) + wanted.length <= maxHolders) continue;
+    for (const expiry of new Set(wanted.map(({ period }) => period.expiresAt))) {
+      if ((counts.get(expiry) ?? Infinity) + wanted.length <= maxHolders) continue;
       requireSameTime(store.deps.services.clock.now(), await database.users.now());
       let count = 0;
-      // After a failover, holders need a second login beside the one that the sweep has found.
-      for await (const [lease] of store.leases(prefix)) {
-        count += Number(lease.sealedLogin !== undefined);
+      for await (const [{ username, periodExpiry, sealedLogin }] of store.leases()) {
+        // After a failover, holders need a second login beside the one that the sweep has found.
+        count += Number(
+          sealedLogin !== undefined && (periodExpiry ?? expiryIn(username)) === expiry,
+        );
       }
-      counts.set(prefix, count);
+      counts.set(expiry, count);
     }
     this.#counts.set(database, counts);
     return counts;
@@ -169,7 +167,7 @@ export class Issuer {
 
   #plan(
     records: PlannedRecords,
-    { id, holder, period }: Wanted,
+    { id, holder: { endsAt, ...holder }, period }: Wanted,
     { login, members }: Database,
     { database }: LeaseDefinition,
   ): Lease {
@@ -183,15 +181,16 @@ export class Issuer {
       port: login.port,
       dbname: database ?? login.dbname,
       username,
-      password: newPassword(entropy),
+      password: evenPassword(members, entropy),
       ssl: members["ssl"],
       sslrootcert: login.authority,
       leaseId: username,
-      expiresAt: new Date(period.expiresAt).toISOString(),
+      expiresAt: new Date(expiryIn(username)).toISOString(),
     };
     using plaintext = Plaintext.take(utf8(JSON.stringify(value)));
     const sealedLogin = requireKeyring(keys).sealLease(id, plaintext);
-    const lease = { username, sealedLogin, state: "creating", ...holder };
+    const periodExpiry = endsAt === undefined ? undefined : period.expiresAt;
+    const lease = { username, sealedLogin, state: "creating", periodExpiry, ...holder };
     records.put(leases, id, lease);
     return lease;
   }

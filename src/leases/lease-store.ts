@@ -1,17 +1,18 @@
 // The records and versions of one leased secret. Journal records have no revision to make a write
 // conditional, so the leader changes them one plan at a time, each behind a read barrier.
-import { utf8 } from "../base/bytes.ts";
+import { hasSameBytes, utf8 } from "../base/bytes.ts";
 import { Plaintext } from "../base/plaintext.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
 import { leaseVersionId, type LeaseVersion } from "../contract/leases.ts";
 import type { Lease, LeaseRevocation, LeaseStatus } from "../generated/record-types.ts";
+import { supports } from "../machine/feature-level.ts";
 import { defaultSecretLimits } from "../secrets/limits.ts";
 import { isReplica } from "../secrets/placement.ts";
 import type { NewVersion, SecretRecord, SecretTarget } from "../secrets/secret.ts";
 import { contentsOf } from "../services/all-records.ts";
 import { jobCall, type ServiceJobDeps } from "../services/background-job.ts";
 import { changeRecords, type PlannedRecords } from "../services/change-records.ts";
-import { expiryIn, hashOfSecret } from "../services/leases/lease-names.ts";
+import { expiryIn, hashOfSecret, type Holder } from "../services/leases/lease-names.ts";
 import { propose, type OperationCall } from "../services/operation-call.ts";
 import {
   currentPeriod,
@@ -26,6 +27,11 @@ const { lease: leases, leaseRevocation: revocations, leaseStatus: statuses } = r
 
 /** How many users one Raft entry, and one call to the database, is about. */
 export const batchSize = 50;
+
+/** In a definition, where they take about half of what a value may have. */
+const maxReplicatedRevocations = 1_000;
+
+export type Revocation = readonly [LeaseRevocation, username: string];
 
 export async function* inBatches<Item>(
   items: AsyncIterable<Item> | Iterable<Item>,
@@ -54,7 +60,7 @@ export function sealDefinition(
   return sealFor(call, home, { kind: "string", plaintext });
 }
 
-export function revocationOf({ principals, person }: Lease): LeaseRevocation {
+export function revocationOf({ principals, person }: Holder): LeaseRevocation {
   return { principals, person, attempts: 0, nextAttemptAt: 0 };
 }
 
@@ -93,7 +99,20 @@ export class LeaseStore {
     return contentsOf(this.deps.services.group.view, leases, prefix);
   }
 
-  revocations(): AsyncIterable<readonly [LeaseRevocation, username: string]> {
+  get tracksAccess(): boolean {
+    return supports(this.deps.services.group.view, "leaseAccess");
+  }
+
+  /** Those that the database has not confirmed. */
+  async *revocations(): AsyncIterable<Revocation> {
+    for await (const each of this.#allRevocations()) if (each[0].isDropped !== true) yield each;
+  }
+
+  async *dropped(): AsyncIterable<Revocation> {
+    for await (const each of this.#allRevocations()) if (each[0].isDropped === true) yield each;
+  }
+
+  #allRevocations(): AsyncIterable<Revocation> {
     return contentsOf(this.deps.services.group.view, revocations, this.prefix);
   }
 
@@ -108,7 +127,8 @@ export class LeaseStore {
       await this.change((records) => {
         for (const [lease, id] of batch) {
           if (records.get(leases, id)?.username !== lease.username) continue;
-          const isLive = expiryIn(lease.username) > this.deps.services.clock.now();
+          const { periodExpiry = expiryIn(lease.username) } = lease;
+          const isLive = periodExpiry > this.deps.services.clock.now();
           const counter = isLive ? currentPeriod(this.secret).counter : undefined;
           records.remove(leases, id);
           records.put(revocations, lease.username, { ...revocationOf(lease), counter });
@@ -141,7 +161,8 @@ export class LeaseStore {
       const before = currentPeriod(secret);
       const isChanged = settings !== undefined || before.counter <= above;
       if (!isChanged && !this.isOutdated()) return;
-      const [now, definition] = [call.deps.clock.now(), settings ?? this.definition];
+      const now = call.deps.clock.now();
+      const definition = { ...(settings ?? this.definition), revoked: await this.#revokedAt(now) };
       const expiresAt = expiryAt(now, definition);
       // At least the time, so that a restored region does not use an ID for a second time.
       const raised = Math.max(before.counter + 1, Math.floor(now / 1_000));
@@ -156,15 +177,25 @@ export class LeaseStore {
     });
   }
 
-  /** Writes only a difference. */
-  async report(outcome: Pick<LeaseStatus, "problem" | "isStuck" | "clearedFor">): Promise<void> {
-    const { problem, isStuck, clearedFor } = outcome;
+  /** The revoked users that would still work, those with the latest expiry last. */
+  async #revokedAt(now: number): Promise<readonly string[] | undefined> {
+    if (!this.tracksAccess) return undefined;
+    const names = new Set(this.definition.revoked);
+    for await (const [, username] of this.#allRevocations()) names.add(username);
+    const live = [...names].filter((username) => expiryIn(username) > now);
+    return live.length === 0 ? undefined : live.sort().slice(-maxReplicatedRevocations);
+  }
+
+  /** Changes the fields that it is given, and writes only a difference. */
+  async report(outcome: Partial<Omit<LeaseStatus, "name" | "since">>): Promise<void> {
     const before = this.status;
-    const isOngoing = before?.isStuck === isStuck && !before.problem === !problem;
-    if (isOngoing && before.problem === problem && before.clearedFor === clearedFor) return;
-    const since = isOngoing ? before.since : this.deps.services.clock.now();
+    const first = { name: this.target.name, isStuck: false, warnings: [], withoutAccess: [] };
+    const after = { ...first, ...before, ...outcome };
+    const isOngoing = before?.isStuck === after.isStuck && !before.problem === !after.problem;
+    const status = { ...after, since: isOngoing ? before.since : this.deps.services.clock.now() };
+    if (isOngoing && hasSameBytes(statuses.encode(before), statuses.encode(status))) return;
     await this.change((records) => {
-      records.put(statuses, this.hash, { name: this.target.name, since, ...outcome });
+      records.put(statuses, this.hash, status);
     });
   }
 }

@@ -14,8 +14,8 @@ import type { Caller } from "../services/authorization/caller.ts";
 import { BackgroundJob, jobCall, minIntervalMs, onLeader } from "../services/background-job.ts";
 import { changeRecords } from "../services/change-records.ts";
 import type { LeasePort } from "../services/deps.ts";
-import { hashOfSecret, type Holder } from "../services/leases/lease-names.ts";
-import { leaseUnavailable, mayHaveUsers } from "../services/leases/read-lease.ts";
+import { hashOfSecret } from "../services/leases/lease-names.ts";
+import { leaseUnavailable, mayHaveUsers, type WantedLogin } from "../services/leases/read-lease.ts";
 import type { OperationCall } from "../services/operation-call.ts";
 import { findOwnSecret } from "../services/secrets/find-secret.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
@@ -24,7 +24,7 @@ import { isHeldBy } from "./holders.ts";
 import { Issuer } from "./issuer.ts";
 import { expiryAt, forgetLeases, LeaseStore } from "./lease-store.ts";
 import { Revoker, type Progress } from "./revoker.ts";
-import { problemOf, SuperuserSession, type LeaseDeps } from "./superuser.ts";
+import { isListening, problemOf, SuperuserSession, type LeaseDeps } from "./superuser.ts";
 import { inTime, Slots } from "./waiting.ts";
 
 interface Deps extends LeaseDeps {
@@ -46,6 +46,11 @@ export interface Selection {
   readonly prefix?: string | undefined;
   /** Whether to list the database's users first, even if this leader has done so before. */
   readonly sweep: boolean;
+}
+
+export interface Revoked extends Progress {
+  readonly revoked: readonly string[];
+  readonly warnings?: readonly string[];
 }
 
 /** Of each kind. A session is a driver process. */
@@ -118,8 +123,11 @@ export class Leases implements LeasePort {
     if (period?.hash !== store.hash || period.expiresAt > latest) {
       throw leaseUnavailable("this version would outlast the current period");
     }
-    const issuing = issuer.issue(period, JSON.parse(holder) as Holder).then(
-      () => undefined,
+    const wanted = JSON.parse(holder) as WantedLogin;
+    const issuing = issuer.issue(period, wanted).then(
+      (): undefined => {
+        revoker.noteLogin(wanted.endsAt ?? period.expiresAt);
+      },
       (error: unknown) => {
         if (error instanceof RefusedError) throw error;
         return problemOf(error);
@@ -139,7 +147,7 @@ export class Leases implements LeasePort {
     caller: Caller,
     secret: SecretRecord,
     { matches, prefix, sweep }: Selection,
-  ): Promise<Progress & { readonly revoked: readonly string[] }> {
+  ): Promise<Revoked> {
     const { services: deps } = this.deps;
     const { store, revoker } = this.of(secret);
     const revoked = [...(await store.revoke(matches, prefix))];
@@ -151,7 +159,7 @@ export class Leases implements LeasePort {
     }
     const finish = async (): Promise<Progress> => {
       const isUnknown = !revoker.hasSwept || (prefix !== undefined && revoked.length === 0);
-      const first = await revoker.pass({ sweep: sweep || isUnknown, awaited: matches });
+      const first = await revoker.pass({ isSweep: sweep || isUnknown, awaited: matches });
       if (first.problem !== undefined && !revoker.hasSwept) {
         return {
           ...first,
@@ -163,14 +171,35 @@ export class Leases implements LeasePort {
       revoked.push(...found);
       return found.length === 0 ? first : revoker.pass({ awaited: matches });
     };
-    const progress = await inTime({ deps, caller }, finish());
+    const withWarnings = async (done: Progress) => {
+      const isConfirmed = done.problem === undefined && revoked.length > 0;
+      const warnings = isConfirmed ? await revoker.leftAfter(revoked) : [];
+      return warnings.length === 0 ? done : { ...done, warnings };
+    };
+    const progress = await inTime({ deps, caller }, finish().then(withWarnings));
     return progress === "late"
       ? unfinished("The database has not finished yet.")
       : { revoked, ...progress };
   }
 
-  async clear(caller: Caller, secret: SecretRecord): Promise<void> {
-    await this.revoke(caller, secret, { matches: () => true, sweep: true });
+  clear(caller: Caller, secret: SecretRecord): Promise<Revoked> {
+    return this.revoke(caller, secret, { matches: () => true, sweep: true });
+  }
+
+  /** For a secret that is scheduled for deletion. A login that is forgotten may work for ever. */
+  async forget(caller: Caller, secret: SecretRecord): Promise<Revoked> {
+    const { store } = this.of(secret);
+    const isUp = await isListening(this.deps, store.definition).catch(problemOf);
+    if (isUp === false) {
+      await forgetLeases(this.deps, store.hash);
+      const clearedFor = secret.deletion?.requestedAt;
+      await store.report({ problem: undefined, isStuck: false, clearedFor });
+      return { revoked: [], pending: 0, problem: undefined };
+    }
+    const result = await this.clear(caller, secret);
+    const problem =
+      result.problem && `Nothing was forgotten: the database may be running. ${result.problem}`;
+    return { ...result, problem };
   }
 
   readonly offboard: LeasePort["offboard"] = async (caller, who, { dryRun }) => {
@@ -182,17 +211,19 @@ export class Leases implements LeasePort {
       const { store, revoker } = this.of(secret);
       const held: string[] = [];
       for await (const [lease] of store.leases()) if (matches(lease)) held.push(lease.username);
-      if (dryRun) return { revoked: held, problem: await revoker.mayRemain(matches) };
-      return this.revoke(caller, secret, { matches, sweep: false }).catch((error: unknown) => ({
-        revoked: held,
-        problem: problemOf(error),
-      }));
+      const unrevoked = { name: secret.name, leases: held, warnings: [] };
+      if (dryRun) return { ...unrevoked, isStuck: await revoker.mayRemain(matches) };
+      return this.revoke(caller, secret, { matches, sweep: false }).then(
+        ({ revoked: leases, warnings = [], problem }) => ({
+          ...unrevoked,
+          leases,
+          warnings,
+          isStuck: problem !== undefined,
+        }),
+        (error: unknown) => ({ ...unrevoked, isStuck: problemOf(error) !== "" }),
+      );
     });
-    const all = await Promise.all(results);
-    return {
-      leases: all.flatMap(({ revoked }) => revoked),
-      isStuck: all.some((each) => each.problem),
-    };
+    return await Promise.all(results);
   };
 
   async close(): Promise<void> {

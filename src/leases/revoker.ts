@@ -1,22 +1,26 @@
 // Drops the revoked and expired users of one secret. The backlog stays on disk and is read a batch
 // at a time, so its length costs no memory.
 import { isOnHold } from "../storage/recovery-hold.ts";
-import type { Lease, LeaseRevocation } from "../generated/record-types.ts";
+import type { Lease } from "../generated/record-types.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { isReplica } from "../secrets/placement.ts";
-import { expiryIn, holderText, isLeasedName } from "../services/leases/lease-names.ts";
+import { exposedLoginsAt } from "../services/exposure/exposures.ts";
+import { expiryIn, holderText } from "../services/leases/lease-names.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
-import { holderLookup, leaverTest } from "./holders.ts";
+import { inspectDatabase, leftAfterRevocation } from "./inspect-database.ts";
 import { requireSameTime } from "./issuer.ts";
-import { inBatches, type LeaseStore } from "./lease-store.ts";
+import { expiryAt, inBatches, type LeaseStore, type Revocation } from "./lease-store.ts";
+import { reviewHolders } from "./review-holders.ts";
 import { problemOf, requireCreator, type SuperuserSession } from "./superuser.ts";
+import { forgetLogins, sweep } from "./sweep.ts";
 import { Serial } from "./waiting.ts";
 
 const { lease: leases, leaseRevocation: revocations } = recordTables;
-const maxBackoffMs = 3_600_000;
+const maxBackoffMs = 60_000;
+/** Access may have ended while a login was being created, before a review could see its record. */
+const reviewAfterIssueMs = 15_000;
+const maxNamedHolders = 20;
 const maxSweepMs = 300_000;
-
-type Pending = readonly [LeaseRevocation, username: string];
 
 export interface Progress {
   readonly pending: number;
@@ -25,7 +29,7 @@ export interface Progress {
 }
 
 interface Pass {
-  readonly sweep?: boolean;
+  readonly isSweep?: boolean;
   /** The users that a caller waits for. They are tried even while they are backing off. */
   readonly awaited?: ((lease: Lease) => boolean) | undefined;
 }
@@ -48,7 +52,11 @@ export class Revoker {
   #failures = 0;
   /** The state of the principals and of the secret at which the holders were last checked. */
   #checked = "";
-  #role = "";
+  /** When they need another check, in epoch milliseconds. */
+  #reviewAt = Infinity;
+  #withoutAccess: readonly string[] = [];
+  /** What makes the last sweep obsolete when it changes. */
+  #duty = "";
 
   constructor(store: LeaseStore, session: SuperuserSession) {
     this.#store = store;
@@ -60,18 +68,47 @@ export class Revoker {
     const store = this.#store;
     const { group, clock } = store.deps.services;
     const { secret } = store;
-    const role = JSON.stringify([secret.deletion, isReplica(secret), group.leadership()]);
-    // Each leader looks once more: after a restore, the database may have newer users.
-    if (role === this.#role && this.#isCleared()) return;
-    if (role !== this.#role) [this.#role, this.#sweepAtMs, this.hasSwept] = [role, 0, false];
-    const state = `${group.view.counters().recordRevision ?? 0} ${role}`;
-    const hasChanged = state !== this.#checked;
-    if (hasChanged) await this.#revokeLeavers();
+    const duty = JSON.stringify([secret.deletion, isReplica(secret), group.leadership()]);
+    if (duty !== this.#duty) [this.#duty, this.#sweepAtMs, this.hasSwept] = [duty, 0, false];
+    const state = `${group.view.counters().recordRevision ?? 0} ${secret.changedAt} ${duty}`;
+    const hasChanged = state !== this.#checked || clock.now() >= this.#reviewAt;
+    if (hasChanged) await this.#review();
     this.#checked = state;
-    const sweep = clock.monotonicMs() >= this.#sweepAtMs;
-    if (sweep || hasChanged || clock.monotonicMs() >= this.#retryAtMs) {
-      await this.pass({ sweep });
+    const isSweep = clock.monotonicMs() >= this.#sweepAtMs;
+    if (isSweep || hasChanged || clock.monotonicMs() >= this.#retryAtMs) {
+      await this.pass({ isSweep });
     }
+    if (isSweep) await this.inspect();
+  }
+
+  /** Follows a sweep. It is no part of a pass, so that no revocation waits for it. */
+  async inspect(): Promise<void> {
+    const store = this.#store;
+    if (this.#sweepProblem !== undefined || !store.tracksAccess) return;
+    const isServing = store.secret.deletion === undefined && !isReplica(store.secret);
+    const failed = (error: unknown) => ({
+      warnings: [`The role and the logins could not be checked: ${problemOf(error)}`],
+    });
+    const found = isServing
+      ? await inspectDatabase(store, this.#session).catch(failed)
+      : { warnings: [] };
+    await this.#passes.run(() => store.report(found));
+  }
+
+  /** Warnings for a caller whose revocation of these users the database has confirmed. */
+  leftAfter(revoked: readonly string[]): Promise<readonly string[]> {
+    const { definition, prefix } = this.#store;
+    return this.#session
+      .use(definition, async ({ users }) =>
+        leftAfterRevocation(await users.survey(prefix), revoked),
+      )
+      .catch((error: unknown) => [`The database may have replicas: ${problemOf(error)}`]);
+  }
+
+  noteLogin(expiresAt: number): void {
+    const { clock } = this.#store.deps.services;
+    this.#sweepAtMs = Math.min(this.#sweepAtMs, clock.monotonicMs() + expiresAt - clock.now());
+    this.#reviewAt = Math.min(this.#reviewAt, clock.now() + reviewAfterIssueMs);
   }
 
   /** Makes the next `tend` report it. */
@@ -90,28 +127,28 @@ export class Revoker {
   }
 
   /** Reports on the awaited users. Throws only the region's errors. */
-  pass({ sweep, awaited }: Pass): Promise<Progress> {
+  pass({ isSweep, awaited }: Pass): Promise<Progress> {
     return this.#passes.run(async () => {
       const store = this.#store;
       const { deletion } = store.secret;
-      const unswept = sweep ? await this.#sweep().catch(this.#failSweep.bind(this)) : undefined;
+      const unswept = isSweep ? await this.#sweep().catch(this.#failSweep.bind(this)) : undefined;
       const failure = await this.#drain(unswept, awaited);
       const { pending, problem: stuck, next } = await this.#backlog(failure);
       const { clock } = store.deps.services;
       this.counts.pending = pending;
       this.#retryAtMs =
         failure === undefined ? clock.monotonicMs() + next - clock.now() : this.#backOff();
-      await this.#report(
-        stuck,
-        sweep && unswept === undefined && pending === 0 ? deletion : undefined,
-      );
+      const isClear = isSweep === true && unswept === undefined && pending === 0;
+      await this.#report(stuck, isClear ? deletion : undefined);
+      if (isClear) await this.#reportNewKeys();
       const own = awaited ? await this.#backlog(failure, awaited) : { pending, problem: stuck };
       return { pending: own.pending, problem: own.problem ?? unswept };
     });
   }
 
   #failSweep(error: unknown): string {
-    this.#sweepAtMs = this.#backOff();
+    // The database of a deleted secret may be gone. It is swept only in case a user comes back.
+    if (!this.#isCleared()) this.#sweepAtMs = this.#backOff();
     return (this.#sweepProblem = problemOf(error));
   }
 
@@ -128,7 +165,18 @@ export class Revoker {
       problem,
       isStuck,
       clearedFor: isReplica(secret) ? undefined : cleared?.requestedAt,
+      withoutAccess: this.#store.tracksAccess ? this.#withoutAccess : [],
     });
+  }
+
+  /** A replica drops no user, so it waits until those from before the new keys have expired. */
+  async #reportNewKeys(): Promise<void> {
+    const store = this.#store;
+    const { group, clock } = store.deps.services;
+    const at = exposedLoginsAt(group.view, store.secret);
+    if (at === undefined) return;
+    if (isReplica(store.secret) && clock.now() < expiryAt(at, store.definition)) return;
+    await store.report({ clearedForKeys: at });
   }
 
   async #isOverdue(): Promise<boolean> {
@@ -157,85 +205,36 @@ export class Revoker {
     }
   }
 
-  async #revokeLeavers(): Promise<readonly string[]> {
-    const store = this.#store;
-    const hasLeft = await leaverTest(store.deps.services);
-    return store.revoke(store.secret.deletion === undefined ? hasLeft : () => true);
+  async #review(): Promise<void> {
+    this.#reviewAt = Infinity;
+    const { withoutAccess, nextAt } = await reviewHolders(this.#store);
+    this.#reviewAt = Math.min(this.#reviewAt, nextAt);
+    this.#withoutAccess = withoutAccess.slice(0, maxNamedHolders);
   }
 
-  /** Brings the records in line with the database's users, and revokes those that have expired. */
   async #sweep(): Promise<undefined> {
     const store = this.#store;
-    const { services } = store.deps;
-    const { definition } = store;
-    const intervalMs = Math.min(maxSweepMs, definition.periodSeconds * 250);
-    this.#sweepAtMs = services.clock.monotonicMs() + intervalMs;
+    const { clock } = store.deps.services;
+    const intervalMs = Math.min(maxSweepMs, store.definition.periodSeconds * 250);
+    this.#sweepAtMs = clock.monotonicMs() + intervalMs;
     this.#sweepProblem = undefined;
-    if (isReplica(store.secret)) return this.#forgetLogins();
-    // Read before the listing, so that each of these users must be in it.
-    const missing = new Set<string>();
-    for await (const [lease] of store.leases()) {
-      if (lease.state === "active") missing.add(lease.username);
+    if (isReplica(store.secret)) {
+      [this.counts.active, this.#issueProblem, this.#withoutAccess] = [0, undefined, []];
+      await forgetLogins(store);
+      return;
     }
-    const [names, theirs] = await this.#session.use(
-      definition,
-      async ({ users }) => [await users.list(store.prefix), await users.now()] as const,
-    );
-    const ours = services.clock.now();
-    const now = Math.min(ours, theirs);
-    await this.#adopt(names.filter((name) => !missing.delete(name) && isLeasedName(name)));
-    this.counts.active = 0;
-    await store.revoke(({ username }) => {
-      const leftMs = expiryIn(username) - now;
-      if (leftMs <= 0 || missing.has(username)) return true;
-      this.counts.active += 1;
-      this.#sweepAtMs = Math.min(this.#sweepAtMs, services.clock.monotonicMs() + leftMs);
-      return false;
-    });
-    await this.#revokeLeavers();
+    const { active, leftMs, clocks } = await sweep(store, this.#session);
+    this.counts.active = active;
+    this.#sweepAtMs = Math.min(this.#sweepAtMs, clock.monotonicMs() + leftMs);
+    await this.#review();
     this.hasSwept = true;
     this.#failures = 0;
     // Nobody may read again to show that the cause is gone.
-    if (services.clock.monotonicMs() > this.#issuedAtMs + 60_000) this.#issueProblem = undefined;
+    if (clock.monotonicMs() > this.#issuedAtMs + 60_000) this.#issueProblem = undefined;
     try {
-      requireSameTime(ours, theirs);
+      requireSameTime(...clocks);
     } catch (error) {
       this.#sweepProblem = problemOf(error);
-    }
-  }
-
-  /** A replica does not learn of revocations, so its logins may be dead after a failback. */
-  async #forgetLogins(): Promise<undefined> {
-    const store = this.#store;
-    this.counts.active = 0;
-    this.#issueProblem = undefined;
-    for await (const batch of inBatches(store.leases())) {
-      await store.change((records) => {
-        for (const [, id] of batch) records.remove(leases, id);
-      });
-    }
-  }
-
-  /** Gives a record to each user that another region created, or that a restore has lost. */
-  async #adopt(names: readonly string[]): Promise<void> {
-    const store = this.#store;
-    const unknown = new Set(names);
-    if (unknown.size === 0) return;
-    // In this order: a revocation moves a record from the first table to the second.
-    for await (const [{ username }] of store.leases()) unknown.delete(username);
-    for await (const [, username] of store.revocations()) unknown.delete(username);
-    if (unknown.size === 0) return;
-    const principalsOf = await holderLookup(store.deps.services);
-    for await (const batch of inBatches(unknown)) {
-      await store.change((records) => {
-        for (const username of batch) {
-          records.put(leases, username, {
-            username,
-            principals: principalsOf(username),
-            state: "active",
-          });
-        }
-      });
     }
   }
 
@@ -243,7 +242,7 @@ export class Revoker {
   async #drain(outage: string | undefined, awaited: Pass["awaited"]): Promise<string | undefined> {
     const store = this.#store;
     const now = store.deps.services.clock.now();
-    const isDue = (each: Pending): boolean => {
+    const isDue = (each: Revocation): boolean => {
       const at = each[0].nextAttemptAt;
       return at <= now || at > now + maxBackoffMs || awaited?.(leaseOf(each)) === true;
     };
@@ -271,7 +270,7 @@ export class Revoker {
     return { pending, problem, next };
   }
 
-  async #drop(batch: readonly Pending[]): Promise<undefined> {
+  async #drop(batch: readonly Revocation[]): Promise<undefined> {
     const store = this.#store;
     const {
       definition,
@@ -286,8 +285,9 @@ export class Revoker {
       for (const [before, username] of batch) {
         const [error, attempts] = [errors[username]?.slice(0, 1_000), before.attempts + 1];
         const nextAttemptAt = services.clock.now() + Math.min(maxBackoffMs, 1_000 * 2 ** attempts);
-        if (error === undefined) records.remove(revocations, username);
-        else records.put(revocations, username, { ...before, attempts, nextAttemptAt, error });
+        const outcome = error === undefined ? { isDropped: true } : { attempts, nextAttemptAt };
+        if (error === undefined && !store.tracksAccess) records.remove(revocations, username);
+        else records.put(revocations, username, { ...before, ...outcome, error });
       }
     });
     for (const [holder, leaseId] of batch.filter(([, name]) => errors[name] === undefined)) {
@@ -309,6 +309,6 @@ export class Revoker {
   }
 }
 
-function leaseOf([{ principals, person }, username]: Pending): Lease {
+function leaseOf([{ principals, person }, username]: Revocation): Lease {
   return { username, principals, person, state: "revoking" };
 }

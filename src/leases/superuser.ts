@@ -10,10 +10,14 @@ import {
   type Login,
   type SecretMembers,
 } from "../rotation/functions/login.ts";
-import { misconfigured, RotationError } from "../rotation/functions/rotation-function.ts";
+import {
+  isLoginRejection,
+  misconfigured,
+  RotationError,
+} from "../rotation/functions/rotation-function.ts";
+import { connectTo } from "../rotation/functions/target-stream.ts";
 import type { DatabaseEngine, Session } from "../rotation/strategies/database-engine.ts";
 import type { LeasedUsers } from "../rotation/strategies/leased-users.ts";
-import { logIn } from "../rotation/strategies/log-in.ts";
 import { isLeased } from "../secrets/owning-service.ts";
 import { currentLabel, pendingLabel, previousLabel } from "../secrets/secret.ts";
 import { jobCall, type ServiceJobDeps } from "../services/background-job.ts";
@@ -162,7 +166,7 @@ async function connect(deps: LeaseDeps, definition: LeaseDefinition, signal: Abo
     if (members === undefined || !isSameServer((first ??= members), members)) continue;
     const engine = deps.engineFor(requireText(members, "engine"));
     const login = loginFrom(members, engine);
-    const session = await logIn(engine, login, signal);
+    const session = await logInApart(engine, login, definition.databaseRole, signal);
     if (session instanceof RotationError) rejection ??= session;
     else if (session.leased !== undefined) {
       return { session, database: { users: session.leased, engine, login, members, signal } };
@@ -172,6 +176,52 @@ async function connect(deps: LeaseDeps, definition: LeaseDefinition, signal: Abo
     rejection ??
     misconfigured("The superuser's secret is deleted, empty, leased or not in this region.")
   );
+}
+
+/**
+ * Users belong to the server, so any database will do. The one in the superuser's secret may be the
+ * role's, which a holder can close, drop or give settings that end our session.
+ */
+async function logInApart(
+  engine: DatabaseEngine,
+  login: Login,
+  role: string,
+  signal: AbortSignal,
+): Promise<Session | RotationError> {
+  const open = (dbname: string | undefined): Promise<Session | RotationError> =>
+    engine.open({ ...login, dbname }, signal).catch(asFailure);
+  const isApart = async (opened: Session | RotationError): Promise<boolean> =>
+    !(opened instanceof RotationError) &&
+    (await opened.leased?.isControlledBy(role).catch(asFailure)) === false;
+  let named = await open(login.dbname);
+  const isWrongPassword = named instanceof RotationError && named.failure === "refused";
+  if (login.dbname !== undefined && !isWrongPassword && !(await isApart(named))) {
+    let other = await open(undefined);
+    if (await isApart(other)) [named, other] = [other, named];
+    if (!(other instanceof RotationError)) await other[Symbol.asyncDispose]();
+  }
+  const failure = named instanceof RotationError ? named : undefined;
+  if (failure === undefined || isLoginRejection(named)) return named;
+  throw failure;
+}
+
+function asFailure(error: unknown): RotationError {
+  if (error instanceof RotationError) return error;
+  throw error;
+}
+
+/** Whether anything accepts a connection where the superuser's secret says that the database is. */
+export async function isListening(deps: LeaseDeps, definition: LeaseDefinition): Promise<boolean> {
+  const members = await superuserFields(deps, definition, currentLabel);
+  // A secret that is only scheduled for deletion can be restored.
+  if (members === undefined) {
+    return resourceNamed(deps.services, definition.masterarn).secret !== undefined;
+  }
+  const login = loginFrom(members, deps.engineFor(requireText(members, "engine")));
+  const stream = await connectTo(login, new AbortController().signal).catch(asFailure);
+  if (stream instanceof RotationError) return false;
+  stream.destroy();
+  return true;
 }
 
 export async function superuserFields(

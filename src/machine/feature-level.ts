@@ -48,6 +48,8 @@ export const since = {
   people: 15,
   /** Grants on one secret, and on a folder without some of the folders inside it. */
   narrowGrants: 15,
+  /** The access under which a login was issued, and revocations that are done. */
+  leaseAccess: 15,
 } as const;
 
 type MembersView = Pick<StateView, "configuration" | "member">;

@@ -54,13 +54,23 @@ export interface LeasePort {
   /** Resolves when the leader has committed the holder's login. */
   issue(caller: Caller, request: RequestOf<"IssueLease">): Promise<void>;
   /** On the leader: tries to drop every user of a secret that is scheduled for deletion. */
-  clear(caller: Caller, secret: SecretRecord): Promise<void>;
-  /** On the leader. `isStuck`: some database has not confirmed its revocations. */
+  clear(caller: Caller, secret: SecretRecord): Promise<unknown>;
+  /** On the leader. */
   offboard(
     caller: Caller,
     who: { readonly holder: string; readonly person?: NamedPerson | undefined },
     options: { readonly dryRun: boolean },
-  ): Promise<{ readonly leases: readonly string[]; readonly isStuck: boolean }>;
+  ): Promise<readonly OffboardedLeases[]>;
+}
+
+/** The logins of one secret. */
+export interface OffboardedLeases {
+  readonly name: string;
+  readonly leases: readonly string[];
+  /** What their revocation could not end. */
+  readonly warnings: readonly string[];
+  /** The database has not confirmed it. */
+  readonly isStuck: boolean;
 }
 
 export interface ServiceLimits {

@@ -139,7 +139,7 @@ export const storedState = {
     failover:
       "They stay valid, and the new primary finds them in the database. Readers get new ones",
     failback: "The same",
-    restore: "The same, once the region is resumed. `--new-keys` revokes those in the backup",
+    restore: "The same, once the region is resumed. `--new-keys` revokes them all",
     emptyRegion: "Found in the database, once the region is the secret's primary",
     olderRelease: "0.2.0 or earlier creates none, and returns the settings as the value",
   },

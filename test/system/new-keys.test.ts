@@ -16,6 +16,8 @@ import { keyText, rowKindOf } from "../../src/storage/codecs/keys.ts";
 import { decodeValue } from "../../src/storage/codecs/row-codec.ts";
 import type { SnapshotRow } from "../../src/storage/snapshots/snapshot-rows.ts";
 import { policyText } from "../access/example-policy.ts";
+import { leaseOf, leasingPostgres } from "../support/leasing-postgres.ts";
+import { sharedPostgres } from "../support/postgres-server.ts";
 import { type Machine } from "../support/server-machine.ts";
 import { clientOf, fails, useMachines } from "./server-machines.ts";
 import { eventually } from "../support/waiting.ts";
@@ -176,6 +178,31 @@ describe("server restore --new-keys", () => {
       assert.equal(await accepts(each, session), false);
       assert.equal(await accepts(each, first.environment["HOLDFAST_TOKEN"]), false);
     }
+  });
+
+  it("drops every leased user from before, also one that is newer than the backup", async function () {
+    const { first, server } = await region();
+    using client = clientOf(first);
+    await using postgres = await leasingPostgres(await sharedPostgres(this), client, "root");
+    for (const name of ["old", "new"]) {
+      await first.output(`holdfast lease create ${name} --superuser root --role orders`);
+    }
+    await leaseOf(client, "old");
+    const { location } = await backupOf(first);
+    await leaseOf(client, "new");
+    await server.stop();
+    const restored = machine();
+    const oldKey = `--unseal-file ${first.dataDir}/unseal.key`;
+    await restored.start(`holdfast server restore ${location} ${oldKey} --new-keys`).ready();
+    restored.loadAdminEnv();
+    const exposed = () => restored.output("holdfast cluster exposed -o text");
+    assert.match(await exposed(), /^lease\told.*^lease\tnew/ms);
+    assert.equal((await postgres.users()).length, 2);
+
+    await restored.output("holdfast cluster resume --yes");
+
+    await eventually(async () => !/^lease/m.test(await exposed()));
+    assert.deepEqual(await postgres.users(), []);
   });
 
   it("leaves no region when it is interrupted, and starts over", async () => {

@@ -84,7 +84,7 @@ export const commands = [
     .argument("[lease]", "a lease ID, which is the name of the database user")
     .option("--secret <id>", "a secret's name or ARN; alone, it selects all of its logins")
     .option("--principal <who>", "the logins of user/NAME, role/NAME or PROVIDER:person/NAME")
-    .option("--forget", "for a deleted --secret whose database is gone: drop no users")
+    .option("--forget", "for a deleted --secret: give up on its users if the database is gone")
     .details(
       `A holder that may still read the secret gets a new login with its next read.
 Exits with 1 unless every secret was checked and every user is dropped.`,
@@ -100,8 +100,21 @@ function replicaWarning(name: string, primaryRegion = ""): string {
   return `${name}: its primary region is ${primaryRegion}. Run this command there.`;
 }
 
-function leasesOf(client: HoldfastClient, secretId: string): Promise<ReplyFrom<"ListLeases">> {
-  return allPages("leases", (nextToken) => client.listLeases({ secretId, nextToken }));
+/** Prints the warnings. */
+async function leasesOf(
+  client: HoldfastClient,
+  secretId: string,
+  self: Command,
+): Promise<ReplyFrom<"ListLeases">> {
+  const all = await allPages("leases", (nextToken) => client.listLeases({ secretId, nextToken }));
+  for (const warning of all.warnings) printWarning(`${secretId}: ${warning}`, self);
+  for (const { holder, leaseId } of all.leases.filter((each) => each.hasLostAccess)) {
+    printWarning(
+      `${secretId}: ${holder} could no longer read it, and its login still works. To end it: holdfast lease revoke ${leaseId}`,
+      self,
+    );
+  }
+  return all;
 }
 
 async function list(
@@ -111,11 +124,11 @@ async function list(
   self: Command,
 ): Promise<Output> {
   if (secretId !== undefined) {
-    const { json } = reply("ListLeasesResponse", await leasesOf(client, secretId));
+    const { json } = reply("ListLeasesResponse", await leasesOf(client, secretId, self));
     return { json: { Leases: [], ...json }, columns: ["Leases", ...leaseFields] };
   }
   const { results, gaps } = await forEachLeased(client, undefined, async (Secret) => {
-    const { leases, problem } = await leasesOf(client, Secret);
+    const { leases, problem } = await leasesOf(client, Secret, self);
     if (problem !== undefined) printWarning(`${Secret}: ${problem}`, self);
     return leases.map((lease) => ({ Secret, ...reply("DatabaseLease", lease).json }));
   });
@@ -152,7 +165,8 @@ async function revoke(
   const { secret, principal: who, forget } = options;
   const revokeIn = async (secretId: string) => {
     const request = { secretId, leaseId, who, forget };
-    const { revoked = 0, pending = 0, problem } = await client.revokeLeases(request);
+    const { revoked = 0, pending = 0, problem, warnings } = await client.revokeLeases(request);
+    for (const warning of warnings) printWarning(`${secretId}: ${warning}`, self);
     return { Secret: secretId, Revoked: revoked, Pending: pending, Problem: problem };
   };
   const { results, gaps } =
@@ -164,7 +178,7 @@ async function revoke(
   const Complete = !isPending && gaps.length === 0;
   if (isPending) {
     printWarning('Some logins may still work. Run "holdfast lease list" to follow them.', self);
-  } else if (Complete && results.every(({ Revoked }) => Revoked === 0)) {
+  } else if (Complete && forget !== true && results.every(({ Revoked }) => Revoked === 0)) {
     printWarning('No login matched. Run "holdfast lease list" to see the holders.', self);
   }
   return {

@@ -246,7 +246,8 @@ const leader = {
   },
   leases: {
     title: "Leases",
-    finds: "A leased secret whose logins cannot be created or revoked",
+    finds:
+      "A leased secret whose logins cannot be created or revoked, differ from its role, or outlast their holder's access",
     needs: "ListLeases",
     alert: {
       name: "HoldfastLeasesFailing",

@@ -28,6 +28,8 @@ interface Findings {
   readonly names: Set<string>;
   readonly revoked: Map<string, Row>;
   readonly remaining: Map<string, Row>;
+  /** In a dry run: the leased secrets of which they hold a login. */
+  readonly logins: Map<string, Row>;
   isKnown: boolean;
   isRecorded: boolean;
   unmatched?: string | undefined;
@@ -44,6 +46,7 @@ export async function offboard(
     names,
     revoked: new Map(),
     remaining: new Map(),
+    logins: new Map(),
     isKnown: false,
     isRecorded: false,
   };
@@ -56,7 +59,7 @@ export async function offboard(
     for (const alias of await formerAliases(inquiry, who, own)) names.add(alias);
   }
   if (!found.isKnown && activities.length === 0) inquiry.problems.add(unknown(who, found, options));
-  const secrets = [];
+  const secrets = [...found.logins.values()];
   for (const exposure of await exposures(inquiry, activities)) {
     secrets.push(exposureRow(exposure, await rotation(inquiry, exposure, options)));
   }
@@ -121,9 +124,19 @@ function noteFindings(found: Findings, Region: string, response: Response<"Offbo
     if (!found.revoked.has(key)) found.revoked.set(key, { Kind, Name, Region });
   }
   for (const each of response.remaining) noteRemaining(found, Region, each);
+  for (const each of response.leasedSecrets) noteLogin(found, Region, each);
   found.isKnown ||= response.isKnown === true;
   found.isRecorded ||= response.isRecorded === true;
   found.unmatched ??= response.unmatched;
+}
+
+function noteLogin(
+  { logins }: Findings,
+  Region: string,
+  { name = "", command = "" }: Holding,
+): void {
+  const Knows = "a leased login that still works";
+  logins.set(name, { Name: name, Region, Knows, How: "read", When: "", Rotation: command });
 }
 
 function noteRemaining(

@@ -92,7 +92,7 @@ const actionsOfNodes: ReadonlySet<string> = new Set(
  * `credentials_expired` or `unrecognized_client` if the credential expired or was revoked since
  * authentication.
  */
-function authorization(deps: AuthorizationDeps): Authorize {
+export function authorization(deps: AuthorizationDeps): Authorize {
   const { known, uses, region, clock } = deps;
   return (requester, action, resource) => {
     const { principal } = requester;

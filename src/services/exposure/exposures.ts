@@ -17,6 +17,7 @@ import { signOnClients } from "../access/sign-on-clients.ts";
 import { requireKeyring, type ServiceDeps } from "../deps.ts";
 import { keySearch } from "../keys/find-key.ts";
 import { decryptingMaterial } from "../keys/key-material-of.ts";
+import { hashOfSecret } from "../leases/lease-names.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { WorkSlices } from "../search/work-slices.ts";
@@ -105,11 +106,24 @@ export async function exposedSecrets(
   for (const { name } of names) {
     if (slices.isOver()) await slices.rest();
     const secret = deps.group.view.secret(name, "once");
-    if (secret && !isLeased(secret) && hasOldValue(deps, at, secret)) {
+    if (secret === undefined) continue;
+    if (exposedLoginsAt(deps.group.view, secret)) exposures.push({ kind: "lease", name });
+    else if (!isLeased(secret) && hasOldValue(deps, at, secret)) {
       exposures.push({ kind: "secret", name });
     }
   }
   return exposures;
+}
+
+/** When the keys were replaced, as long as a leased secret may have users from before. */
+export function exposedLoginsAt(
+  view: Pick<StateView, "record">,
+  secret: SecretRecord,
+): number | undefined {
+  const at = isLeased(secret) ? keyReplacement(view)?.at : undefined;
+  if (at === undefined || secret.createdAt > at) return undefined;
+  const status = readRecord(view, recordTables.leaseStatus, hashOfSecret(secret.arn));
+  return status?.clearedForKeys === at ? undefined : at;
 }
 
 /** Whether the current version is old, has the value of one, or kept a part of the last two. */

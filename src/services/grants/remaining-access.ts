@@ -1,11 +1,13 @@
 // What is left after access to a folder is taken away: each way in which the holder still reaches
 // it, with the command that closes that way. A message names only what the caller may see.
-import { overlaps, prefixText, secretOf } from "../../access/grant-scope.ts";
+import { includesSecret, overlaps, prefixText, secretOf } from "../../access/grant-scope.ts";
 import type { Principal } from "../../access/principal.ts";
 import { prefixesOf } from "../../access/statement-prefixes.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { Grant } from "../../generated/record-types.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
 import { accessRequirements } from "../access/requirements.ts";
+import { contentsOf } from "../all-records.ts";
 import { byAddress, holderIdsOf, holdersNamed } from "../authorization/grant-holders.ts";
 import { personNamed } from "../authorization/persons.ts";
 import { mayDescribe } from "../listing/visible-secrets.ts";
@@ -145,10 +147,27 @@ class Search {
     }
     const rules = await remainingRules(this.#call, { holder: this.#holder, callers: all, prefix });
     for (const each of rules) this.messages.add(each);
+    await this.#logins();
     for (const each of await givenBy(this.#call, holder, prefix, grants)) {
       this.messages.add(
         `${this.#holder} gave ${each.name}, which stays. To end it: ${each.command}`,
       );
+    }
+  }
+
+  /** The leader revokes leased logins by itself. These are the secrets where that is not enough. */
+  async #logins(): Promise<void> {
+    const statuses = contentsOf(this.#call.deps.group.view, recordTables.leaseStatus);
+    for await (const [{ name, problem, replicas = 0 }] of statuses) {
+      if (!includesSecret(this.#revoked.prefix, name)) continue;
+      const login = `A leased login from ${this.#shown(name)}`;
+      if (problem !== undefined) {
+        this.messages.add(
+          `${login} may work until its database responds. See "holdfast lease list".`,
+        );
+      } else if (replicas > 0) {
+        this.messages.add(`${login} ends, but not its open sessions on the database's replicas.`);
+      }
     }
   }
 

@@ -2,6 +2,7 @@
 // cut off from the source of its identities may do it too.
 import { prefixText } from "../../access/grant-scope.ts";
 import { foldedAddress, personId } from "../../access/principal.ts";
+import { shellWord } from "../../base/env-file.ts";
 import type { AccessRequest } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { changeAccess } from "../access/change-access.ts";
@@ -29,6 +30,7 @@ import { revokeJoinToken, tokensCreatedBy } from "../cluster/join-tokens.ts";
 import { needPrincipal } from "../entity-names.ts";
 import { isDeniedSecret } from "../grants/folders.ts";
 import { allTables, closeRequest, stateOf, stepOf } from "../grants/request-records.ts";
+import { nameVisibleTo } from "../listing/visible-secrets.ts";
 import type { AuthorizedCall, Handler } from "../operation-call.ts";
 import { decidesHere, resetIdentityCursor } from "../regions/identity-home.ts";
 import { leftBehind } from "./left-behind.ts";
@@ -66,11 +68,13 @@ export const offboard: Handler<"Offboard"> = async (call, request) => {
   const revoked = dryRun ? plan(new PlannedRecords(group.view)) : await changeRecords(call, plan);
   const tokens = await tokensCreatedBy(call.deps, (creator) => isBehind(who, creator));
   for (const tokenId of dryRun ? [] : tokens) await revokeJoinToken(call, { tokenId });
-  const { leases, isStuck } = await revokeLeases(leaver, { dryRun });
+  const { leases, outlasting, ...ofLeases } = await revokeLeases(leaver, { dryRun });
+  const { remaining, isPartial } = await leftBehind(call, who);
   return {
     revoked: [...revoked, ...named("join token", tokens), ...named("lease", leases)],
-    hasStuckLeases: isStuck,
-    ...(await leftBehind(call, who)),
+    ...ofLeases,
+    remaining: [...remaining, ...outlasting],
+    isPartial,
     isPending: !dryRun && revokeShared(new PlannedRecords(group.view), leaver).length > 0,
     ...(await identitiesOf(leaver)),
     regions: await allRegions(call),
@@ -139,8 +143,24 @@ async function identitiesOf({ call, holder, person, requests }: Leaver) {
 }
 
 async function revokeLeases(leaver: Leaver, options: { readonly dryRun: boolean }) {
-  const { deps, caller } = leaver.call;
-  return deps.leases?.().offboard(caller, leaver, options) ?? { leases: [], isStuck: false };
+  const { call, holder } = leaver;
+  const all = (await call.deps.leases?.().offboard(call.caller, leaver, options)) ?? [];
+  const isVisible = nameVisibleTo(call);
+  const held = all.filter(({ leases }) => options.dryRun && leases.length > 0);
+  const command = `holdfast lease revoke --principal ${shellWord(holder)}`;
+  const hidden = "a leased secret that you may not see";
+  return {
+    leases: all.flatMap(({ leases }) => leases),
+    hasStuckLeases: all.some(({ isStuck }) => isStuck),
+    leasedSecrets: held.map(({ name }) => ({ name: isVisible(name) ? name : hidden, command })),
+    outlasting: all.flatMap(({ name, warnings }) =>
+      warnings.map((warning) =>
+        isVisible(name)
+          ? { kind: "in a database", name: `${name}: ${warning}`, command: "" }
+          : { kind: "in a database", name: `Sessions or objects, from ${hidden}`, command: "" },
+      ),
+    ),
+  };
 }
 
 function requireOther({ caller }: AuthorizedCall, who: Who): void {

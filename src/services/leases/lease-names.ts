@@ -10,7 +10,7 @@ import {
   type Principal,
 } from "../../access/principal.ts";
 import { maxCachedCallers, memoized } from "../../base/lru-cache.ts";
-import type { LeaseVersion } from "../../contract/leases.ts";
+import { leasedName, type LeaseVersion } from "../../contract/leases.ts";
 import { digestOf } from "../../crypto/digest.ts";
 import type { Lease, LeasePerson } from "../../generated/record-types.ts";
 
@@ -55,12 +55,15 @@ const holderPart = memoized((key) => {
   return `${hashes.join("")}.${digestOf(key).slice(0, 32)}`;
 }, maxCachedCallers);
 
-/** The prefix of the names, and of the records' IDs, of one period. */
+/** The prefix of the names, and of the records' IDs, that have one expiry. */
 export function periodPrefix({ hash, expiresAt }: Omit<LeaseVersion, "counter">): string {
   return `hf_${hash}${base36(expiresAt / 1_000, 7)}`;
 }
 
-export function leaseRecordId(version: LeaseVersion, { principals, person }: Holder): string {
+export function leaseRecordId(
+  version: Omit<LeaseVersion, "counter">,
+  { principals, person }: Holder,
+): string {
   const [own, starter] = principals.map(({ id, uniqueId }) => uniqueId || id);
   const behind = person ? personKey(person) : (starter ?? "");
   return periodPrefix(version) + holderPart(`${own ?? ""}\n${behind}`);
@@ -72,7 +75,7 @@ export function stemOf(nameOrId: string): string {
 }
 
 export function isLeasedName(username: string): boolean {
-  return /^hf_[a-z\d]{29}$/.test(username);
+  return leasedName.exec(username)?.[0] === username;
 }
 
 export function expiryIn(username: string): number {

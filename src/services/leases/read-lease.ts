@@ -3,6 +3,8 @@ import { textOf } from "../../base/bytes.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { parseLeaseVersion } from "../../contract/leases.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
+import type { Lease } from "../../generated/record-types.ts";
+import { supports } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { isLeased } from "../../secrets/owning-service.ts";
 import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
@@ -11,7 +13,14 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { openingMaterial } from "../keys/key-of-secret.ts";
 import type { OperationCall } from "../operation-call.ts";
-import { hashOfSecret, holderOf, leaseRecordId } from "./lease-names.ts";
+import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
+import { accessEnd, grantsToRead } from "./lease-access.ts";
+import { hashOfSecret, holderOf, leaseRecordId, type Holder } from "./lease-names.ts";
+
+export interface WantedLogin extends Holder, Pick<Lease, "reader" | "isGranted"> {
+  /** When the holder's access expires, if that is before the period's logins do. */
+  readonly endsAt?: number | undefined;
+}
 
 /** The caller's login for the chosen version's period. Only the first read involves the leader. */
 export async function readLease(
@@ -25,14 +34,19 @@ export async function readLease(
   // A disabled key stops reads, as for any secret.
   openingMaterial(call, version.keyRef);
   const holder = holderOf(caller.principal);
-  const id = leaseRecordId(period, holder);
+  const isTracked = (): boolean => supports(deps.group.view, "leaseAccess");
+  const end = accessEnd(deps, caller, secret, period.expiresAt);
+  // No expiry ever moves, so a holder whose access is extended gets another login.
+  const expiresAt = end !== undefined && isTracked() ? end : period.expiresAt;
+  const id = leaseRecordId({ hash: period.hash, expiresAt }, holder);
   const stored = (): Uint8Array | undefined => {
     const lease = readRecord(deps.group.view, recordTables.lease, id);
     return lease?.state === "active" ? lease.sealedLogin : undefined;
   };
   let sealed = stored();
   if (sealed === undefined) {
-    await deps.leases?.().issue(caller, { name, versionId, holder: JSON.stringify(holder) });
+    const wanted: WantedLogin = { ...holder, ...(isTracked() && accessOf(call, secret, end)) };
+    await deps.leases?.().issue(caller, { name, versionId, holder: JSON.stringify(wanted) });
     await deps.group.readBarrier(caller);
     sealed = stored();
   }
@@ -42,6 +56,11 @@ export async function readLease(
   const versionStages = labels.length === 0 ? undefined : labels;
   const secretString = textOf(login.reveal());
   return { arn, name, versionId, versionStages, createdDate: version.createdAt, secretString };
+}
+
+function accessOf({ deps, caller }: OperationCall, secret: SecretRecord, endsAt?: number) {
+  const reader = textOf(encodePrincipal(storedPrincipal(caller.principal), caller));
+  return { reader, isGranted: grantsToRead(deps, caller.principal, secret).length > 0, endsAt };
 }
 
 function choosePeriod({ deps }: OperationCall, secret: SecretRecord, choice: VersionChoice) {

@@ -21,6 +21,8 @@ export interface LeaseDefinition {
   readonly maxHolders: number;
   /** The encoded principal that the superuser's secret is read as. */
   readonly creator: string;
+  /** Users that were revoked before their expiry, so that a replica knows them after a failover. */
+  readonly revoked?: readonly string[] | undefined;
 }
 
 /** Throws `secret_not_leased`. */

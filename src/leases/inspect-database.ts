@@ -1,0 +1,77 @@
+// What a database does differently from what a leased secret promises. The check reports it when
+// the secret is defined, and the sweep whenever it appears later.
+import { quoted } from "../rotation/functions/login.ts";
+import type { LeasedUsers, Survey } from "../rotation/strategies/leased-users.ts";
+import { inBatches, type LeaseStore } from "./lease-store.ts";
+import { problemOf, type SuperuserSession } from "./superuser.ts";
+
+export interface Inspection {
+  readonly replicas: number;
+  /** Each names its remedy. */
+  readonly warnings: readonly string[];
+}
+
+const maxWarnings = 20;
+
+/** Also passes a change of the role on to the existing logins. Throws `RotationError`. */
+export async function inspectDatabase(
+  { definition, prefix }: LeaseStore,
+  session: SuperuserSession,
+): Promise<Inspection> {
+  const { databaseRole: role } = definition;
+  const unsafe = await session
+    .use(definition, ({ users }) => users.checkRole(role))
+    .then(() => undefined, problemOf);
+  const [names, foreign, survey] = await session.use(
+    definition,
+    async ({ users }) =>
+      [
+        await users.list(prefix),
+        await foreignLogins(users, prefix),
+        await users.survey(prefix),
+      ] as const,
+  );
+  const warnings = new Set([unsafe ?? [], foreign ?? []].flat());
+  // Aligning would copy the privileges that make a role unsafe.
+  for await (const batch of inBatches(unsafe === undefined ? names : [])) {
+    const found = await session.use(definition, ({ users }) => users.align(role, batch));
+    for (const each of found) warnings.add(each);
+  }
+  return {
+    replicas: survey.replicas,
+    warnings: bounded([...warnings, ...survey.definers.map(({ remedy }) => remedy)]),
+  };
+}
+
+export async function foreignLogins(
+  users: LeasedUsers,
+  prefix: string,
+): Promise<string | undefined> {
+  const [first, ...others] = await users.foreign(prefix);
+  if (first === undefined) return undefined;
+  const more = others.length === 0 ? "" : ` and ${others.length} more`;
+  return `This superuser could not revoke the existing login ${quoted(first)}${more}. Make it a member of the user that created them, or revoke them as that user first.`;
+}
+
+/** What is left of the logins `revoked`, although the database has confirmed their revocation. */
+export function leftAfterRevocation(
+  { replicas, definers }: Survey,
+  revoked: readonly string[],
+): readonly string[] {
+  const kept = definers.filter(({ username }) => revoked.includes(username));
+  return bounded([...replicaWarning(replicas), ...kept.map(({ remedy }) => remedy)]);
+}
+
+export function replicaWarning(replicas: number): readonly string[] {
+  if (replicas === 0) return [];
+  return [
+    `The database has ${replicas === 1 ? "a replica" : `${replicas} replicas`}, where a revoked login's open sessions go on. End them there: their user's name is the lease ID.`,
+  ];
+}
+
+function bounded(warnings: readonly string[]): readonly string[] {
+  const more = warnings.length - maxWarnings;
+  return more > 0
+    ? [...warnings.slice(0, maxWarnings), `There are ${more} more warnings.`]
+    : warnings;
+}
