@@ -158,7 +158,7 @@ async function tryLogin(
     await users.create(role, [user]).catch(explainPolicy);
     const lacking = await users.align(role, [username]);
     await useAndRevoke(database, definition, user);
-    const { replicas } = await users.survey(username);
+    const { replicas } = await users.survey(role, username);
     return [...warnings, ...lacking, ...replicaWarning(replicas)];
   } catch (error) {
     await users.drop(role, [username]).catch(problemOf);

@@ -28,7 +28,7 @@ export async function inspectDatabase(
       [
         await users.list(prefix),
         await foreignLogins(users, prefix),
-        await users.survey(prefix),
+        await users.survey(role, prefix),
       ] as const,
   );
   const warnings = new Set([unsafe ?? [], foreign ?? []].flat());
@@ -55,11 +55,15 @@ export async function foreignLogins(
 
 /** What is left of the logins `revoked`, although the database has confirmed their revocation. */
 export function leftAfterRevocation(
-  { replicas, definers }: Survey,
+  { replicas, definers, events }: Survey,
   revoked: readonly string[],
 ): readonly string[] {
   const kept = definers.filter(({ username }) => revoked.includes(username));
-  return bounded([...replicaWarning(replicas), ...kept.map(({ remedy }) => remedy)]);
+  const scheduled = events.map(
+    (name) =>
+      `The event ${quoted(name)} goes on running as the role. If the holder made it, drop it.`,
+  );
+  return bounded([...replicaWarning(replicas), ...scheduled, ...kept.map(({ remedy }) => remedy)]);
 }
 
 export function replicaWarning(replicas: number): readonly string[] {

@@ -11,7 +11,7 @@ import type { LeasedUser } from "../rotation/strategies/leased-users.ts";
 import { isReplica } from "../secrets/placement.ts";
 import type { PlannedRecords } from "../services/change-records.ts";
 import { requireKeyring } from "../services/deps.ts";
-import { base36, expiryIn, leaseRecordId, stemOf } from "../services/leases/lease-names.ts";
+import { expiryIn, leaseRecordId, newNonce, stemOf } from "../services/leases/lease-names.ts";
 import { leaseUnavailable, type WantedLogin } from "../services/leases/read-lease.ts";
 import type { LeaseDefinition } from "../services/secrets/lease-definition.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
@@ -26,6 +26,15 @@ const maxSkewMs = 300_000;
 export function requireSameTime(ours: number, theirs: number): void {
   if (Math.abs(ours - theirs) <= maxSkewMs) return;
   throw misconfigured("The clocks of the leader and the database differ by over five minutes.");
+}
+
+/** A revoked name stays taken until its expiry. */
+function unusedName(records: PlannedRecords, generate: () => string): string {
+  for (let attempt = 0; attempt < 100; attempt += 1) {
+    const name = generate();
+    if ((records.get(revocations, name) ?? records.get(leases, name)) === undefined) return name;
+  }
+  throw leaseUnavailable("this holder's logins were revoked too often in this period");
 }
 
 interface Wanted {
@@ -172,9 +181,7 @@ export class Issuer {
     { database }: LeaseDefinition,
   ): Lease {
     const { entropy, keys } = this.#store.deps.services;
-    let username: string;
-    do username = stemOf(id) + base36(entropy.below(36 ** 3), 3);
-    while (records.get(revocations, username) ?? records.get(leases, username));
+    const username = unusedName(records, () => stemOf(id) + newNonce(entropy, holder));
     const value = {
       engine: members["engine"],
       host: login.host,

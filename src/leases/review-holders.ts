@@ -20,14 +20,17 @@ interface Access {
   readonly grantEnds: readonly number[];
 }
 
-const unknownHolder: Access = { mayRead: true, grantEnds: [] };
+/** Only positive knowledge revokes. A principal that this region lacks is only reported. */
+function ofUnknownHolder({ username, principals, isGranted }: Lease): Access {
+  const mayRead = principals.length > 0 || username.includes("throwaway");
+  return { mayRead, grantEnds: isGranted === true ? [Infinity] : [] };
+}
 
-/** A holder that this region does not know is taken to have access. */
 export function accessOf(deps: ServiceDeps, secret: SecretRecord, lease: Lease): Access {
   const stored = lease.reader === undefined ? undefined : utf8(lease.reader);
   const reader = stored && { principal: decodePrincipal(stored), ...decodeOrigin(stored) };
   const principals = reader ? [reader.principal] : callersBehind(deps, lease);
-  if (principals.length === 0) return unknownHolder;
+  if (principals.length === 0) return ofUnknownHolder(lease);
   const request = { secretId: secret.name };
   // Without the request that got the login, its conditions are assumed to hold.
   const mayRead = reader

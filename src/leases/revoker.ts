@@ -96,13 +96,15 @@ export class Revoker {
   }
 
   /** Warnings for a caller whose revocation of these users the database has confirmed. */
-  leftAfter(revoked: readonly string[]): Promise<readonly string[]> {
+  async leftAfter(revoked: readonly string[]): Promise<readonly string[]> {
     const { definition, prefix } = this.#store;
-    return this.#session
-      .use(definition, async ({ users }) =>
-        leftAfterRevocation(await users.survey(prefix), revoked),
-      )
-      .catch((error: unknown) => [`The database may have replicas: ${problemOf(error)}`]);
+    const survey = await this.#session
+      .use(definition, ({ users }) => users.survey(definition.databaseRole, prefix))
+      .catch(problemOf);
+    if (typeof survey === "string") return [`The database may have replicas: ${survey}`];
+    // So that the health check names them too.
+    if (survey.definers.length > 0) this.#sweepAtMs = 0;
+    return leftAfterRevocation(survey, revoked);
   }
 
   noteLogin(expiresAt: number): void {

@@ -2,7 +2,7 @@
 // gone, were created by another region, or have come back with an older copy of the database.
 import { RotationError } from "../rotation/functions/rotation-function.ts";
 import { exposedLoginsAt } from "../services/exposure/exposures.ts";
-import { expiryIn, isLeasedName } from "../services/leases/lease-names.ts";
+import { expiryIn, isLeasedName, wasGranted } from "../services/leases/lease-names.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { holderLookup } from "./holders.ts";
 import { inBatches, revocationOf, type LeaseStore } from "./lease-store.ts";
@@ -68,7 +68,7 @@ async function reopenRevocations(
 /** If they cannot be found, dropping them again is harmless. */
 async function lockedDefiners(store: LeaseStore, session: SuperuserSession) {
   const survey = await session
-    .use(store.definition, ({ users }) => users.survey(store.prefix))
+    .use(store.definition, ({ users }) => users.survey(store.definition.databaseRole, store.prefix))
     .catch((error: unknown) => {
       if (!(error instanceof RotationError)) throw error;
     });
@@ -93,7 +93,7 @@ async function adopt(store: LeaseStore, unknown: Set<string>): Promise<void> {
     await store.change((records) => {
       for (const username of batch) {
         const state = expiryIn(username) <= exposedUntil ? "exposed" : "active";
-        const lease = { username, ...holderIn(username), state };
+        const lease = { username, ...holderIn(username), state, isGranted: wasGranted(username) };
         if (revoked.has(username)) records.put(revocations, username, revocationOf(lease));
         else records.put(leases, username, lease);
       }

@@ -167,6 +167,16 @@ describe("the logins of a holder whose access ends", () => {
     await dropped(login);
   });
 
+  it("cannot be changed by a manager, who does not learn the superuser's name", async () => {
+    await node.says(0, "access grant user/dana manage app/");
+
+    const denial = await dana.says(1, "lease update app/db");
+    const [explain = ""] = /access explain [\w/-]+/.exec(denial) ?? [];
+
+    assert.match(denial, /GetSecretValue on <superuser>/);
+    assert.doesNotMatch(denial + (await dana.says(0, explain)), /root/);
+  });
+
   it("are listed by a dry run of offboarding, with the command that revokes them", async () => {
     await node.says(0, "access grant user/dana read app/");
     const login = await dana.login();

@@ -128,7 +128,7 @@ export class LeasedRegion {
       const users = session.leased ?? assert.fail();
       const leased: typeof users = {
         foreign: (prefix) => users.foreign(prefix),
-        survey: (prefix) => users.survey(prefix),
+        survey: (...args) => users.survey(...args),
         isControlledBy: (role) => users.isControlledBy(role),
         align: (...args) => users.align(...args),
         ownObject: (role) => users.ownObject(role),

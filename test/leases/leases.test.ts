@@ -276,6 +276,18 @@ describe("a leased secret", () => {
     await region.assertLogins();
   });
 
+  it("reports, and keeps, the user of a principal that it has never heard of", async () => {
+    const { username } = await region.read(web);
+    const stranger = `${username.slice(0, 17)}unknown00000zzz`;
+    await query(server, `CREATE USER ${stranger}`);
+
+    await region.pass(300_000);
+
+    const { leases = [] } = await list();
+    const found = leases.find(({ leaseId }) => leaseId === stranger);
+    assert.deepEqual([found?.state, found?.hasLostAccess], ["active", true]);
+  });
+
   /** Runs `work` once for each step, with a leader that stops there for good. */
   async function atEveryStep(work: () => Promise<unknown>, check: () => Promise<void>) {
     for (let step = 0; ; step += 1) {

@@ -49,6 +49,14 @@ describe("a revocation", () => {
     for (const name of ["dana", "eli"]) await first.says(0, `access grant user/${name} read app/`);
     const [revoked, granted] = [await dana.login(), await eli.login()];
     await first.says(0, "lease revoke --principal user/dana");
+    // Break-glass applies only in its region.
+    const fay = await first.holder("fay");
+    await first.says(
+      0,
+      "access approval set app/ --level read --approvers user/eli --break-glass user/fay",
+    );
+    await fay.says(0, "access request read app/ --for 1h --reason outage --break-glass");
+    await fay.login();
     for (const secretId of ["root", "app/db"]) {
       await first.client.replicateSecretToRegions({ secretId, addReplicaRegions: [{ region }] });
       await until(`${secretId} is replicated`, async () => {

@@ -14,7 +14,7 @@ export function memoryEngine(clock: Clock, passwords: Map<string, string>): Data
       list: async (prefix) => [...passwords.keys()].filter((name) => name.startsWith(prefix)),
       checkRole: async () => [],
       foreign: async () => [],
-      survey: async () => ({ replicas: 0, definers: [] }),
+      survey: async () => ({ replicas: 0, definers: [], events: [] }),
       isControlledBy: async () => false,
       align: async () => [],
       ownObject: succeed,

@@ -119,7 +119,7 @@ export async function checkLeasedRole(
   }
   if (!canDefine(grants)) return [];
   return [
-    'A view, routine, trigger or event needs the login that defined it, so that account stays, locked, when its lease ends. Later logins can replace such an object, but not ALTER a view. "holdfast doctor" names each.',
+    'A view, routine, trigger or event needs the login that defined it, so that account stays, locked, when its lease ends. Later logins can use and replace such an object, but not ALTER a view, read the body of a routine or load a dump that names a DEFINER. "holdfast doctor" names each.',
   ];
 }
 
@@ -229,10 +229,12 @@ export async function definersAmong(
   const locked = await client.run(
     `SELECT User FROM mysql.${isLocked} AND INSTR(User, ${client.text(prefix)}) = 1`,
   );
-  const definer = client.isMariadb ? "DEFINER = CURRENT_ROLE" : "the role as its DEFINER";
+  const definer = client.isMariadb
+    ? "create it again with DEFINER = CURRENT_ROLE"
+    : "have an administrator create it again with the role as its DEFINER";
   return [...found].map(([username, objects]) => ({
     username,
     isLocked: locked.map(String).includes(username),
-    remedy: `${username} is the DEFINER of ${objects.join(", ")}. These go on running with the role's privileges, and keep the account after its lease. Drop each, or create it again with ${definer}.`,
+    remedy: `${username} is the DEFINER of ${objects.join(", ")}. These go on running with the role's privileges, and keep the account after its lease. Drop each, or ${definer}.`,
   }));
 }

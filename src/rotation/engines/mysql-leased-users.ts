@@ -1,5 +1,6 @@
 // Creates and drops the users of leases in MySQL and MariaDB. Each has one account, for any host.
 import { RotationError } from "../functions/rotation-function.ts";
+import { displayText } from "../functions/target-failure.ts";
 import type { LeasedUser, LeasedUsers, Survey } from "../strategies/leased-users.ts";
 import { quotedAccount } from "./mysql-accounts.ts";
 import type { MysqlClient } from "./mysql-client.ts";
@@ -34,14 +35,21 @@ export class MysqlLeasedUsers implements LeasedUsers {
     return [];
   }
 
-  async survey(prefix: string): Promise<Survey> {
+  async survey(role: string, prefix: string): Promise<Survey> {
     const [senders, otherNodes = 0] = await this.#select(
       "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%' " +
         "/*M! UNION ALL SELECT GREATEST(VARIABLE_VALUE - 1, 0) FROM information_schema.GLOBAL_STATUS " +
         "WHERE VARIABLE_NAME = 'WSREP_CLUSTER_SIZE' */",
     );
     const definers = await definersAmong(this.#client, prefix);
-    return { replicas: Number(senders) + Number(otherNodes), definers };
+    const { text } = this.#client;
+    const names = await this.#select(
+      "SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) FROM information_schema.EVENTS " +
+        `WHERE DEFINER IN (${[role, `${role}@`, `${role}@%`].map(text).join(", ")}) ` +
+        "ORDER BY LAST_ALTERED DESC LIMIT 5",
+    );
+    const events = names.map((name) => displayText(name, []));
+    return { replicas: Number(senders) + Number(otherNodes), definers, events };
   }
 
   /** A session does not depend on its default database. */

@@ -22,6 +22,9 @@ function dangersOf(role: string): string {
       WHEN rolcanlogin AND ${mayBecome} THEN 'set the password of a lasting login'
       WHEN EXISTS (SELECT FROM pg_auth_members WHERE member = pg_roles.oid AND admin_option)
         THEN 'grant roles to other users'
+      WHEN rolname = 'pg_maintain'
+        OR has_table_privilege(oid, 'pg_authid', 'UPDATE, DELETE, TRUNCATE') AND NOT rolsuper
+        THEN 'lock the server''s list of users'
       WHEN rolname = 'pg_signal_backend' AND current_setting('is_superuser') = 'off'
         THEN 'end the superuser''s sessions'
       END AS danger FROM pg_roles WHERE pg_has_role(${role}, oid, 'MEMBER')) above

@@ -54,7 +54,7 @@ export class PostgresLeasedUsers implements LeasedUsers {
     const senders = await this.#select(
       "SELECT pid FROM pg_stat_replication JOIN pg_stat_activity USING (pid) WHERE datid IS NULL",
     );
-    return { replicas: senders.length, definers: [] };
+    return { replicas: senders.length, definers: [], events: [] };
   }
 
   isControlledBy(role: string): Promise<boolean> {

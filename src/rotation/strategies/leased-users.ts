@@ -12,6 +12,8 @@ export interface Survey {
   readonly replicas: number;
   /** The users whose objects would stop working without them. `drop` locks and keeps them. */
   readonly definers: readonly Definer[];
+  /** The names of the scheduled events that run as the role. A holder may have made one. */
+  readonly events: readonly string[];
 }
 
 export interface Definer {
@@ -29,7 +31,7 @@ export interface LeasedUsers {
   list(prefix: string): Promise<readonly string[]>;
   /** Those of them that this superuser may not drop. */
   foreign(prefix: string): Promise<readonly string[]>;
-  survey(prefix: string): Promise<Survey>;
+  survey(role: string, prefix: string): Promise<Survey>;
   /** Whether the members of `role` can change the database of this session, or close it. */
   isControlledBy(role: string): Promise<boolean>;
   /**

@@ -2,6 +2,8 @@
 // can still revoke it. It has MySQL's limit of 32 characters, in base 36:
 //
 //   hf_ SECRET(7) EXPIRY(7) PRINCIPAL(6) PERSON(6) NONCE(3)
+//
+// The nonce also says whether the login was issued under a grant. In release 0.3.0 it was random.
 import {
   federatedPersonOf,
   foldedAddress,
@@ -9,6 +11,7 @@ import {
   recordIdOf,
   type Principal,
 } from "../../access/principal.ts";
+import type { Entropy } from "../../base/entropy.ts";
 import { maxCachedCallers, memoized } from "../../base/lru-cache.ts";
 import { leasedName, type LeaseVersion } from "../../contract/leases.ts";
 import { digestOf } from "../../crypto/digest.ts";
@@ -80,6 +83,18 @@ export function isLeasedName(username: string): boolean {
 
 export function expiryIn(username: string): number {
   return parseInt(username.slice(10, 17), 36) * 1_000;
+}
+
+/** The nonces from `w00` on are those of logins under a grant. */
+const firstGrantedNonce = 32 * 36 ** 2;
+
+export function newNonce(entropy: Entropy, { isGranted }: Pick<Lease, "isGranted">): string {
+  const [first, end] = isGranted === true ? [firstGrantedNonce, 36 ** 3] : [0, firstGrantedNonce];
+  return base36(first + entropy.below(end - first), 3);
+}
+
+export function wasGranted(username: string): boolean {
+  return parseInt(username.slice(-3), 36) >= firstGrantedNonce;
 }
 
 export function holderHashesIn(username: string): readonly [principal: string, person: string] {

@@ -20,6 +20,14 @@ function toReadSuperuser(scope: Scope, secretId: string | undefined): Iterable<R
     : required(secretRequirements, scope, "GetSecretValue", { secretId });
 }
 
+/** A denial shows a resource as its caller named it, and this caller has not. */
+function unnamed(requirement: Requirement, arn: string): Requirement {
+  if (!("action" in requirement) || requirement.resource?.named !== arn) return requirement;
+  const arnIfAbsent = arn.replace(/[^:]*$/, "superuser");
+  const resource = { ...requirement.resource, named: "<superuser>", arnIfAbsent };
+  return { ...requirement, resource };
+}
+
 export const leaseRequirements: RequirementTable<OperationOf<"Leases"> | "IssueLease"> = {
   *CreateLeasedSecret(scope, { name, superuser }) {
     const arn = unmintedArn(scope.deps.identity, name ?? "");
@@ -30,7 +38,10 @@ export const leaseRequirements: RequirementTable<OperationOf<"Leases"> | "IssueL
   *UpdateLeasedSecret(scope, request) {
     const { secret } = (yield* toChange(scope, request)) ?? {};
     if (secret === undefined || !isLeased(secret)) return;
-    yield* toReadSuperuser(scope, request.superuser ?? definitionOf(scope.deps, secret).masterarn);
+    const superuser = request.superuser ?? definitionOf(scope.deps, secret).masterarn;
+    for (const each of toReadSuperuser(scope, superuser)) {
+      yield request.superuser === undefined ? unnamed(each, superuser) : each;
+    }
   },
   ListLeases: onSecret,
   *RevokeLeases(scope, request) {

@@ -124,6 +124,7 @@ for (const release of ["Debian's", "the newest"] as const) {
     rejectsRoles({
       "is a member of a user": ["CREATE USER NAME_app", "GRANT NAME_app TO NAME"],
       "can grant another": ["CREATE ROLE NAME_read", "GRANT NAME_read TO NAME WITH ADMIN OPTION"],
+      ...(release === "the newest" && { "can lock any table": ["GRANT pg_maintain TO NAME"] }),
       "reads the server's files": ["GRANT pg_read_server_files TO NAME"],
       "ends the superuser's sessions": ["GRANT pg_signal_backend TO NAME"],
     });
@@ -317,10 +318,22 @@ for (const title of ["MySQL", "MariaDB"] as const) {
     it("is locked out although it defines an event, which the revocation names", async () => {
       const made = await attempt(["CREATE EVENT later ON SCHEDULE EVERY 1 DAY DO DO 1"]);
 
-      assert.match(await revoke(), RegExp(`DEFINER of the event "${name}.later"`));
+      const named = RegExp(`DEFINER of the event "${name}.later"`);
+      assert.match(await revoke(), named);
+      await until("it is listed", async () => named.test(await node.says(0, `lease list ${name}`)));
 
       await assertGone(made);
     });
+
+    if (title === "MariaDB") {
+      it("leaves an event of its role, which the revocation names", async () => {
+        await attempt([
+          "CREATE DEFINER = CURRENT_ROLE EVENT later ON SCHEDULE EVERY 1 DAY DO DO 1",
+        ]);
+
+        assert.match(await revoke(), RegExp(`The event "${name}.later" goes on running`));
+      });
+    }
 
     it("is not reported as gone while it may be running a routine of another user", async () => {
       const made = await hideInRoutine();

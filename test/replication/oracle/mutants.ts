@@ -40,9 +40,9 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "a sweep ignores the users of another region",
-    file: "src/leases/revoker.ts",
-    find: "const unknown = new Set(names);",
-    replace: "const unknown = new Set();",
+    file: "src/leases/sweep.ts",
+    find: "await adopt(store, others);",
+    replace: "",
     seed: 1,
     finding: /databaseUsers/,
   },

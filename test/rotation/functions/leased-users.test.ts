@@ -325,7 +325,7 @@ for (const [title, start] of [
         await connect(definer)
       )("CREATE VIEW shop.seven AS SELECT 7 AS id");
       assert.deepEqual(await leased.drop(role, [definer.username]), {});
-      const [kept] = (await leased.survey("hf_")).definers;
+      const [kept] = (await leased.survey(role, "hf_")).definers;
       assert.deepEqual([kept?.username, kept?.isLocked], [definer.username, true]);
       await assert.rejects(connect(definer));
       assert.deepEqual(await (await connect(two))("SELECT id FROM shop.seven"), ["7"]);
