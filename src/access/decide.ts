@@ -55,6 +55,8 @@ export interface AttachedPolicy {
   readonly policy: CompiledPolicy;
   /** Unique IDs of the principals that it named when it was put. If absent, names alone match. */
   readonly named?: readonly string[] | undefined;
+  /** For a grant, which has no Deny: a part of the ARN of every secret that it lets one read. */
+  readonly readsOnly?: string | undefined;
 }
 
 export type PolicySource = keyof AccessPolicies;
@@ -163,6 +165,7 @@ function findStatement(
   attached: readonly AttachedPolicy[],
 ): DecidingStatement | undefined {
   for (const policy of attached) {
+    if (isRuledOut(policy, effect, question)) continue;
     for (const compiled of policy.policy.statements) {
       const { statement } = compiled;
       if (statement.effect !== effect || !covers(compiled, question)) continue;
@@ -173,6 +176,19 @@ function findStatement(
     }
   }
   return undefined;
+}
+
+/** In a large team, loading each grant's statements from memory is much of a read's cost. */
+function isRuledOut(
+  { readsOnly }: AttachedPolicy,
+  effect: "allow" | "deny",
+  { action, resource }: StatementQuestion,
+): boolean {
+  if (readsOnly === undefined) return false;
+  return (
+    effect === "deny" ||
+    (action === "secretsmanager:getsecretvalue" && !resource.includes(readsOnly))
+  );
 }
 
 interface Grant {

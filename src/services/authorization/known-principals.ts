@@ -41,7 +41,7 @@ import {
   type PersonNames,
 } from "./persons.ts";
 import { compileGrant } from "../../access/grant-policy.ts";
-import { prefixText } from "../../access/grant-scope.ts";
+import { prefixText, secretOf, withoutExceptions } from "../../access/grant-scope.ts";
 import { readyMadePolicy } from "../../access/ready-made-policies.ts";
 
 type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
@@ -328,7 +328,7 @@ export class KnownPrincipals {
     if (policy === undefined) return undefined;
     this.#compiled.set(key, policy);
     const name = isRequested ? `request ${id}` : `grant ${level} ${prefixText(prefix)}`;
-    return { name, policy, grant };
+    return { name, policy, grant, readsOnly: secretOf(prefix) ?? withoutExceptions(prefix) };
   }
 }
 
