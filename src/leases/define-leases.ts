@@ -157,9 +157,9 @@ async function tryLogin(
   try {
     await users.create(role, [user]).catch(explainPolicy);
     const lacking = await users.align(role, [username]);
-    await useAndRevoke(database, definition, user);
+    const inUse = await useAndRevoke(database, definition, user);
     const { replicas } = await users.survey(role, username);
-    return [...warnings, ...lacking, ...replicaWarning(replicas)];
+    return [...warnings, ...lacking, ...inUse, ...replicaWarning(replicas)];
   } catch (error) {
     await users.drop(role, [username]).catch(problemOf);
     throw error;
@@ -178,10 +178,11 @@ async function useAndRevoke(
   { users, engine, login, signal }: Database,
   { databaseRole: role, database: dbname = login.dbname }: LeaseDefinition,
   { username, password }: Credential,
-): Promise<void> {
+): Promise<readonly string[]> {
   await using session = await engine.open({ ...login, username, password, dbname }, signal);
   await session.prove();
-  await session.leased?.ownObject(role);
+  const warnings = (await session.leased?.tryAsUser(role)) ?? [];
   const left = (await users.drop(role, [username]))[username];
   if (left !== undefined) throw misconfigured(`The user ${username} cannot be dropped: ${left}`);
+  return warnings;
 }

@@ -3,18 +3,16 @@
 import { foldedAddress, type Principal } from "../access/principal.ts";
 import { digestOf } from "../crypto/digest.ts";
 import type { Lease, LeasePerson, LeasePrincipal } from "../generated/record-types.ts";
+import { signOnClients } from "../services/access/sign-on-clients.ts";
 import { allOf, contentsOf } from "../services/all-records.ts";
 import { addressOf, isNamedBy } from "../services/authorization/persons.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import type { Who } from "../services/incidents/who.ts";
 import {
-  expiryIn,
   holderHashesIn,
   holderOf,
-  leaseRecordId,
   personKey,
   shortDigest,
-  stemOf,
   type Holder,
 } from "../services/leases/lease-names.ts";
 import { asItself, asSession, callersOfPerson } from "../services/prediction/callers.ts";
@@ -75,27 +73,44 @@ export async function holderLookup({
     const name = addressOf(recordsIn(view), person);
     persons.set(shortDigest(digestOf(personKey(person))), { issuer, subject, name });
   }
-  return (username) => ({
-    principals: holderHashesIn(username).flatMap((hash) => principals.get(hash) ?? []),
-    person: persons.get(holderHashesIn(username)[1]),
-  });
+  return (username) => {
+    const [own, behind] = holderHashesIn(username);
+    const found = [own, behind].flatMap((hash) => principals.get(hash) ?? []);
+    return { principals: found, person: persons.get(behind) };
+  };
 }
 
-/** The holder as it would authenticate now. Empty unless this region knows all of it. */
-export function callersBehind(deps: ServiceDeps, lease: Lease): readonly Principal[] {
+export interface Callers {
+  /** The holder as it would authenticate now. Empty if this region does not know it. */
+  readonly principals: readonly Principal[];
+  /** Someone without a record here has signed on as this role, and may have grants of their own. */
+  readonly isPartial: boolean;
+}
+
+export function callersBehind(deps: ServiceDeps, { username, principals, person }: Lease): Callers {
   const { known } = deps.access;
-  const { username, principals, person } = lease;
-  const record = known.principal(principals[0]?.id ?? "")?.record;
-  const id = leaseRecordId({ hash: username.slice(3, 10), expiresAt: expiryIn(username) }, lease);
-  if (record === undefined || stemOf(id) !== stemOf(username)) return [];
+  const id = principals[0]?.id ?? "";
+  const record = known.principal(id)?.record;
+  // If the role is unknown, the first principal is the one that began the session.
+  if (
+    record === undefined ||
+    shortDigest(digestOf(record.uniqueId)) !== holderHashesIn(username)[0]
+  ) {
+    return { principals: [], isPartial: true };
+  }
   const plain = record.kind === "role" ? asSession(deps, record) : asItself(deps, record);
-  if (person === undefined) return [plain];
+  const own = signedInAs(deps, person).filter((each) => holderOf(each).principals[0]?.id === id);
+  const isSignOnRole = signOnClients(known.records).some(({ provider }) =>
+    known.identityProvider(provider)?.identities.some(({ principal }) => principal === id),
+  );
+  const isPartial = own.length === 0 && record.kind === "role" && isSignOnRole;
+  return { principals: [plain, ...own], isPartial };
+}
+
+function signedInAs(deps: ServiceDeps, person: LeasePerson | undefined): readonly Principal[] {
+  if (person === undefined) return [];
+  const { known } = deps.access;
   const recorded = known.person({ ...person, subject: foldedAddress(person.subject) });
-  const provider = known.identityProviderOf(person.issuer);
-  if (recorded === undefined || provider === undefined) return [];
-  const callers = callersOfPerson(deps, provider, recorded);
-  return [
-    plain,
-    ...callers.filter((each) => holderOf(each).principals[0]?.id === principals[0]?.id),
-  ];
+  const provider = known.identityProviderAt(person.issuer);
+  return recorded && provider ? callersOfPerson(deps, provider, recorded) : [];
 }

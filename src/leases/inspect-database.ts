@@ -34,13 +34,30 @@ export async function inspectDatabase(
   const warnings = new Set([unsafe ?? [], foreign ?? []].flat());
   // Aligning would copy the privileges that make a role unsafe.
   for await (const batch of inBatches(unsafe === undefined ? names : [])) {
-    const found = await session.use(definition, ({ users }) => users.align(role, batch));
+    const found = await session.use(definition, ({ users }) => alignMembers(users, role, batch));
     for (const each of found) warnings.add(each);
   }
   return {
     replicas: survey.replicas,
     warnings: bounded([...warnings, ...survey.definers.map(({ remedy }) => remedy)]),
   };
+}
+
+/** An administrator may have taken the role from a user on purpose, so it is not given back. */
+async function alignMembers(
+  users: LeasedUsers,
+  role: string,
+  usernames: readonly string[],
+): Promise<readonly string[]> {
+  const others = await users.withoutRole(role, usernames);
+  const members = usernames.filter((username) => !others.includes(username));
+  return [
+    ...others.map(
+      (username) =>
+        `The login ${username} has lost the role ${quoted(role)}. To replace it: holdfast lease revoke ${username}`,
+    ),
+    ...(members.length === 0 ? [] : await users.align(role, members)),
+  ];
 }
 
 export async function foreignLogins(

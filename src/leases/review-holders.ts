@@ -1,5 +1,6 @@
 // Revokes the logins whose holders have left or have lost their grant, and finds the holders that
 // could no longer read for another reason.
+import type { Principal } from "../access/principal.ts";
 import { utf8 } from "../base/bytes.ts";
 import type { Lease } from "../generated/record-types.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
@@ -20,28 +21,31 @@ interface Access {
   readonly grantEnds: readonly number[];
 }
 
-/** Only positive knowledge revokes. A principal that this region lacks is only reported. */
-function ofUnknownHolder({ username, principals, isGranted }: Lease): Access {
-  const mayRead = principals.length > 0 || username.includes("throwaway");
-  return { mayRead, grantEnds: isGranted === true ? [Infinity] : [] };
+export function accessOf(deps: ServiceDeps, secret: SecretRecord, lease: Lease): Access {
+  if (lease.reader === undefined) return predictedAccess(deps, secret, lease);
+  const stored = utf8(lease.reader);
+  const reader = { principal: decodePrincipal(stored), ...decodeOrigin(stored) };
+  const mayRead = mayReadAt(deps, reader, secret, deps.clock.now());
+  return { mayRead, grantEnds: grantEndsOf(deps, secret, reader.principal) };
 }
 
-export function accessOf(deps: ServiceDeps, secret: SecretRecord, lease: Lease): Access {
-  const stored = lease.reader === undefined ? undefined : utf8(lease.reader);
-  const reader = stored && { principal: decodePrincipal(stored), ...decodeOrigin(stored) };
-  const principals = reader ? [reader.principal] : callersBehind(deps, lease);
-  if (principals.length === 0) return ofUnknownHolder(lease);
+function grantEndsOf(deps: ServiceDeps, secret: SecretRecord, principal: Principal): number[] {
+  return grantsToRead(deps, principal, secret).map(({ expiresAt = Infinity }) => expiresAt);
+}
+
+/** For a login that the sweep found, or that 0.3.0 issued. Conditions are assumed to hold. */
+function predictedAccess(deps: ServiceDeps, secret: SecretRecord, lease: Lease): Access {
+  const { principals, isPartial } = callersBehind(deps, lease);
   const request = { secretId: secret.name };
-  // Without the request that got the login, its conditions are assumed to hold.
-  const mayRead = reader
-    ? mayReadAt(deps, reader, secret, deps.clock.now())
-    : principals.some((each) =>
-        predict(deps, each, (call) =>
-          required(secretRequirements, call, "GetSecretValue", request),
-        ),
-      );
-  const grants = principals.flatMap((each) => grantsToRead(deps, each, secret));
-  return { mayRead, grantEnds: grants.map(({ expiresAt = Infinity }) => expiresAt) };
+  const isAllowed = principals.some((each) =>
+    predict(deps, each, (call) => required(secretRequirements, call, "GetSecretValue", request)),
+  );
+  // Neither the configuration file's administrator nor the user of a check has a record.
+  const isUnrecorded = lease.principals[0]?.uniqueId === "" || lease.username.includes("throwaway");
+  const grantEnds = principals.flatMap((each) => grantEndsOf(deps, secret, each));
+  // Only positive knowledge revokes, so a grant that this region cannot see is taken to last.
+  if (isPartial && lease.isGranted === true) grantEnds.push(Infinity);
+  return { mayRead: isAllowed || isUnrecorded, grantEnds };
 }
 
 export interface Review {

@@ -169,6 +169,9 @@ describe("the logins of a holder whose access ends", () => {
 
   it("cannot be changed by a manager, who does not learn the superuser's name", async () => {
     await node.says(0, "access grant user/dana manage app/");
+    const explaining = { Effect: "Allow", Action: "holdfast:ExplainDecision", Resource: "*" };
+    const policy = { policyName: "own", policyDocument: policyText(explaining) };
+    await node.client.putPolicy({ holder: "user/dana", ...policy });
 
     const denial = await dana.says(1, "lease update app/db");
     const [explain = ""] = /access explain [\w/-]+/.exec(denial) ?? [];

@@ -3,6 +3,8 @@ import { once } from "node:events";
 import { after, afterEach, before, beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../src/access/principal.ts";
 import { forgetLeases } from "../../src/leases/lease-store.ts";
+import { addProvider, presentToken, signOn, verified } from "../services/people/company.ts";
+import { providerKeys } from "../services/authorization/search/region.ts";
 import { assertRefused, token, type ServiceNode } from "../services/service-node.ts";
 import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
 import { connect, LeasedRegion, periodMs, query, secretId } from "./leased-region.ts";
@@ -273,6 +275,29 @@ describe("a leased secret", () => {
     await region.assertLogins(kept);
     assert.equal((await list()).leases?.[0]?.holder, "user/batch");
     await region.pass(2 * periodMs);
+    await region.assertLogins();
+  });
+
+  it("follows the grants of a person and of a workload whose users have no record", async () => {
+    const { node } = region;
+    await addProvider(node);
+    await call("CreatePrincipal", { principal: "role/pod" });
+    const claims = [{ key: "sub", value: "pod" }];
+    const provider = { provider: "provider/cluster", issuer: "https://cluster.invalid" };
+    await call("PutIdentityProvider", { ...provider, audience: "a", keys: providerKeys });
+    await call("BindIdentity", { provider: provider.provider, principal: "role/pod", claims });
+    const holders = ["company:group/devs", "role/pod"];
+    for (const holder of holders) await call("PutGrant", { holder, level: "read", prefix: "app/" });
+    const pod = (await presentToken(node, { sub: "pod" }, "cluster")) ?? assert.fail();
+    const dana = await signOn(node, verified("00u1", "dana@example.com", "devs"));
+    const logins = [await region.read(dana), await region.read(pod)];
+    await forgetLeases(node.leases.deps, node.leases.tended[0]?.store.hash ?? "");
+    await region.pass(300_000);
+    await region.assertLogins(...logins);
+
+    for (const holder of holders) await call("DeleteGrant", { holder, prefix: "app/" });
+    await region.pass(0);
+
     await region.assertLogins();
   });
 

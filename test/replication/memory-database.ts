@@ -17,7 +17,8 @@ export function memoryEngine(clock: Clock, passwords: Map<string, string>): Data
       survey: async () => ({ replicas: 0, definers: [], events: [] }),
       isControlledBy: async () => false,
       align: async () => [],
-      ownObject: succeed,
+      withoutRole: async () => [],
+      tryAsUser: async () => [],
       create: async (_role, users) => {
         for (const { username, password } of users) passwords.set(username, password);
       },

@@ -65,8 +65,17 @@ export class MysqlLeasedUsers implements LeasedUsers {
     return this.#prepare().then(() => alignWithRole(this.#client, role, usernames));
   }
 
-  async ownObject(): Promise<void> {
-    // An account owns nothing. `drop` looks for what it defines, whether or not there is any.
+  withoutRole(role: string, usernames: readonly string[]): Promise<readonly string[]> {
+    const { text, isMariadb } = this.#client;
+    const members = isMariadb
+      ? `SELECT User FROM mysql.roles_mapping WHERE Role = ${text(role)}`
+      : `SELECT TO_USER FROM mysql.role_edges WHERE FROM_USER = ${text(role)}`;
+    return this.#users(`User ${this.#among(usernames)} AND User NOT IN (${members})`);
+  }
+
+  /** An account owns nothing. `drop` looks for what it defines, whether or not there is any. */
+  async tryAsUser(): Promise<readonly string[]> {
+    return [];
   }
 
   async create(role: string, users: readonly LeasedUser[]): Promise<void> {

@@ -55,7 +55,7 @@ async function kill({ run }: MysqlClient, id: number): Promise<void> {
 }
 
 /**
- * Waits until each session that runs a routine in a schema of `role` has been seen outside it, and
+ * Waits until each session that runs a routine or an event in a schema of `role` has left it, and
  * calls `onPoll` meanwhile. Returns a message if one has not, because it may be anyone's.
  */
 export async function disguisedSession(
@@ -63,13 +63,15 @@ export async function disguisedSession(
   role: string,
   onPoll: () => Promise<void>,
 ): Promise<string | undefined> {
-  if (await hasPerformanceSchema(client)) return undefined;
-  // Such a session has the host of the definer's account, and its own port.
+  // An event has no client, and goes on when it is dropped. A client has the definer's host.
+  const events = "COMMAND = 'Connect' OR HOST IN ('%', '')";
+  const clients = (await hasPerformanceSchema(client))
+    ? "FALSE"
+    : "COMMAND <> 'Sleep' AND HOST REGEXP '(%.*|^|^localhost):[0-9]+$'";
   const inRoutines = async (): Promise<readonly string[]> => {
     const rows = await client.run(
-      "SELECT CONCAT(ID, ' ', DB) FROM information_schema.PROCESSLIST " +
-        "WHERE COMMAND <> 'Sleep' AND DB IS NOT NULL AND ID <> CONNECTION_ID() " +
-        "AND HOST REGEXP '(%.*|^|^localhost):[0-9]+$'",
+      "SELECT CONCAT(ID, ' ', DB) FROM information_schema.PROCESSLIST WHERE DB IS NOT NULL " +
+        `AND ID <> CONNECTION_ID() AND USER <> 'system user' AND (${events} OR ${clients})`,
     );
     return rows.map(String);
   };
@@ -85,6 +87,6 @@ export async function disguisedSession(
   });
   return (
     id &&
-    `The user is locked out, but session ${id} runs a routine, and may be the user's. Wait for it, or end it with KILL ${id}. With performance_schema on, the server tells whose it is.`
+    `The user is locked out, but session ${id} runs a routine or an event, and may be the user's. Wait for it, or end it with KILL ${id}.`
   );
 }

@@ -115,13 +115,28 @@ export class PostgresLeasedUsers implements LeasedUsers {
     return warnings;
   }
 
-  /** Default privileges need no privilege, and leave nothing behind. */
-  async ownObject(role: string): Promise<void> {
+  withoutRole(role: string, usernames: readonly string[]): Promise<readonly string[]> {
+    return this.#select(
+      `SELECT rolname FROM pg_roles WHERE rolname = ${this.#anyOf(usernames)}
+        AND NOT pg_has_role(oid, ${this.#client.text(role)}, 'MEMBER')`,
+    );
+  }
+
+  async tryAsUser(role: string): Promise<readonly string[]> {
+    // Default privileges need no privilege, and leave nothing behind.
     const grant = `GRANT SELECT ON TABLES TO ${this.#client.name(role)}`;
     await commit(this.#client, maxWaitMs, [
       "SET LOCAL ROLE NONE",
       `ALTER DEFAULT PRIVILEGES ${grant}`,
     ]);
+    const tables = await this.#select(
+      `SELECT DISTINCT tablename FROM pg_policies
+        WHERE concat(qual, with_check) LIKE '%SESSION_USER%' LIMIT 5`,
+    );
+    return tables.map(
+      (table) =>
+        `A policy on the table ${quoted(table)} tests session_user, which is each login's own name. Use current_user, which is the role.`,
+    );
   }
 
   async drop(role: string, usernames: readonly string[]): Promise<Record<string, string>> {
@@ -212,6 +227,8 @@ export class PostgresLeasedUsers implements LeasedUsers {
         .map(([dbname]) => quoted(dbname ?? this.#login.dbname ?? "postgres"));
       const sentences = [
         problem.replace(/\.?$/, "."),
+        problem.includes("permission denied to alter role") &&
+          "Make the superuser a member of the user that created it.",
         prepared.length > 0 &&
           "If a transaction in pg_prepared_xacts holds a lock, end it with COMMIT PREPARED or ROLLBACK PREPARED.",
         where.length > 0 &&

@@ -114,7 +114,8 @@ function leasedUsersIn(target: TargetProcess): LeasedUsers {
     checkRole: remote("checkRole"),
     create: remote("create"),
     align: remote("align"),
-    ownObject: remote("ownObject"),
+    withoutRole: remote("withoutRole"),
+    tryAsUser: remote("tryAsUser"),
     drop: remote("drop"),
   };
 }

@@ -23,7 +23,7 @@ export interface Definer {
   readonly remedy: string;
 }
 
-/** All but `ownObject` need the superuser's session. Methods throw `RotationError`. */
+/** All but `tryAsUser` need the superuser's session. Methods throw `RotationError`. */
 export interface LeasedUsers {
   /** The database's clock, in epoch milliseconds. */
   now(): Promise<number>;
@@ -43,8 +43,13 @@ export interface LeasedUsers {
   create(role: string, users: readonly LeasedUser[]): Promise<void>;
   /** Gives the users what a member does not inherit from `role`. Returns what it could not give. */
   align(role: string, usernames: readonly string[]): Promise<readonly string[]>;
-  /** In a leased user's own session: makes it the owner of something that `drop` removes. */
-  ownObject(role: string): Promise<void>;
+  /** Those of the users that are no longer members of `role`. */
+  withoutRole(role: string, usernames: readonly string[]): Promise<readonly string[]>;
+  /**
+   * In a leased user's own session: makes it the owner of something that `drop` removes. Returns a
+   * warning if its database tells it from the role.
+   */
+  tryAsUser(role: string): Promise<readonly string[]>;
   /**
    * Forbids the logins, ends their sessions, gives what they own to `role`, and drops them, in
    * separate commits. Returns the server's message for each user that is left, but for definers.

@@ -93,9 +93,7 @@ export function providerNamed({ deps }: Deps, text: string): EntityName {
   if (issuer === undefined || text !== oidcProviderArn(account, issuer)) {
     return parseEntity(account, "provider", text);
   }
-  const { known } = deps.access;
-  const found =
-    known.identityProviderOf(`https://${issuer}`) ?? known.identityProviderOf(`http://${issuer}`);
+  const found = deps.access.known.identityProviderAt(issuer);
   if (found !== undefined) return { kind: "provider", name: found.name };
   // No record is named by an ARN, so a lookup of this name finds nothing.
   return { kind: "provider", name: text };

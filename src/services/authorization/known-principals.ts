@@ -160,6 +160,13 @@ export class KnownPrincipals {
     return found && this.identityProvider(found.provider);
   }
 
+  /** Looks up an OIDC provider by its issuer without the scheme, as a person or an ARN has it. */
+  identityProviderAt(issuer: string): IdentityProvider | undefined {
+    return (
+      this.identityProviderOf(`https://${issuer}`) ?? this.identityProviderOf(`http://${issuer}`)
+    );
+  }
+
   accessToken(id: string): AccessTokenRecord | undefined {
     return this.#tokens(id, (view) => readRecord(view, recordTables.accessToken, id));
   }

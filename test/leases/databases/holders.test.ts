@@ -358,6 +358,23 @@ for (const title of ["MySQL", "MariaDB"] as const) {
       await assertGone(made);
     });
 
+    it("is not reported as gone while an event that it has dropped goes on", async () => {
+      await server.admin(
+        "SET GLOBAL event_scheduler = ON",
+        `CREATE PROCEDURE ${name}.hide() DO SLEEP(600)`,
+      );
+      const made = await attempt([
+        "CREATE EVENT brief ON SCHEDULE AT NOW() ON COMPLETION PRESERVE DO CALL hide()",
+      ]);
+      await eventually(async () => (await server.admin(hiding)).length > 0);
+      await made.session.sql("DROP EVENT brief");
+
+      const [, id] = /may be the user's.*KILL (\d+)/.exec(await revoke(1)) ?? [];
+
+      await server.admin(`KILL ${id}`);
+      await revoke();
+    });
+
     it("does not take down another holder that runs its routine", async () => {
       const made = await attempt(["CREATE PROCEDURE hide() DO SLEEP(600)"]);
       const other = await node.holder("other");

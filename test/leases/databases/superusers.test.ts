@@ -39,6 +39,20 @@ async function wholeLife(name: string, ...statements: readonly string[]): Promis
   assert.deepEqual(await server.as(await node.login(`${name}/db`), "SELECT id FROM orders"), ["7"]);
 }
 
+function tellsOfLostRole(setUp: (name: string) => Promise<void>): void {
+  it("is told of a login that has lost its role", async () => {
+    await setUp("lost");
+    await node.says(0, create("lost"));
+    const { username } = await node.login("lost/db");
+    const revoke = `REVOKE lost_app FROM ${username}`;
+    await server.as(userNamed("lost"), revoke);
+
+    await node.says(0, "lease update lost/db");
+
+    assert.ok((await node.says(0, "lease list")).includes(`holdfast lease revoke ${username}`));
+  });
+}
+
 const postgresServices = {
   rds: ["rds_superuser", "pg_monitor, pg_signal_backend, pg_read_all_data, pg_write_all_data"],
   cloudsql: ["cloudsqlsuperuser", "pg_monitor, pg_signal_backend"],
@@ -102,6 +116,22 @@ for (const release of ["Debian's", "the newest"] as const) {
       const own = "SELECT rolconfig FROM pg_roles WHERE rolname = session_user";
       assert.match((await server.as(login, own)).join(), /log_statement=ddl/);
     });
+
+    it("is told of a policy that tells a login from its role", async () => {
+      await manager("policed");
+      await server.as(
+        { username: "postgres", password: "root", dbname: "policed" },
+        "CREATE TABLE own (name text)",
+        "CREATE POLICY mine ON own USING (name = session_user)",
+      );
+
+      assert.match(
+        await node.says(0, create("policed", " --database policed")),
+        /"own" tests session_user/,
+      );
+    });
+
+    tellsOfLostRole(manager);
 
     it("is replaced only by one that can revoke the existing logins", async () => {
       await manager("one");
@@ -183,6 +213,8 @@ for (const title of ["MySQL", "MariaDB"] as const) {
       assert.equal((await node.login("strict/db")).password.length, 40);
       await server.admin(uninstall);
     });
+
+    tellsOfLostRole((name) => manager(name, `, ${kill}`));
 
     if (isMysql) {
       it("may be the administrator of Cloud SQL, which cannot write the grant tables", async () => {

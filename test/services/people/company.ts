@@ -57,10 +57,14 @@ export function outcomeOf(attempt: Promise<Principal>): Promise<string> {
 }
 
 /** Presents the provider's token, and lets the node report it. */
-export async function presentToken(node: Node, claims: Claims): Promise<Principal | undefined> {
+export async function presentToken(
+  node: Node,
+  claims: Claims,
+  provider = "company",
+): Promise<Principal | undefined> {
   const { known, sightings } = node.parts.access;
   const { account } = node.parts.identity;
-  const principal = principalFor(identityOf(node, claims, "company"), { known, account });
+  const principal = principalFor(identityOf(node, claims, provider), { known, account });
   if (principal) sightings.noteToken(principal.person, principal.arn.replace(/.*:/, ""));
   const batch = sightings.batch();
   if (batch !== undefined) {
