@@ -4,9 +4,10 @@ import { secretNameIn } from "../contract/audit-search.ts";
 import { nameVisibleTo } from "../services/listing/visible-secrets.ts";
 import { epochMs } from "../base/ids.ts";
 import { refuseCall } from "../contract/errors/errors.ts";
-import type { RequestOf } from "../contract/operations.ts";
+import type { RequestOf, ResponseOf } from "../contract/operations.ts";
 import type { Metric } from "../observability/node-metrics.ts";
 import { homeRegionOf, isReplica } from "../secrets/placement.ts";
+import type { SecretRecord } from "../secrets/secret.ts";
 import { invalid } from "../services/access/provider-check.ts";
 import { parseWho } from "../services/incidents/who.ts";
 import { expiryIn, holderText, stemOf } from "../services/leases/lease-names.ts";
@@ -83,7 +84,8 @@ const listLeases: Handler<"ListLeases"> = async (call, { secretId, nextToken }) 
 function revokeLeases(leases: Leases): Handler<"RevokeLeases"> {
   return async (call, request) => {
     const secret = findSecret(call, request.secretId);
-    const { hash } = currentPeriod(secret);
+    // Throws for an ordinary secret.
+    currentPeriod(secret);
     if (isReplica(secret)) throw refuseCall("replica_read_only", {});
     if (request.forget === true) {
       if (secret.deletion === undefined || (request.leaseId ?? request.who) !== undefined) {
@@ -92,14 +94,32 @@ function revokeLeases(leases: Leases): Handler<"RevokeLeases"> {
       const forgotten = await leases.forget(call.caller, secret);
       return { ...forgotten, revoked: forgotten.revoked.length };
     }
-    const { leaseId } = request;
-    const isKnown = leaseId === undefined || readRecord(call.deps.group.view, revocations, leaseId);
-    const result = await leases.revoke(call.caller, secret, selectionOf(call, hash, request));
-    if (!isKnown && result.revoked.length === 0 && result.problem === undefined) {
-      throw refuseCall("lease_not_found", {});
-    }
-    return { ...result, revoked: result.revoked.length };
+    return await revokeSelected(leases, call, secret, request);
   };
+}
+
+async function revokeSelected(
+  leases: Leases,
+  call: OperationCall,
+  secret: SecretRecord,
+  request: RequestOf<"RevokeLeases">,
+): Promise<ResponseOf<"RevokeLeases">> {
+  const { leaseId, who } = request;
+  const isKnown = leaseId === undefined || readRecord(call.deps.group.view, revocations, leaseId);
+  const selection = selectionOf(call, currentPeriod(secret).hash, request);
+  const result = await leases.revoke(call.caller, secret, selection);
+  if (!isKnown && result.revoked.length === 0 && result.problem === undefined) {
+    throw refuseCall("lease_not_found", {});
+  }
+  const isUnknown = who !== undefined && !isRecorded(call, who);
+  return { ...result, revoked: result.revoked.length, ...(isUnknown && { isUnknown }) };
+}
+
+function isRecorded(call: OperationCall, who: string): boolean {
+  const { holder, person } = parseWho(call, who);
+  return person
+    ? person.persons.length > 0
+    : call.deps.access.known.principal(holder) !== undefined;
 }
 
 function selectionOf(

@@ -102,8 +102,8 @@ export class Revoker {
       .use(definition, ({ users }) => users.survey(definition.databaseRole, prefix))
       .catch(problemOf);
     if (typeof survey === "string") return [`The database may have replicas: ${survey}`];
-    // So that the health check names them too.
-    if (survey.definers.length > 0) this.#sweepAtMs = 0;
+    // So that the health check gains the definers, and loses its warnings about these users.
+    if (survey.definers.length > 0 || this.#store.status?.warnings.length) this.#sweepAtMs = 0;
     return leftAfterRevocation(survey, revoked);
   }
 

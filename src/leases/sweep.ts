@@ -36,6 +36,7 @@ export async function sweep(store: LeaseStore, session: SuperuserSession): Promi
   const others = new Set(names.filter((name) => !missing.delete(name) && isLeasedName(name)));
   await reopenRevocations(store, session, others, now);
   await adopt(store, others);
+  await findPersons(store);
   let [active, leftMs] = [0, Infinity];
   await store.revoke(({ username }) => {
     if (expiryIn(username) <= now || missing.has(username)) return true;
@@ -97,6 +98,20 @@ async function adopt(store: LeaseStore, unknown: Set<string>): Promise<void> {
         if (revoked.has(username)) records.put(revocations, username, revocationOf(lease));
         else records.put(leases, username, lease);
       }
+    });
+  }
+}
+
+/** For adopted users whose person has signed in since, and so has got a record. */
+async function findPersons(store: LeaseStore): Promise<void> {
+  let holderIn: Awaited<ReturnType<typeof holderLookup>> | undefined;
+  for await (const [{ username, sealedLogin, person: known }, id] of store.leases()) {
+    if ((sealedLogin ?? known) !== undefined) continue;
+    const { person } = (holderIn ??= await holderLookup(store.deps.services))(username);
+    if (person === undefined) continue;
+    await store.change((records) => {
+      const lease = records.get(leases, id);
+      if (lease !== undefined) records.put(leases, id, { ...lease, person });
     });
   }
 }

@@ -103,6 +103,7 @@ describe("the command line and leased secrets", () => {
     assert.match(await holdfast(1, "lease list -o json", asAlice), /"Complete": false/);
     await holdfast(2, "lease revoke");
     await holdfast(1, "lease revoke hf_unknown");
+    assert.match(await holdfast(1, "lease revoke --principal user/alcie"), /knows no user\/alcie/);
     await holdfast(0, `lease revoke ${own}`, asAlice);
     assert.deepEqual((await postgres.users()).sort(), [ofA, ofB].sort());
     assert.match(

@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, afterEach, before, beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../src/access/principal.ts";
+import { digestOf } from "../../src/crypto/digest.ts";
 import { forgetLeases } from "../../src/leases/lease-store.ts";
+import { personKey, shortDigest } from "../../src/services/leases/lease-names.ts";
 import { addProvider, presentToken, signOn, verified } from "../services/people/company.ts";
 import { providerKeys } from "../services/authorization/search/region.ts";
 import { assertRefused, token, type ServiceNode } from "../services/service-node.ts";
@@ -296,6 +298,27 @@ describe("a leased secret", () => {
     await region.assertLogins(...logins);
 
     for (const holder of holders) await call("DeleteGrant", { holder, prefix: "app/" });
+    await region.pass(0);
+
+    await region.assertLogins();
+  });
+
+  it("finds the person behind a user once they have signed in", async () => {
+    const { node } = region;
+    await addProvider(node);
+    await call("PutGrant", { holder: "company:group/devs", level: "read", prefix: "app/" });
+    const { username } = await region.read(
+      await signOn(node, verified("a", "a@example.com", "devs")),
+    );
+    const person = shortDigest(digestOf(personKey({ issuer: "company.invalid", subject: "b" })));
+    await query(server, `CREATE USER ${username.slice(0, 23)}${person}zzz`);
+    await region.pass(300_000);
+    assert.equal((await list()).leases?.filter((each) => each.hasLostAccess).length, 1);
+
+    await signOn(node, verified("b", "b@example.com", "devs"));
+    await region.pass(300_000);
+    assert.equal((await list()).leases?.filter((each) => each.hasLostAccess).length, 0);
+    await call("DeleteGrant", { holder: "company:group/devs", prefix: "app/" });
     await region.pass(0);
 
     await region.assertLogins();

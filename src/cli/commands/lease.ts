@@ -163,9 +163,12 @@ async function revoke(
 ): Promise<Output> {
   checkSelection(leaseId, options);
   const { secret, principal: who, forget } = options;
+  const found = { isUnknown: false };
   const revokeIn = async (secretId: string) => {
     const request = { secretId, leaseId, who, forget };
-    const { revoked = 0, pending = 0, problem, warnings } = await client.revokeLeases(request);
+    const response = await client.revokeLeases(request);
+    const { revoked = 0, pending = 0, problem, warnings } = response;
+    found.isUnknown ||= response.isUnknown === true;
     for (const warning of warnings) printWarning(`${secretId}: ${warning}`, self);
     return { Secret: secretId, Revoked: revoked, Pending: pending, Problem: problem };
   };
@@ -173,12 +176,16 @@ async function revoke(
     secret === undefined
       ? await forEachLeased(client, leaseId, revokeIn)
       : { results: [await revokeIn(secret)], gaps: [] };
+  const isUnmatched = results.every(({ Revoked }) => Revoked === 0);
+  if (isUnmatched && found.isUnknown) {
+    gaps.push(`This region knows no ${who}. Check the name with "holdfast lease list".`);
+  }
   for (const gap of gaps) printWarning(gap, self);
   const isPending = results.some(({ Pending, Problem }) => Pending > 0 || Problem !== undefined);
   const Complete = !isPending && gaps.length === 0;
   if (isPending) {
     printWarning('Some logins may still work. Run "holdfast lease list" to follow them.', self);
-  } else if (Complete && forget !== true && results.every(({ Revoked }) => Revoked === 0)) {
+  } else if (Complete && forget !== true && isUnmatched) {
     printWarning('No login matched. Run "holdfast lease list" to see the holders.', self);
   }
   return {

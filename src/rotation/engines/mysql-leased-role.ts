@@ -133,7 +133,8 @@ export async function alignWithRole(
   const run: MysqlClient["run"] = (statement) =>
     client.run(statement).catch((error: unknown) => {
       if (!isLasting(error)) throw error;
-      failures.add(error.message);
+      // A role keeps its privileges on a table that is dropped.
+      if (!error.message.includes("doesn't exist")) failures.add(error.message);
       return [];
     });
   await (client.isMariadb ? copyPrivileges : copyLimits)({ ...client, run }, role, usernames);

@@ -127,6 +127,11 @@ export class MysqlLeasedUsers implements LeasedUsers {
     const disguised = await disguisedSession(this.#client, role, end);
     await end();
     if (disguised !== undefined) removal.fail(usernames, disguised);
+    const others = `SELECT User FROM mysql.user WHERE Host <> '%' AND User ${this.#among(usernames)}`;
+    removal.fail(
+      await this.#select(others),
+      "It has an account for a host other than %, which Holdfast did not create. Drop that.",
+    );
     return Object.fromEntries(removal.problems);
   }
 

@@ -335,6 +335,16 @@ for (const title of ["MySQL", "MariaDB"] as const) {
       });
     }
 
+    it("is not reported as gone while an administrator has moved it to another host", async () => {
+      const { login } = await attempt([]);
+      await server.admin(`RENAME USER ${login.username} TO ${login.username}@'127.%'`);
+
+      assert.match(await revoke(1), /account for a host other than %/);
+
+      await server.admin(...filled(["DROP USER SELF@'127.%'"], login));
+      await revoke();
+    });
+
     it("is not reported as gone while it may be running a routine of another user", async () => {
       const made = await hideInRoutine();
 
