@@ -1,16 +1,47 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { describe, it } from "mocha";
-import { readContent } from "../../src/cli/scan/inputs.ts";
+import { readContent, type Chunks } from "../../src/cli/scan/containers.ts";
+import { temporaryFolder } from "../support/temporary-folder.ts";
+
+/** A line for each file with its content, and for each gap. */
+async function contentOf(chunks: Chunks): Promise<string[]> {
+  const lines: string[] = [];
+  await readContent(chunks, {
+    isExcluded: (name) => name.endsWith(".skip"),
+    onGap: (path, kind, reason) => lines.push(`${path.join("!")} ${kind}: ${reason}`),
+    async onFile(path, content) {
+      const read: Buffer[] = [];
+      for await (const chunk of content) read.push(chunk);
+      lines.push(`${path.join("!")} ${Buffer.concat(read).toString().slice(0, 200)}`);
+    },
+  });
+  return lines;
+}
+
+/** A string that begins with an arrow is the target of a link. */
+async function tarOf(files: Record<string, Buffer | string>, format = "gnu"): Promise<Buffer> {
+  await using folder = await temporaryFolder();
+  for (const [name, content] of Object.entries(files)) {
+    const path = join(folder.path, name);
+    mkdirSync(join(path, ".."), { recursive: true });
+    if (String(content).startsWith("->")) symlinkSync(String(content).slice(2), path);
+    else writeFileSync(path, content);
+  }
+  const words = ["c", `--format=${format}`, "-C", folder.path, ...Object.keys(files)];
+  return execFileSync("tar", words, { maxBuffer: 1 << 26 });
+}
 
 describe("a scan of a gzip stream", () => {
   const [member, rest] = [gzipSync("line\n"), Buffer.from("\0a value")];
 
   it("reads every member", async () => {
-    const read: Buffer[] = [];
-    await readContent([member, Buffer.concat([member, member])], (chunk) => read.push(chunk));
-    assert.equal(read.join(""), "line\n".repeat(3));
+    const lines = await contentOf([member, Buffer.concat([member, member])]);
+    assert.deepEqual(lines, [` ${"line\n".repeat(3)}`]);
   });
 
   it("fails if bytes follow the last member, however they arrive", async () => {
@@ -18,7 +49,56 @@ describe("a scan of a gzip stream", () => {
       for (const chunk of [member, rest, rest]) yield await pause(5, chunk);
     }
     for (const chunks of [[Buffer.concat([member, rest])], [member, rest], slowly()]) {
-      await assert.rejects(readContent(chunks, String), /after the gzip stream/);
+      assert.match((await contentOf(chunks)).join(), /failed: .*after the gzip stream/);
+    }
+  });
+
+  it("fails beyond the limit of depth", async () => {
+    const nested = (depth: number): Buffer => gzipSync(depth === 1 ? "core" : nested(depth - 1));
+
+    assert.deepEqual(await contentOf([nested(8)]), [" core"]);
+    assert.equal((await contentOf([nested(9)])).at(-1), " failed: nested more than 8 deep");
+  });
+});
+
+describe("a scan of a tar archive", () => {
+  for (const format of ["gnu", "posix"]) {
+    it(`reads the files and the names in the layers of an image, as ${format} writes them`, async () => {
+      const long = `app/${"x".repeat(120)}`;
+      const layer = await tarOf(
+        { [long]: "one", "log.gz": gzipSync("two"), to: "->three" },
+        format,
+      );
+
+      assert.deepEqual(await contentOf([await tarOf({ "blobs/layer": gzipSync(layer) }, format)]), [
+        `blobs/layer!${long} one`,
+        "blobs/layer!log.gz two",
+        `blobs/layer ${long} \nlog.gz \nto three`,
+        " blobs/layer ",
+      ]);
+    });
+  }
+
+  it("names each entry that it cannot open, and reads the later ones", async () => {
+    const noise = Buffer.from(Array.from({ length: 300_000 }, (_, at) => (at * at) % 251));
+    const damaged = Buffer.concat([gzipSync("a").subarray(0, 10), Buffer.of(0xff), noise]);
+    const files = { "a.jar": "PK\u0003\u0004", "b.gz": damaged, "c.skip": noise, d: "last" };
+
+    const lines = await contentOf([await tarOf(files)]);
+
+    assert.deepEqual(lines.slice(1, -1), [
+      "a.jar failed: compressed; unpack it, or use --exclude",
+      "b.gz failed: Z_DATA_ERROR",
+      "c.skip skipped: excluded",
+      "d last",
+    ]);
+  });
+
+  it("fails if it is cut off, or other bytes follow it", async () => {
+    const whole = await tarOf({ a: "x".repeat(2_000) });
+
+    for (const bytes of [whole.subarray(0, 1_000), Buffer.concat([whole, Buffer.from("more")])]) {
+      assert.match((await contentOf([bytes])).join("\n"), /^ failed: damaged tar archive/m);
     }
   });
 });

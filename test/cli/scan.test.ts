@@ -110,6 +110,7 @@ describe("holdfast scan", () => {
       /deletion\): other\/deleted\n.*shorter than 12.*other\/short/,
     );
     assert.match(await sh(2, "echo $KEY | holdfast scan"), /"-" for standard input/);
+    assert.match(await sh(2, "holdfast scan < ok"), /"-" for standard input/);
     assert.match(await sh(2, "holdfast scan --staged"), /not a git repository/);
   });
 
@@ -206,6 +207,43 @@ describe("holdfast scan", () => {
     await sh(0, "git add .; echo $KEY > 'my ä.ps1'; git commit -m one");
     assert.match(await sh(1, "git commit -am two"), /^my ä.ps1:1: /);
     await sh(0, "git rm -f *.ps1; git commit -m three");
+  });
+
+  it("names the file in a container image", async () => {
+    await sh(
+      0,
+      "mkdir app; printf '\\nK=%s' $KEY > app/env; tar czf layer app; tar cf image layer",
+    );
+
+    assert.match(await sh(1, "holdfast scan image"), /^image!layer!app\/env:2: shop\/key/);
+  });
+
+  it("passes the manual's line for CI on a clean main, and fails it for a new commit", async () => {
+    const manual = readFileSync(join(import.meta.dirname, "../../../docs/scan.md"), "utf8");
+    const [line = "false"] = /holdfast scan --commit origin[^`]*/.exec(manual) ?? [];
+    await sh(
+      0,
+      `${gitInit}; git commit --allow-empty -m one; git update-ref refs/remotes/origin/main HEAD`,
+    );
+
+    await sh(0, line);
+
+    await sh(0, "echo $KEY > a; git add a; git commit -m two");
+    assert.match(await sh(1, line), /:a:1: shop\/key/);
+    assert.match(await sh(1, "holdfast scan --commit HEAD..origin/main"), /no commits/);
+  });
+
+  it("finds what a replaced commit or an older stash holds", async () => {
+    await sh(
+      0,
+      `${gitInit}; echo $KEY > a; git add a; git commit -m one; echo gone > a; git commit -am two
+      git replace --graft HEAD; git replace $(git --no-replace-objects rev-parse HEAD~:a) $(git rev-parse HEAD:a)
+      echo $OLD > a; git stash; echo later > a; git stash`,
+    );
+
+    const output = await sh(1, "holdfast scan --history");
+
+    for (const label of ["AWSCURRENT", "AWSPREVIOUS"]) assert.ok(output.includes(`key ${label}`));
   });
 
   it("scans a commit, a range and all history, from any folder of the repository", async () => {

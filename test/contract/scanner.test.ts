@@ -132,6 +132,11 @@ describe("the scanner", () => {
     );
   });
 
+  it("finds the fields of JSON that begins with a byte order mark", () => {
+    const scanner = scannerOf('\ufeff{"password":"twelve-bytes"}\r\n');
+    assert.deepEqual(found(scanner, "twelve-bytes"), ["1 s0 L field password"]);
+  });
+
   it("does not let a frequent value hide another", () => {
     const scanner = scannerOf("frequent-value", "the-rare-value");
     const findings = found(scanner, `${"frequent-value\n".repeat(2 * maxFindings)}the-rare-value`);

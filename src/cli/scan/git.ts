@@ -13,6 +13,8 @@ interface GitObject {
 }
 
 const rawDiff = ["--raw", "-z", "--no-abbrev", "--no-renames", "--no-relative"];
+/** A push sends the real commits, whatever "git replace" or a graft shows in their place. */
+const env = { ...process.env, GIT_NO_REPLACE_OBJECTS: "1", GIT_GRAFT_FILE: "" };
 const maxListBytes = 128 * 2 ** 20;
 /** Objects are fetched together up to this size. A larger one is streamed. */
 const batchBytes = 8 * 2 ** 20;
@@ -25,10 +27,12 @@ export function stagedObjects(): (GitObject | Gap)[] {
 
 /** Of one commit or a range, or else of all history. */
 export function committedObjects(revision: string | undefined): (GitObject | Gap)[] {
-  const chosen = revision === undefined ? ["--all"] : ["--no-walk", "--end-of-options", revision];
+  const chosen =
+    revision === undefined ? ["--all", ...stashes()] : ["--no-walk", "--end-of-options", revision];
   const commits = git(["rev-list", "--reverse", ...chosen, "--"]).toString();
   if (commits === "") {
-    return [{ kind: "failed", name: revision ?? "history", reason: "no commits" }];
+    const kind = endsAtHead(revision) ? "skipped" : "failed";
+    return [{ kind, name: revision ?? "history", reason: "no commits" }];
   }
   const options = ["--stdin", "-r", "-m", "--root", "--always", ...rawDiff, "--", ":/"];
   const objects = objectsIn(git(["diff-tree", ...options], commits));
@@ -36,6 +40,20 @@ export function committedObjects(revision: string | undefined): (GitObject | Gap
     objects.push({ kind: "failed", name: "older commits", reason: "shallow clone" });
   }
   return revision === undefined ? [...objects, ...annotatedTags()] : objects;
+}
+
+/** Only the newest has a reference. */
+function stashes(): string[] {
+  const listed = git(["rev-list", "--walk-reflogs", "--ignore-missing", "refs/stash", "--"]);
+  return listed.toString().split("\n").filter(Boolean);
+}
+
+/** An empty `main..HEAD` means that nothing is new. Any other empty range is probably reversed. */
+function endsAtHead(revision = ""): boolean {
+  const [, end] = /\.\.(.*)$/.exec(revision) ?? [];
+  if (end === undefined) return false;
+  const ids = git(["rev-parse", `${end || "HEAD"}^{commit}`, "HEAD"]).toString();
+  return new Set(ids.trim().split("\n")).size === 1;
 }
 
 function annotatedTags(): GitObject[] {
@@ -100,7 +118,7 @@ function* fetched(objects: readonly GitObject[]): Generator<Input> {
 }
 
 async function* streamed(id: string): AsyncGenerator<Buffer> {
-  const child = spawn("git", ["cat-file", "-p", id], { stdio: ["ignore", "pipe", "ignore"] });
+  const child = spawn("git", ["cat-file", "-p", id], { stdio: ["ignore", "pipe", "ignore"], env });
   const ended = new Promise((resolve) => child.once("close", resolve).once("error", resolve));
   yield* child.stdout;
   if ((await ended) !== 0) throw new TextError("Git cannot read the object");
@@ -114,6 +132,7 @@ function catFile(mode: string, objects: readonly GitObject[]): Buffer {
 function git(args: readonly string[], input = ""): Buffer {
   const { error, status, stdout, stderr } = spawnSync("git", args, {
     input,
+    env,
     maxBuffer: maxListBytes,
   });
   if (error === undefined && status === 0) return stdout;

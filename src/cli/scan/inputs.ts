@@ -1,13 +1,10 @@
-// What a scan reads: files, folders and standard input, and the content of gzip streams.
+// What a scan reads: files, folders and standard input.
 import { createReadStream, readdirSync, statSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { pipeline } from "node:stream/promises";
-import { createGunzip } from "node:zlib";
 import { printErr } from "../../base/terminal.ts";
 import { readFailure, TextError } from "../../base/text-file.ts";
 import type { Gap } from "../../contract/scan/load-values.ts";
-
-type Chunks = AsyncIterable<Buffer> | Iterable<Buffer>;
+import type { Chunks } from "./containers.ts";
 
 export interface Input {
   readonly name: string;
@@ -79,54 +76,4 @@ async function* pasted(): AsyncGenerator<Buffer> {
   lines.on("SIGINT", () => process.exit(130));
   printErr("Paste the text, then press Enter and Ctrl-D. It is not shown.\n");
   for await (const line of lines) yield Buffer.from(`${line}\n`);
-}
-
-/** The first bytes of zip, xz, Zstandard, bzip2, 7-Zip, RAR, LZ4 and gzip, in hexadecimal. */
-const compressed = /^(504b0304|fd377a58|28b52ffd|425a683.3141|377abcaf|526172211a|04224d18|1f8b08)/;
-const headBytes = 6;
-
-/** Decompresses gzip once. Throws if content stays compressed, after passing on its bytes. */
-export async function readContent(chunks: Chunks, onChunk: (chunk: Buffer) => void): Promise<void> {
-  const pass = async ({ head, all }: Peeked): Promise<void> => {
-    for await (const chunk of all) onChunk(chunk);
-    if (compressed.test(head)) throw new TextError("compressed; unpack it, or use --exclude");
-  };
-  const outer = await peek(chunks);
-  if (!outer.head.startsWith("1f8b08")) return pass(outer);
-  const gunzip = createGunzip();
-  let fedBytes = 0;
-  async function* counted(): AsyncGenerator<Buffer> {
-    for await (const chunk of outer.all) {
-      fedBytes += chunk.length;
-      yield chunk;
-    }
-  }
-  // zlib takes a zero byte after a member for padding, and ends its output without an error.
-  const hasRest = (): boolean => gunzip.readableEnded && gunzip.bytesWritten < fedBytes;
-  await pipeline(counted, gunzip, async (inner: AsyncIterable<Buffer>) =>
-    pass(await peek(inner)),
-  ).catch((error: unknown) => {
-    if (!hasRest()) throw error;
-  });
-  if (hasRest()) throw new TextError("has other bytes after the gzip stream");
-}
-
-interface Peeked {
-  readonly head: string;
-  readonly all: AsyncIterable<Buffer>;
-}
-
-async function peek(chunks: Chunks): Promise<Peeked> {
-  const rest = joined(chunks);
-  let first = Buffer.alloc(0);
-  while (first.length < headBytes) {
-    const next = await rest.next();
-    if (next.done === true) break;
-    first = Buffer.concat([first, next.value]);
-  }
-  return { head: first.toString("hex", 0, headBytes), all: joined([first], rest) };
-}
-
-async function* joined(...sources: readonly Chunks[]): AsyncGenerator<Buffer> {
-  for (const source of sources) for await (const chunk of source) yield chunk;
 }

@@ -1,7 +1,6 @@
 // Runs a scan and reports it. The result is a success only if nothing was found and nothing missed.
 import { fstatSync } from "node:fs";
 import { oneLine, withoutCredentials } from "../../base/terminal.ts";
-import { readFailure } from "../../base/text-file.ts";
 import { codeOf } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import {
@@ -16,8 +15,9 @@ import { KnownValues, type Origin } from "../../contract/scan/values.ts";
 import { readProblem } from "../changes/read-secrets.ts";
 import { UsageError } from "../core/errors.ts";
 import { showProgress, type Output } from "../core/output.ts";
+import { readContent } from "./containers.ts";
 import { committedObjects, gitInputs, stagedObjects } from "./git.ts";
-import { exclusionOf, pathInputs, readContent, type Input } from "./inputs.ts";
+import { exclusionOf, pathInputs, type Exclusion, type Input } from "./inputs.ts";
 
 export interface ScanOptions {
   readonly staged?: true;
@@ -42,11 +42,12 @@ export async function scan(
   paths: readonly string[],
   options: ScanOptions,
 ): Promise<Output> {
-  const inputs = inputsOf(paths, options);
+  const isExcluded = exclusionOf(options.exclude ?? []);
+  const inputs = inputsOf(paths, options, isExcluded);
   const values = new KnownValues(options.ignoreField);
   const coverage = await load(client, values, options);
   const scanner = new Scanner(values);
-  const { findings, files, gaps: unread } = await scanAll(scanner, inputs);
+  const { findings, files, gaps: unread } = await scanAll(scanner, inputs, isExcluded);
   const reused =
     options.reuse === true ? values.reused().map((group) => group.toSorted(byOrigin)) : [];
   const gaps = [...coverage.gaps, ...unread];
@@ -79,20 +80,24 @@ export async function scan(
 
 const scopeHint = "Choose the secrets with --prefix, --secret or --readable-only.";
 
-function inputsOf(paths: readonly string[], options: ScanOptions): Iterable<Input | Gap> {
-  const { staged, commit, history, reuse, exclude = [] } = options;
+function inputsOf(
+  paths: readonly string[],
+  options: ScanOptions,
+  isExcluded: Exclusion,
+): Iterable<Input | Gap> {
+  const { staged, commit, history, reuse } = options;
   const chosen = [paths[0], staged, commit, history].filter((each) => each !== undefined);
   if (chosen.length > 1) {
     throw new UsageError("Use only one of paths, --staged, --commit and --history");
   }
-  const isExcluded = exclusionOf(exclude);
   if (paths.length > 0) return pathInputs(paths, isExcluded);
   if (chosen.length > 0) {
     return gitInputs(staged ? stagedObjects() : committedObjects(commit), isExcluded);
   }
   if (reuse) return [];
-  // Scanning the current folder would pass for a scan of what was piped in.
-  if (fstatSync(0).isFIFO()) {
+  // Scanning the current folder would pass for a scan of what was piped or redirected in.
+  const standardInput = fstatSync(0);
+  if (standardInput.isFIFO() || standardInput.isFile()) {
     throw new UsageError('Name what to scan: "-" for standard input, or "."');
   }
   return pathInputs(["."], isExcluded);
@@ -118,27 +123,41 @@ async function load(
   return await loader.load(prefix ?? (secret === undefined ? [""] : []), secret);
 }
 
-async function scanAll(scanner: Scanner, inputs: Iterable<Input | Gap>): Promise<Scanned> {
+async function scanAll(
+  scanner: Scanner,
+  inputs: Iterable<Input | Gap>,
+  isExcluded: Exclusion,
+): Promise<Scanned> {
   using progress = showProgress("MiB scanned");
   const result: Scanned = { findings: [], gaps: [], files: 0 };
   for (const input of inputs) {
-    const name = safeName(scanner, input.name);
+    const nameIn = (path: readonly string[]): string =>
+      [input.name, ...path].map((each) => safeName(scanner, each)).join("!");
     if ("kind" in input) {
-      result.gaps.push({ ...input, name });
+      result.gaps.push({ ...input, name: nameIn([]) });
       continue;
     }
-    try {
-      await readContent(input.chunks, (chunk) => {
-        scanner.push(chunk);
-        progress.advance(chunk.length / 2 ** 20);
-      });
-      result.files += 1;
-    } catch (error) {
-      result.gaps.push({ kind: "failed", name, reason: readFailure(error) });
-    }
-    for (const each of scanner.end()) {
-      result.findings.push({ commit: input.commit, file: name, ...each });
-    }
+    let isWhole = true;
+    await readContent(input.chunks, {
+      isExcluded,
+      onGap: (path, kind, reason) => {
+        isWhole &&= kind === "skipped";
+        result.gaps.push({ kind, name: nameIn(path), reason });
+      },
+      onFile: async (path, chunks) => {
+        try {
+          for await (const chunk of chunks) {
+            scanner.push(chunk);
+            progress.advance(chunk.length / 2 ** 20);
+          }
+        } finally {
+          for (const each of scanner.end()) {
+            result.findings.push({ commit: input.commit, file: nameIn(path), ...each });
+          }
+        }
+      },
+    });
+    result.files += Number(isWhole);
   }
   return result;
 }

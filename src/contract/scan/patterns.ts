@@ -1,6 +1,17 @@
 // Finds many values in text without blanks. Each form of a value is indexed by the hash of eight of
 // its bytes, its anchor, so the time for a byte of text hardly depends on the number of values.
-import { anchorBytes, isSearchable, textOf, withoutBlanks, type ByteString } from "./values.ts";
+import { withoutEscapes } from "./escapes.ts";
+import { folded, sextets } from "./transfer-encodings.ts";
+import {
+  anchorBytes,
+  bytesOf,
+  byteString,
+  isSearchable,
+  quoting,
+  textOf,
+  withoutBlanks,
+  type ByteString,
+} from "./values.ts";
 
 interface Pattern {
   readonly value: ByteString;
@@ -14,11 +25,6 @@ interface Pattern {
   readonly next: Pattern | undefined;
 }
 
-const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-/** Maps the URL-safe alphabet of base64 to the standard one. */
-const folded = Uint8Array.from({ length: 256 }, (_, byte) => ({ 45: 43, 95: 47 })[byte] ?? byte);
-const sextets = Int8Array.from(folded, (byte) => alphabet.indexOf(String.fromCharCode(byte)));
-
 export class Patterns {
   /** No match is longer. */
   maxLength = 0;
@@ -28,8 +34,7 @@ export class Patterns {
 
   constructor(values: Iterable<ByteString>) {
     for (const value of [...values].filter(isSearchable)) {
-      const spellings = [...new Set(spellingsOf(value))].flatMap(encodingsOf);
-      for (const bytes of new Set(spellings.map(withoutBlanks))) {
+      for (const bytes of new Set(spellingsOf(value))) {
         if (bytes.length >= anchorBytes) this.#add(value, bytes, bytes);
       }
       const lines = value.split(/\r?\n/);
@@ -101,29 +106,21 @@ function decodedByte(text: Uint8Array, bit: number): number {
   return pair < 0 ? -1 : (pair >> (4 - (bit % 6))) & 0xff;
 }
 
-/** The forms that differ from the value even after the scanner has decoded escapes. */
+/** The value as it appears in plain text, and in text whose escapes the scanner has decoded. */
 function spellingsOf(value: ByteString): ByteString[] {
-  const xml = value.replaceAll("&", "&amp;").replaceAll("<", "&lt;");
-  const html = xml.replaceAll(">", "&gt;").replaceAll('"', "&quot;");
-  return [
-    value,
-    ...["&#39;", "&#039;", "&#x27;", "&apos;"].map((entity) => html.replaceAll("'", entity)),
-    // XML need not escape these two.
-    ...[xml, xml.replaceAll(">", "&gt;")].flatMap((each) => [each, each.replaceAll('"', "&quot;")]),
-    // In an HTML form, and in JSON inside JSON.
-    value.replaceAll(" ", "+"),
-    JSON.stringify(value).slice(1, -1),
-    // Decoding a JSON string also decodes the value's own percent escapes.
-    value.replace(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(parseInt(hex, 16))),
-    // In CSV, and in SQL or YAML.
-    value.replaceAll('"', '""'),
-    value.replaceAll("'", "''"),
-    // In a shell's single quotes.
-    ...["'\\''", `'"'"'`].map((quote) => value.replaceAll("'", quote)),
-  ];
+  if (/^[\w./:@+=-]*$/.test(value)) return [value];
+  // An HTML form writes a plus for a space.
+  const forms = [...new Set([value, value.replaceAll(" ", "+")])].flatMap(encodingsOf);
+  return forms.flatMap((each) => [
+    withoutBlanks(each),
+    ...[each, byteString(withoutEscapes(bytesOf(each)))].map((form) => form.replace(quoting, "")),
+  ]);
 }
 
-/** UTF-8, and UTF-16 in both byte orders. Without its zero bytes, UTF-16 is also Latin-1. */
+/**
+ * UTF-8, and UTF-16 in both byte orders. Without its zero bytes, UTF-16 is also Latin-1. YAML and
+ * Python write `\xe9` for a character of Latin-1, which decodes to one byte amid UTF-8.
+ */
 function encodingsOf(value: ByteString): ByteString[] {
   if (!/[\x80-\xff]/.test(value)) return [value];
   const text = textOf(value);
@@ -131,6 +128,7 @@ function encodingsOf(value: ByteString): ByteString[] {
   const units = text.split("").map((unit) => unit.charCodeAt(0));
   return [
     value,
+    text.replace(/[^\0-\xff]+/gu, byteString),
     units.map((unit) => String.fromCharCode(unit & 0xff, unit >> 8)).join(""),
     units.map((unit) => String.fromCharCode(unit >> 8, unit & 0xff)).join(""),
   ];

@@ -37,7 +37,7 @@ export class KnownValues {
   add(origin: Origin, { secretString, secretBinary }: Value): void {
     const whole = byteString(secretBinary ?? secretString ?? "");
     this.#put(whole, origin);
-    for (const [field, text] of fieldsOf(secretString ?? textOf(whole))) {
+    for (const [field, text] of fieldsOf((secretString ?? textOf(whole)).replace(/^\ufeff/, ""))) {
       const value = byteString(text);
       if (isSearchable(value) && !this.#ignoredFields.includes(field)) {
         this.#put(value, { ...origin, field: field || undefined });
@@ -87,14 +87,21 @@ export function withoutBlanks(value: ByteString): ByteString {
   return value.replace(/[^!-\xff]+/g, "");
 }
 
+/** What encoders double, add as a quote, or put before a character. Decoded text is without it. */
+export const quoting = /[^!-\xff]|["$%'\\^`]/g;
+
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
 /** Of a string: its UTF-8. */
-function byteString(value: string | Uint8Array): ByteString {
+export function byteString(value: string | Uint8Array): ByteString {
   const bytes = typeof value === "string" ? encoder.encode(value) : value;
   return String.fromCharCode.apply(undefined, bytes as unknown as number[]);
 }
 
+export function bytesOf(value: ByteString): Uint8Array {
+  return Uint8Array.from(value, (byte) => byte.charCodeAt(0));
+}
+
 export function textOf(value: ByteString): string {
-  return decoder.decode(Uint8Array.from(value, (byte) => byte.charCodeAt(0)));
+  return decoder.decode(bytesOf(value));
 }

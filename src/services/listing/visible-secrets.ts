@@ -53,12 +53,13 @@ export function partialNotice(
   call: OperationCall,
   prefix: string,
 ): { readonly isPartial?: true; readonly requestablePrefix?: string | undefined } {
-  const isWhole =
-    !isLimited(call) ||
-    allowedPrefixes(
-      policiesOf(call).filter((each) => !("grant" in each && leavesOut(each.grant, prefix))),
-      describe,
-    ).some((each) => prefix.startsWith(each));
+  if (!isLimited(call)) return {};
+  // No request lifts a Deny.
+  if (couldDeny(policiesOf(call), describe, prefix)) return { isPartial: true };
+  const isWhole = allowedPrefixes(
+    policiesOf(call).filter((each) => !("grant" in each && leavesOut(each.grant, prefix))),
+    describe,
+  ).some((each) => prefix.startsWith(each));
   if (isWhole) return {};
   const { records } = call.deps.access.known;
   const wanted = { name: prefix, level: "read" };
