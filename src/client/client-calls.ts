@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Metadata, type ServiceError } from "@grpc/grpc-js";
 import { assert } from "../base/assert.ts";
+import { followFile } from "../base/followed-file.ts";
 import { backoffMs } from "../base/backoff.ts";
 import { systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy, type Entropy } from "../base/entropy.ts";
@@ -47,6 +48,8 @@ export interface CallSettings {
   readonly endpoints: readonly string[];
   readonly token: string;
   readonly ca: string | undefined;
+  readonly caFile?: string | undefined;
+  readonly tokenFile?: string | undefined;
   readonly deadlineMs: number;
   readonly reads: ReadRouting;
   readonly onAnswer: ((response: AnswerNote) => void) | undefined;
@@ -119,6 +122,7 @@ export class ClientCalls {
   /** The region's name, if it is configured. */
   readonly name: string | undefined;
   readonly #settings: CallSettings;
+  readonly #token: () => string;
   readonly #world: World;
   readonly #routes: Routes<NodeConnection>;
   readonly #leaderSearch: LeaderSearch<NodeConnection>;
@@ -127,7 +131,9 @@ export class ClientCalls {
 
   constructor(settings: CallSettings, world: World) {
     this.name = settings.region;
-    this.#settings = { ...settings, token: settings.token.trim() };
+    this.#settings = settings;
+    const token = followFile(settings.tokenFile, settings.token);
+    this.#token = () => token().trim();
     this.#world = world;
     this.#connections = settings.endpoints.map(
       (endpoint) => new NodeConnection(endpoint, settings, world.clock),
@@ -154,7 +160,7 @@ export class ClientCalls {
 
   /** Rejects with a `HoldfastError`. */
   async call(call: LogicalCall): Promise<object> {
-    requireSendable(this.#settings.token);
+    requireSendable(this.#token());
     const end = this.#world.clock.monotonicMs() + this.#settings.deadlineMs;
     if (call.repeatability !== "read") this.#leaderSearch.noteWrite(this.#routes.leader);
     const failures = { all: 0, unreachable: 0, throttled: 0 };
@@ -180,7 +186,7 @@ export class ClientCalls {
    * `HoldfastError`.
    */
   async *stream(name: StreamName, request: object): AsyncGenerator<object> {
-    requireSendable(this.#settings.token);
+    requireSendable(this.#token());
     const call = this.#encode(name, request);
     const failures = { all: 0, unreachable: 0, throttled: 0 };
     for (;;) {
@@ -200,7 +206,7 @@ export class ClientCalls {
 
   /** Reconnects to any node until its signal aborts or the client is closed. */
   async *watch(options: WatchOptions, choice: HoldChoice = {}): AsyncGenerator<WatchResponse> {
-    requireSendable(this.#settings.token);
+    requireSendable(this.#token());
     const nodes = this.#connections.map((node): WatchedNode => ({
       endpoint: node.endpoint,
       isReady: (timeoutMs) => node.isReady(timeoutMs),
@@ -290,7 +296,7 @@ export class ClientCalls {
     const definition = publicService(service)[method];
     assert(definition !== undefined, "proto/ has the RPC of every operation");
     const metadata = new Metadata();
-    metadata.set("authorization", `Bearer ${this.#settings.token}`);
+    metadata.set("authorization", `Bearer ${this.#token()}`);
     if (unlessOnHold === true) metadata.set("holdfast-unless-on-hold", "true");
     return { definition, request: toWire(messageShapes, `${name}Request`, request), metadata };
   }

@@ -55,6 +55,10 @@ export interface RegionAccess {
   readonly token: string;
   /** The CA bundle to trust, in PEM. Default: the system's CAs. */
   readonly ca?: string;
+  /** The file that `ca` came from. A later connection uses what it holds then. */
+  readonly caFile?: string;
+  /** The file that `token` came from. A later call uses what it holds then. */
+  readonly tokenFile?: string;
 }
 
 export interface ClientOptions extends RegionAccess {
@@ -117,10 +121,13 @@ export class HoldfastClient implements Disposable {
   constructor(options: ClientOptions, world: World = realWorld) {
     const { deadlineMs = defaultDeadlineMs, reads = "stick", onAnswer } = options;
     const callsTo = (
-      { region, endpoints, token, ca }: RegionAccess,
+      { region, endpoints, token, ca, caFile, tokenFile }: RegionAccess,
       notify = onAnswer,
     ): ClientCalls =>
-      new ClientCalls({ region, endpoints, token, ca, deadlineMs, reads, onAnswer: notify }, world);
+      new ClientCalls(
+        { region, endpoints, token, ca, caFile, tokenFile, deadlineMs, reads, onAnswer: notify },
+        world,
+      );
     this.#world = world;
     this.#near = callsTo(options);
     this.#others = (options.otherRegions ?? []).map((other) =>

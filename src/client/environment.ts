@@ -46,7 +46,7 @@ function accessFrom(environment: Environment): RegionAccess {
     ...(region !== "" && { region }),
     ...(caFile === ""
       ? {}
-      : { ca: readSetting("HOLDFAST_CA_FILE", caFile, maxFileBytes.certificates) }),
+      : { ca: readSetting("HOLDFAST_CA_FILE", caFile, maxFileBytes.certificates), caFile }),
   };
 }
 

@@ -5,12 +5,12 @@ import {
   Client,
   connectivityState,
   credentials,
-  type ChannelCredentials,
   type ChannelOptions,
   type Metadata,
   type ServiceError,
 } from "@grpc/grpc-js";
 import type { Clock } from "../base/clock.ts";
+import { followFile } from "../base/followed-file.ts";
 import type { Message } from "../base/message-shape.ts";
 import { serverNameOf } from "../base/host-and-port.ts";
 import type { PublicMethod } from "../contract/public-services.ts";
@@ -19,6 +19,7 @@ import { placeOf } from "./endpoints.ts";
 export interface Trust {
   /** The CA bundle, in PEM. Undefined: the system's CAs. */
   readonly ca: string | undefined;
+  readonly caFile?: string | undefined;
 }
 
 export interface EncodedCall {
@@ -65,9 +66,10 @@ const wrongPorts: Readonly<Record<string, string>> = {
 
 export class NodeConnection {
   readonly endpoint: string;
-  readonly #trust: Trust;
+  readonly #latestCa: () => string | undefined;
   readonly #clock: Clock;
-  readonly #credentials: ChannelCredentials;
+  /** What `#client` trusts. */
+  #ca: string | undefined;
   readonly #options: ChannelOptions;
   #client: Client;
   #connectingSince: number | undefined;
@@ -76,14 +78,10 @@ export class NodeConnection {
 
   constructor(endpoint: string, trust: Trust, clock: Clock) {
     this.endpoint = endpoint;
-    this.#trust = trust;
+    this.#ca = trust.ca;
+    this.#latestCa = followFile(trust.caFile, trust.ca);
     this.#clock = clock;
     const { host } = placeOf(endpoint);
-    const authorities = trust.ca === undefined ? null : Buffer.from(trust.ca);
-    this.#credentials = credentials.createSsl(authorities, null, null, {
-      // Verify the certificate against the endpoint's host, whatever name was sent in SNI.
-      checkServerIdentity: (_shown, certificate) => checkServerIdentity(host, certificate),
-    });
     this.#options = { ...channelOptions, "grpc.ssl_target_name_override": serverNameOf(host) };
     this.#client = this.#connection();
   }
@@ -91,6 +89,7 @@ export class NodeConnection {
   /** Whether the connection is established, or becomes so within `timeoutMs`. */
   async isReady(timeoutMs: number): Promise<boolean> {
     if (this.#isClosed) return false;
+    this.#followCa();
     const channel = this.#client.getChannel();
     const end = Date.now() + timeoutMs;
     let state = channel.getConnectivityState(true);
@@ -172,7 +171,7 @@ export class NodeConnection {
       const socket = connect({
         host,
         port,
-        ca: this.#trust.ca,
+        ca: this.#ca,
         ALPNProtocols: ["h2"],
         timeout: timeoutMs,
       });
@@ -199,7 +198,23 @@ export class NodeConnection {
   }
 
   #connection(): Client {
-    return new Client(this.endpoint, this.#credentials, this.#options);
+    const { host } = placeOf(this.endpoint);
+    const authorities = this.#ca === undefined ? null : Buffer.from(this.#ca);
+    const trust = credentials.createSsl(authorities, null, null, {
+      // Verify the certificate against the endpoint's host, whatever name was sent in SNI.
+      checkServerIdentity: (_shown, certificate) => checkServerIdentity(host, certificate),
+    });
+    return new Client(this.endpoint, trust, this.#options);
+  }
+
+  /** A connection that is established stays. */
+  #followCa(): void {
+    if (this.#client.getChannel().getConnectivityState(false) === connectivityState.READY) return;
+    const ca = this.#latestCa();
+    if (ca === this.#ca) return;
+    this.#ca = ca;
+    this.#client.close();
+    this.#client = this.#connection();
   }
 
   /**

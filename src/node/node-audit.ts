@@ -10,6 +10,7 @@ import { openTrailFolder } from "../audit/trail-writer.ts";
 import type { TrailSigner } from "../audit/trail-signature.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
+import { followFile } from "../base/followed-file.ts";
 import { maxFileBytes, readTextFile } from "../base/text-file.ts";
 import { certificatesIn } from "../crypto/certificate-text.ts";
 import type { StateView } from "../machine/state-view.ts";
@@ -23,7 +24,7 @@ import { members, type Configuration as Membership } from "../raft/configuration
 import type { ShippingStatus } from "../contract/health/finding.ts";
 import type { JobDeps } from "../services/background-job.ts";
 import { archive } from "./audit-shipping/archive.ts";
-import { collector } from "./audit-shipping/collector.ts";
+import { collector, type CollectorAddress } from "./audit-shipping/collector.ts";
 import { Shipper } from "./audit-shipping/shipper.ts";
 
 export interface NodeAudit extends NodeTrail {
@@ -167,11 +168,7 @@ async function openTrail(
 
 function startShippers(deps: NodeAuditDeps, home: ServiceEventDeps, trail: AuditTrail): Shipper[] {
   const { audit, backup, region } = deps.configuration;
-  const address = audit.https && {
-    url: audit.https.url,
-    ca: textOf("audit.https.caFile", audit.https.caFile),
-    token: textOf("audit.https.tokenFile", audit.https.tokenFile)?.trim(),
-  };
+  const address = audit.https && collectorAddress(audit.https);
   const inherited = backup?.to === audit.archive?.to ? backup : undefined;
   const destinations = [
     address && collector(address, home),
@@ -180,6 +177,23 @@ function startShippers(deps: NodeAuditDeps, home: ServiceEventDeps, trail: Audit
   const shared = { ...home, ...deps, trail, directory: directoryOf(deps.configuration) };
   return destinations.flatMap((each) => (each === undefined ? [] : new Shipper(shared, each)));
 }
+
+/** Its files are read again, so that a token or a CA can be replaced without a restart. */
+function collectorAddress({ url, caFile, tokenFile }: CollectorSettings): CollectorAddress {
+  const ca = followFile(caFile, textOf("audit.https.caFile", caFile));
+  const token = followFile(tokenFile, textOf("audit.https.tokenFile", tokenFile));
+  return {
+    url,
+    get ca() {
+      return ca();
+    },
+    get token() {
+      return token()?.trim();
+    },
+  };
+}
+
+type CollectorSettings = NonNullable<NodeAuditDeps["configuration"]["audit"]["https"]>;
 
 function textOf(field: string, path: string | undefined): string | undefined {
   if (path === undefined) return undefined;

@@ -1,13 +1,17 @@
 // A connection to a real listener, by ways that hang, and by names and addresses.
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { createServer, type TLSSocket } from "node:tls";
 import { describe, it } from "mocha";
 import { NodeConnection } from "../../src/client/node-connection.ts";
 import { serveRegion } from "../support/grpc-region.ts";
 import { SetClock } from "../support/set-clock.ts";
+import { temporaryFolder } from "../support/temporary-folder.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
+import { until } from "../support/waiting.ts";
 import { TcpWay } from "./tcp-way.ts";
 
 describe("NodeConnection", () => {
@@ -61,6 +65,19 @@ describe("NodeConnection", () => {
     assert.equal(impatient, false);
     assert.equal(await patient, false);
     assert.equal(await connection.isReady(5_000), true);
+  });
+
+  it("trusts a CA file that was replaced", async () => {
+    await using region = await serveRegion(() => Promise.resolve({}));
+    await using folder = await temporaryFolder();
+    const [caFile, { cert }] = [join(folder.path, "ca.pem"), await loopbackCertificate()];
+    writeFileSync(caFile, cert);
+    using opened = open(region.endpoint, cert, caFile);
+    assert.equal(await opened.connection.isReady(200), false);
+
+    writeFileSync(caFile, region.ca);
+
+    await until("it connects", () => opened.connection.isReady(200));
   });
 
   it("is not ready once it is closed, and says so", async () => {
@@ -122,9 +139,9 @@ describe("NodeConnection", () => {
   }
 });
 
-function open(endpoint: string, ca: string) {
+function open(endpoint: string, ca: string, caFile?: string) {
   const clock = new SetClock();
-  const connection = new NodeConnection(endpoint, { ca }, clock);
+  const connection = new NodeConnection(endpoint, { ca, caFile }, clock);
   return {
     connection,
     clock,

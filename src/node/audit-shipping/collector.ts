@@ -5,7 +5,7 @@ import { eventText, firstLink } from "../../audit/chain.ts";
 import { openRequest } from "../../base/outbound-http.ts";
 import type { Destination } from "./shipper.ts";
 
-interface CollectorAddress {
+export interface CollectorAddress {
   readonly url: string;
   /** The CA bundle, in PEM. Default: the system's. */
   readonly ca?: string | undefined;
