@@ -1,5 +1,7 @@
 // Keeps rendered templates current. One pass reads the secrets of all templates, puts every changed
 // file in place, and then runs the commands. No file changes while a command runs.
+import { mkdirSync } from "node:fs";
+import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "pino";
@@ -141,6 +143,7 @@ export class Templates {
   #stage(file: TemplateFile, contents: Contents): StagedFile | undefined {
     const content = contents.get(file.destination);
     try {
+      if (content !== undefined) makeFolder(file.destination);
       const staged = content && stageRendered(content, file);
       if (staged?.state !== "stream") return staged;
       this.#reportFailure(file.destination, "it is not a regular file");
@@ -189,6 +192,15 @@ export class Templates {
     if (!this.#stop.aborted) {
       this.#log.error({ destination, reason }, "Failed to render a template");
     }
+  }
+}
+
+/** A volume, or /run after a reboot, begins empty. */
+function makeFolder(destination: string): void {
+  try {
+    mkdirSync(dirname(destination), { recursive: true, mode: 0o755 });
+  } catch {
+    // Reported by the write.
   }
 }
 

@@ -37,6 +37,7 @@ export class Resolver {
   readonly #reads = new Map<string, Promise<GetSecretValueResponse>>();
   readonly #fields = new Map<GetSecretValueResponse, ReadonlyMap<string, string> | undefined>();
   readonly #values = new Map<string, Buffer>();
+  readonly #overrides = new Map<string, Template>();
   #bytes = 0;
 
   constructor(source: SecretSource) {
@@ -47,10 +48,17 @@ export class Resolver {
     return this.#render(template, []);
   }
 
+  /** If `source` is one plain reference, other values that contain it get `value` in its place. */
+  override([source, ...rest]: Template, value: Template): void {
+    if (typeof source !== "object" || rest.length > 0 || source.filter !== undefined) return;
+    this.#overrides.set(nameOf(source), value);
+  }
+
   /** Starts the reads concurrently. A failure is reported when its value is needed. */
   prefetch(template: Template): void {
     for (const part of template) {
-      if (typeof part !== "string") this.read(part).catch(() => undefined);
+      if (typeof part === "string" || this.#overrides.has(nameOf(part))) continue;
+      this.read(part).catch(() => undefined);
     }
   }
 
@@ -78,7 +86,15 @@ export class Resolver {
     this.prefetch(template);
     const parts: Buffer[] = [];
     for (const part of template) {
-      const bytes = typeof part === "string" ? Buffer.from(part) : await this.#insert(part, chain);
+      const isAlone = template.length === 1 && chain.length === 0;
+      const bytes =
+        typeof part === "string"
+          ? Buffer.from(part)
+          : this.#filtered(
+              part,
+              await this.#insert(part, chain, isAlone ? "stored" : "own"),
+              chain,
+            );
       this.#bytes += bytes.length;
       if (this.#bytes > limits.bytes) {
         throw new ResolveError(`The references expand to more than ${limits.bytes} bytes`);
@@ -88,8 +104,13 @@ export class Resolver {
     return Buffer.concat(parts);
   }
 
-  async #insert(reference: Reference, outer: Chain): Promise<Buffer> {
+  /** `own`: an override applies, except inside itself. */
+  async #insert(reference: Reference, outer: Chain, which: "own" | "stored"): Promise<Buffer> {
     const name = nameOf(reference);
+    const [override, step] = [this.#overrides.get(name), `the override of ${name}`];
+    if (override !== undefined && which === "own" && !outer.includes(step)) {
+      return await this.#render(override, [...outer, step]);
+    }
     const chain = [...outer, name];
     if (outer.includes(name)) throw failure(chain, "the references form a cycle");
     if (outer.length > limits.depth) {
@@ -99,8 +120,13 @@ export class Resolver {
     const key = `${outer.length} ${name}`;
     const value = this.#values.get(key) ?? (await this.#resolve(reference, chain));
     this.#values.set(key, value);
+    return value;
+  }
+
+  #filtered(reference: Reference, value: Buffer, outer: Chain): Buffer {
     const { filter } = reference;
     if (filter === undefined) return value;
+    const chain = [...outer, nameOf(reference)];
     const filtered =
       filter === "base64" ? value.toString("base64") : textFilters[filter](textIn(value, chain));
     this.revealed.add(filtered);

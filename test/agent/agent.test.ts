@@ -253,7 +253,7 @@ describe("holdfast agent", () => {
   });
 
   it("keeps a template current, runs its command after each change, and is ready only then", async () => {
-    const [source = "", out = "", calls = ""] = ["t.tpl", "t.out", "t.calls"].map((name) =>
+    const [source = "", out = "", calls = ""] = ["t.tpl", "new/t.out", "t.calls"].map((name) =>
       join(node.folder, name),
     );
     writeFileSync(source, "pw={{ holdfast:later }}\n");

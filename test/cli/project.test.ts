@@ -36,6 +36,8 @@ describe("holdfast run in a project", () => {
     const secrets = {
       "shop/dev/app": '{"A":"dev","B":"b"}',
       "shop/staging/app": '{"a":"stage"}',
+      "shared/app": '{"A":"shared","B":"shared","C":"shared"}',
+      url: "db://{{ holdfast:shop/dev/app#A }}",
       other: '{"C":"c"}',
       redirect: '{"HOLDFAST_ENDPOINT":"127.0.0.1:1"}',
       watched: '{"A":"1","B":"1"}',
@@ -138,6 +140,31 @@ describe("holdfast run in a project", () => {
     assert.equal((await run(flags, { C: "inherited" })).stdout, "mine,{{holdfast:x}}=,c\n");
     await assertRejected("--set hunter2", /--set takes VARIABLE=VALUE/);
     await assertRejected("--from other --env C=watched#A --set C=1", /Both .* would set C/);
+  });
+
+  it("puts a later folder over an earlier one, and env over both", async () => {
+    const dev = '{ fromPrefix: [shared/, shop/dev/], env: { B: "other#C" } }';
+    writeFileSync(file, `version: "1"\nenvironments: { dev: ${dev} }`);
+
+    assert.equal((await run("--no-mask")).stdout, "dev,c,shared\n");
+    await assertRejected("--from-prefix shared/ --from-prefix shop/dev/", /Both .* would set A/);
+  });
+
+  it("carries an override into the values that refer to its secret", async () => {
+    const flags = "--no-mask --from shop/dev/app --env C=url";
+
+    assert.equal((await run(flags)).stdout, "dev,b,db://dev\n");
+    assert.equal((await run(`${flags} --set A=mine`)).stdout, "mine,b,db://mine\n");
+  });
+
+  it("takes an overrides file that may be absent", async () => {
+    const overrides = join(root, "mine.env");
+    assert.equal((await run(`--overrides-if-exists ${overrides}`)).stdout, "dev,b,\n");
+    assert.notEqual((await run(`--overrides ${overrides}`)).stdout, "dev,b,\n");
+
+    writeFileSync(overrides, "A=mine\n");
+
+    assert.equal((await run(`--overrides-if-exists ${overrides}`)).stdout, "mine,b,\n");
   });
 
   it("does not read the secret of an overridden variable", async () => {

@@ -1,5 +1,5 @@
 // `holdfast run`, `inject` and `agent`: the ways to give secrets to a program.
-import { closeSync, statSync } from "node:fs";
+import { closeSync, lstatSync, statSync } from "node:fs";
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { parseDotenv } from "../../base/dotenv.ts";
 import { printErr, oneLine } from "../../base/terminal.ts";
@@ -33,6 +33,7 @@ interface RunOptions extends ProjectChoice {
   readonly fromFile?: readonly string[];
   readonly set?: readonly string[];
   readonly overrides?: readonly string[];
+  readonly overridesIfExists?: readonly string[];
   readonly dialect?: Dialect;
   readonly upcase?: true;
   readonly mask: boolean;
@@ -73,6 +74,7 @@ export const commands = [
     )
     .option("--set <variable=value>", "a plain value that wins over all else; repeatable", collect)
     .option("--overrides <file>", "a .env file that wins over every source; repeatable", collect)
+    .option("--overrides-if-exists <file>", "the same, for a file that may be absent", collect)
     .addOption(
       new Option(
         "--dialect <name>",
@@ -172,13 +174,17 @@ async function run(argv: readonly string[], options: RunOptions, self: Command):
   const clientOptions = clientOptionsOf(self);
   const tokens = [clientOptions, ...(clientOptions.otherRegions ?? [])].map(({ token }) => token);
   const files = await readEnvFiles(options, tokens);
-  const overrides = await readEnvFiles(
-    { ...options, envFile: [], fromFile: options.overrides ?? [] },
-    tokens,
+  const present = options.overridesIfExists?.filter((file) =>
+    lstatSync(file, { throwIfNoEntry: false }),
   );
+  const fromFile = joined(present, options.overrides);
+  const overrides = await readEnvFiles({ ...options, envFile: [], fromFile }, tokens);
   const environment = { ...process.env, ...profileOfChildren(self) };
   const { supervise } = await import("../run/supervisor.ts");
-  using client = await connect(clientOptions);
+  const { tokenFile } = self.optsWithGlobals<{ tokenFile?: string }>();
+  // A descriptor is closed, and its number may then be another file's.
+  const isFollowed = tokenFile !== undefined && !/^\/(dev|proc)\//.test(tokenFile);
+  using client = await connect({ ...clientOptions, ...(isFollowed && { tokenFile }) });
   await supervise(client, {
     argv,
     descriptors: withoutTokenFile(inherited, self),
@@ -202,7 +208,7 @@ async function run(argv: readonly string[], options: RunOptions, self: Command):
 /** Those of the options, after those of the project file. */
 async function namedSecrets(
   options: RunOptions,
-): Promise<Pick<Sources, "from" | "prefixes" | "explicit" | "upcase" | "hasProject">> {
+): Promise<Pick<Sources, "from" | "prefixes" | "explicit" | "upcase" | "project">> {
   const { projectEnvironment } = await import("../run/project.ts");
   const { from, fromPrefix, env, envFile, fromFile } = options;
   const project = await projectEnvironment(
@@ -215,7 +221,10 @@ async function namedSecrets(
     prefixes: joined(project?.fromPrefix, fromPrefix),
     explicit: joined(variables, env),
     upcase: (options.upcase ?? project?.upcase) === true,
-    hasProject: project !== undefined,
+    project: project && {
+      prefixes: project.fromPrefix ?? [],
+      names: variables.map(({ key }) => key),
+    },
   };
 }
 

@@ -26,8 +26,8 @@ export interface Sources {
   readonly prefixes: readonly string[];
   readonly explicit: readonly KeyValue[];
   readonly upcase: boolean;
-  /** Whether a project file chose some of the secrets. */
-  readonly hasProject: boolean;
+  /** What a project file adds to `prefixes` and `explicit`. Each wins over those before it. */
+  readonly project: Readonly<Record<"prefixes" | "names", readonly string[]>> | undefined;
   /** These win over all of the above, and a later one over an earlier one. */
   readonly overrides: Sources["files"];
   /** Literal text, which wins over `overrides`. */
@@ -48,6 +48,8 @@ interface Variable {
   readonly template: Template;
   /** Where it comes from, for messages. Two variables of one origin do not collide. */
   readonly origin: string;
+  /** The prefix that found its secret. */
+  readonly prefix?: string;
 }
 
 /** Linux's limit for one variable, and half of its usual limit for all. */
@@ -76,6 +78,10 @@ const connectionVariable = new RegExp(
   "i",
 );
 
+export function controlsLoading(name: string): boolean {
+  return loaderVariable.test(name);
+}
+
 export function isReservedInProject(name: string): boolean {
   return loaderVariable.test(name) || connectionVariable.test(name);
 }
@@ -97,7 +103,7 @@ export async function buildEnvironment(
     ].map((variable) => [variable.name, variable]),
   );
   const named = [...variablesIn(sources.files), ...sources.explicit.map(explicit)];
-  const imported = await importedVariables(sources, lister, resolver);
+  const imported = withoutCovered(await importedVariables(sources, lister, resolver), sources);
   const chosen = new Map<string, Variable>();
   for (const variable of named) choose(chosen, variable);
   for (const variable of imported) {
@@ -106,8 +112,7 @@ export async function buildEnvironment(
     // The same key may already be there with a filter.
     if (chosen.get(name)?.origin !== origin) choose(chosen, variable);
   }
-  // What an override replaces is never rendered, so its secret need not be readable.
-  for (const [name, variable] of overrides) chosen.set(name, variable);
+  applyOverrides(chosen, overrides, resolver);
   for (const entry of Object.entries(withoutOwnCredentials(sources.inherited, sources.tokens))) {
     if (!chosen.has(entry[0])) choose(chosen, embedded(entry, "the environment"));
   }
@@ -118,13 +123,37 @@ export async function buildEnvironment(
   return render([...chosen.values()], resolver);
 }
 
+/** What an override replaces is never rendered, so its secret need not be readable. */
+function applyOverrides(
+  chosen: Map<string, Variable>,
+  overrides: ReadonlyMap<string, Variable>,
+  resolver: Resolver,
+): void {
+  for (const [name, variable] of overrides) {
+    resolver.override(chosen.get(name)?.template ?? [], variable.template);
+    chosen.set(name, variable);
+  }
+}
+
+/** A project can put an application's folder over a shared one, and single variables over both. */
+function withoutCovered(variables: readonly Variable[], { project }: Sources): readonly Variable[] {
+  const { prefixes = [], names = [] } = project ?? {};
+  const layerOf = ({ prefix = "" }: Variable): number => prefixes.indexOf(prefix);
+  const top = new Map(names.map((name) => [name, Infinity]));
+  for (const each of variables) {
+    top.set(each.name, Math.max(layerOf(each), top.get(each.name) ?? 0));
+  }
+  return variables.filter((each) => layerOf(each) < 0 || layerOf(each) === top.get(each.name));
+}
+
 function variablesIn(files: Sources["files"]): Variable[] {
   return files.flatMap(({ file, variables }) =>
     Object.entries(variables).map((entry) => embedded(entry, `"${file}"`)),
   );
 }
 
-function requireHarmless({ name, origin }: Variable, { hasProject }: Sources): void {
+function requireHarmless({ name, origin }: Variable, { project }: Sources): void {
+  const hasProject = project !== undefined;
   if (!(hasProject ? isReservedInProject(name) : loaderVariable.test(name))) return;
   const what = loaderVariable.test(name)
     ? "the code that a program loads"
@@ -238,14 +267,19 @@ async function importedVariables(
     secrets.map(({ reference }) => reference).filter(({ key }) => key === undefined),
   );
   const variables: Variable[] = [];
-  const add = (word: string, reference: Reference): void => {
+  const add = (word: string, reference: Reference, prefix: string): void => {
     const name = word.replace(/\W/gu, "_").replace(/^(?=\d|$)/, "_");
     const origin = nameOf(reference);
-    variables.push({ name: upcase ? name.toUpperCase() : name, template: [reference], origin });
+    variables.push({
+      name: upcase ? name.toUpperCase() : name,
+      template: [reference],
+      origin,
+      prefix,
+    });
   };
   for (const { reference, prefix } of secrets) {
     const keys = reference.key === undefined ? await resolver.keysOf(reference) : [reference.key];
-    for (const key of keys ?? []) add(key, { ...reference, key });
+    for (const key of keys ?? []) add(key, { ...reference, key }, prefix);
     if (keys !== undefined) continue;
     const { name = "", secretString = "" } = await resolver.read(reference);
     if (/^\s*\{\s*["']/.test(secretString)) {
@@ -253,7 +287,7 @@ async function importedVariables(
         `${name} looks like a JSON object but is not valid JSON, so all of it goes into one variable.`,
       );
     }
-    add(wordFor(name, prefix), reference);
+    add(wordFor(name, prefix), reference, prefix);
   }
   return variables;
 }

@@ -59,7 +59,9 @@ const environment = onlyKeys({
 );
 
 const project = onlyKeys({
-  version: z.literal(1, "must be 1; a later format needs a later release of Holdfast").optional(),
+  version: z
+    .literal([1, "1"], "must be 1; a later format needs a later release of Holdfast")
+    .optional(),
   default: environmentName.optional(),
   environments: mappingOf(environmentName, environment),
 })

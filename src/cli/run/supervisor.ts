@@ -171,8 +171,8 @@ class Supervisor {
     } catch (error) {
       if (signal.aborted) return undefined;
       if (!(isCallError(error) || error instanceof ResolveError)) throw error;
-      // The message of a denial differs each time.
-      const warning = isCallError(error) ? error.code : error.message;
+      // A message has the ID of its request, and a denial that of its decision.
+      const warning = error.message.replace(/[\da-f-]{16,}/g, "");
       if (warning === this.#lastWarning) return undefined;
       this.#lastWarning = warning;
       const reason = oneLine(error.message).replace(/\.$/, "");

@@ -27,6 +27,7 @@ import type { Dialect } from "../../base/dotenv-dialects.ts";
 import { renderDotenv } from "../../base/dotenv-export.ts";
 import { requirePlainFile, requirePlainValues, wrappingIn } from "../../base/ciphertext.ts";
 import { type Note, matchCount } from "../../base/text.ts";
+import { controlsLoading } from "../run/environment.ts";
 import { requireNoEnvelope } from "./envelopes.ts";
 import { jsonTokens } from "../../base/json-tokens.ts";
 
@@ -102,8 +103,10 @@ function checkWrappings(fields: Fields, contents: Contents): void {
 function documentsIn(text: string, format: FileFormat): ReturnType<typeof yamlDocumentsAsJson> {
   if (format !== "json") return yamlDocumentsAsJson(text);
   parseJson(text);
+  // The keys of a Kubernetes Secret are below the top level.
+  const isManifest = /"kind"\s*:\s*"Secret"/.test(text);
   for (const { key, depth } of repeatedKeys(text)) {
-    if (depth === 1) throw new TextError(`it has the key ${key} twice; remove one`);
+    if (depth === 1 || isManifest) throw new TextError(`it has the key ${key} twice; remove one`);
   }
   return { documents: [compactJson(text)], notes: jsonNotes(text) };
 }
@@ -116,6 +119,10 @@ function onlyMapping([fields, ...others]: readonly (Fields | undefined)[]): Fiel
 
 function addFields(fields: Fields, { into, prefix = "" }: FileOptions, contents: Contents): void {
   if (fields.size === 0) throw new TextError("it has no keys");
+  for (const key of [...fields.keys()].filter(controlsLoading)) {
+    const detail = `"holdfast run" will not start with it, because it controls the code that a program loads`;
+    contents.report("note", key, detail);
+  }
   if (into !== undefined) {
     contents.add(secretOf(into, jsonObject(fields)));
     return;
