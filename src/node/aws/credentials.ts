@@ -1,8 +1,8 @@
 // AWS credentials for S3 and for the KMS key program, in the order of AWS's SDKs: the environment,
 // a profile, a web identity (EKS), the container endpoint (ECS, EKS Pod Identity) and the instance
 // role. All but plain keys come from AWS's own providers, which load on first use.
-import { readFileSync, statSync } from "node:fs";
-import { homedir } from "node:os";
+import { readFileSync, statSync, type Stats } from "node:fs";
+import { devNull, homedir } from "node:os";
 import { join } from "node:path";
 import { OutboundAgent } from "../../base/outbound-http.ts";
 import { decodeText, maxFileBytes, readFailure } from "../../base/text-file.ts";
@@ -89,46 +89,73 @@ function clientConfig({ region, ca }: CredentialSources): {
   };
 }
 
-/** A profile or a file that was named must have credentials. */
+type ProfileSources = Pick<CredentialSources, "variable" | "file">;
+
+/** A file that was named is the only source. Anything but a regular file counts as empty. */
+function profileFiles({ variable, file }: ProfileSources) {
+  const folder = join(variable("HOME") ?? homedir(), ".aws");
+  const credentials =
+    file ?? variable("AWS_SHARED_CREDENTIALS_FILE") ?? join(folder, "credentials");
+  const config = variable("AWS_CONFIG_FILE") ?? join(folder, "config");
+  return {
+    profile: variable("AWS_PROFILE") ?? "default",
+    named: credentials,
+    filepath: regularOrNull(credentials),
+    configFilepath: file === undefined ? regularOrNull(config) : devNull,
+    ignoreCache: true,
+  };
+}
+
+function regularOrNull(path: string): string {
+  return statOf(path)?.isFile() === true ? path : devNull;
+}
+
+type Profile = Readonly<Record<string, string | undefined>>;
+
+async function readProfile(sources: ProfileSources): Promise<Profile | undefined> {
+  const files = profileFiles(sources);
+  if (files.filepath === devNull && files.configFilepath === devNull) return undefined;
+  const { parseKnownFiles } = await import("@smithy/core/config");
+  return (await parseKnownFiles(files))[files.profile];
+}
+
+/** Such as `region`. */
+export async function profileSettings(sources: ProfileSources): Promise<Profile> {
+  return (await readProfile(sources)) ?? {};
+}
+
+/** A profile with one of these has credentials, or else is an error. */
+const credentialSettings = /^(aws_access_key_id|role_arn|credential_process|sso_|login_session)/;
+
+/** A file that was named must have credentials, and a profile that was named must exist. */
 async function fromProfile(sources: CredentialSources): Promise<AwsCredentials | undefined> {
   const { variable, file } = sources;
-  const folder = join(variable("HOME") ?? homedir(), ".aws");
-  const filepath = file ?? variable("AWS_SHARED_CREDENTIALS_FILE") ?? join(folder, "credentials");
-  const profile = variable("AWS_PROFILE") ?? "default";
-  const configFilepath = variable("AWS_CONFIG_FILE") ?? join(folder, "config");
-  const keys = profileKeys(profile, filepath, file === undefined ? configFilepath : undefined);
-  if (keys !== undefined) return keys;
-  const { fromIni } = await import("@aws-sdk/credential-provider-ini");
-  const provider = fromIni({
-    profile,
-    filepath,
-    configFilepath,
-    ignoreCache: true,
-    clientConfig: clientConfig(sources),
-  });
-  return provider().catch((error: unknown) => {
-    if (!(error as Error).message.startsWith("Could not resolve credentials using profile")) {
-      throw error;
-    }
-    if ((file ?? variable("AWS_PROFILE")) === undefined) return undefined;
-    throw new CredentialsError(`${filepath} has no access key for the profile "${profile}"`);
-  });
+  const { named, ...files } = profileFiles(sources);
+  const section = sectionOf(
+    file === undefined ? textIfAny(named) : readSmallFile(named),
+    files.profile,
+  );
+  const profile = await readProfile(sources);
+  if (Object.keys(profile ?? {}).some((key) => credentialSettings.test(key))) {
+    const { fromIni } = await import("@aws-sdk/credential-provider-ini");
+    return fromIni({ ...files, clientConfig: clientConfig(sources) })();
+  }
+  const isNamed = (file ?? (profile ? undefined : variable("AWS_PROFILE"))) !== undefined;
+  const keys = keysIn((name) => section.get(name));
+  // Keys beside a role are only for assuming it.
+  if (!section.has("ROLE_ARN") && (keys !== undefined || !isNamed)) return keys;
+  throw new CredentialsError(`${named} has no access key for the profile "${files.profile}"`);
 }
 
-/** None if the profile has a role: it then uses its keys only to assume that role. */
-function profileKeys(profile: string, path: string, config?: string): AwsCredentials | undefined {
-  const textOf = (each: string): string => (exists(each) ? readSmallFile(each) : "");
-  const section = sectionOf(config === undefined ? readSmallFile(path) : textOf(path), profile);
-  const heading = profile === "default" ? profile : `profile ${profile}`;
-  const hasRole = sectionOf(config === undefined ? "" : textOf(config), heading).has("ROLE_ARN");
-  return hasRole || section.has("ROLE_ARN") ? undefined : keysIn((name) => section.get(name));
+function textIfAny(path: string): string {
+  return path === devNull || statOf(path) === undefined ? "" : readSmallFile(path);
 }
 
-function exists(path: string): boolean {
+function statOf(path: string): Stats | undefined {
   try {
-    return statSync(path, { throwIfNoEntry: false }) !== undefined;
+    return statSync(path, { throwIfNoEntry: false });
   } catch {
-    return false;
+    return undefined;
   }
 }
 

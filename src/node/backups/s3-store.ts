@@ -12,9 +12,11 @@ import {
   awsCredentials,
   CredentialsError,
   isMetadataDisabled,
+  profileSettings,
   readSmallFile,
   variablesOf,
   type AwsCredentials,
+  type CredentialSources,
 } from "../aws/credentials.ts";
 import { signedHeaders } from "../aws/sign.ts";
 
@@ -47,13 +49,15 @@ export class S3Store implements BackupStore {
 
   async write(name: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
     const key = this.#prefix + name;
+    // S3 rejects these on the parts of an upload.
+    const { encryptionHeaders: headers = {} } = this.#access;
     await using reader = new ChunkReader(pieces);
     const first = await reader.read(partBytes(1));
     if (first.length < partBytes(1)) {
-      await this.#xml({ method: "PUT", key, body: first });
+      await this.#xml({ method: "PUT", key, body: first, headers });
       return;
     }
-    const begun = await this.#xml({ method: "POST", key, query: { uploads: "" } });
+    const begun = await this.#xml({ method: "POST", key, query: { uploads: "" }, headers });
     const [uploadId = ""] = elements(begun, "UploadId");
     try {
       await this.#uploadParts({ key, uploadId }, first, reader);
@@ -162,6 +166,7 @@ interface S3Request {
   readonly key?: string;
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -239,7 +244,7 @@ async function exchange(access: S3Access, request: S3Request, url: URL): Promise
     Object.assign(access, await access.renew?.());
   }
   // Buckets with Object Lock require Content-MD5.
-  const own = body === undefined ? {} : { "content-md5": hash("md5", body, "base64") };
+  const own = { ...request.headers, ...(body && { "content-md5": hash("md5", body, "base64") }) };
   const scope = { service: "s3", region: access.region };
   const headers = await signedHeaders({ method, url, headers: own, body }, access, scope);
   return openRequest(url, { method, headers, body, signal, ca: access.ca, idleMs: idleTimeoutMs });
@@ -319,7 +324,13 @@ function errorIn(xml: string): string | undefined {
 
 export type S3Settings = Pick<
   BackupSettings,
-  "endpoint" | "region" | "credentialsFile" | "caFile" | "instanceRole"
+  | "endpoint"
+  | "region"
+  | "credentialsFile"
+  | "caFile"
+  | "instanceRole"
+  | "serverSideEncryption"
+  | "sseKmsKeyId"
 >;
 
 export interface S3Access extends AwsCredentials {
@@ -327,6 +338,7 @@ export interface S3Access extends AwsCredentials {
   readonly endpoint: URL | undefined;
   readonly region: string;
   readonly ca: string | undefined;
+  readonly encryptionHeaders?: Readonly<Record<string, string>>;
   readonly renew?: () => Promise<AwsCredentials>;
 }
 
@@ -338,10 +350,8 @@ export async function resolveS3Access(
   environment: Environment,
 ): Promise<S3Access> {
   const variable = variablesOf(withoutOwnVariables(environment));
-  const endpoint = endpointOf(
-    settings.endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"),
-  );
-  const region = settings.region ?? variable("AWS_REGION", "AWS_DEFAULT_REGION") ?? "us-east-1";
+  const profile = await profileSettings({ variable, file: settings.credentialsFile });
+  const { endpoint, region } = locationOf(settings, variable, profile);
   const caFile = settings.caFile ?? variable("AWS_CA_BUNDLE");
   const usesInstanceRole = settings.instanceRole === true && !isMetadataDisabled(variable);
   const noInstanceRole = usesInstanceRole
@@ -351,10 +361,32 @@ export async function resolveS3Access(
     const ca = caFile === undefined ? undefined : readSmallFile(caFile);
     const renew = (): Promise<AwsCredentials> =>
       awsCredentials({ variable, file: settings.credentialsFile, region, ca, noInstanceRole });
-    return { ...(await renew()), endpoint, region, ca, renew };
+    return { ...(await renew()), endpoint, region, ca, renew, ...encryptionOf(settings) };
   } catch (cause) {
     throw cause instanceof CredentialsError ? new StoreError(cause.message, { cause }) : cause;
   }
+}
+
+function locationOf(
+  settings: S3Settings,
+  variable: CredentialSources["variable"],
+  profile: Environment,
+): Pick<S3Access, "endpoint" | "region"> {
+  const endpoint = settings.endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
+  const region = settings.region ?? variable("AWS_REGION", "AWS_DEFAULT_REGION");
+  return {
+    endpoint: endpointOf(endpoint ?? profile["endpoint_url"]),
+    region: region ?? profile["region"] ?? "us-east-1",
+  };
+}
+
+function encryptionOf(settings: S3Settings): Pick<S3Access, "encryptionHeaders"> {
+  const { sseKmsKeyId: key, serverSideEncryption: kind = key && "aws:kms" } = settings;
+  if (kind === undefined) return {};
+  const header = "x-amz-server-side-encryption";
+  return {
+    encryptionHeaders: { [header]: kind, ...(key && { [`${header}-aws-kms-key-id`]: key }) },
+  };
 }
 
 /** A shell that has loaded admin.env has `AWS_` variables that are for Holdfast, not for S3. */

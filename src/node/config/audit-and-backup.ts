@@ -100,14 +100,14 @@ export const backupSection = z.strictObject({
     .optional()
     .describe(
       "The URL of an S3-compatible service. Defaults to `AWS_ENDPOINT_URL_S3`, " +
-        "`AWS_ENDPOINT_URL`, then Amazon S3.",
+        "`AWS_ENDPOINT_URL`, the AWS profile's `endpoint_url`, then Amazon S3.",
     ),
   region: z
     .string()
     .regex(/^[A-Za-z0-9_-]{1,64}$/, { error: "must be a region name such as us-east-1" })
     .optional()
     .describe(
-      "The bucket's region. Defaults to `AWS_REGION`, `AWS_DEFAULT_REGION`, then `us-east-1`.",
+      "The bucket's region. Defaults to `AWS_REGION`, `AWS_DEFAULT_REGION`, the AWS profile's, then `us-east-1`.",
     ),
   credentialsFile: filePath
     .optional()
@@ -125,6 +125,15 @@ export const backupSection = z.strictObject({
     .describe(
       "The CA bundle (PEM) for `endpoint`. Defaults to `AWS_CA_BUNDLE`, then Node.js's own.",
     ),
+  serverSideEncryption: z
+    .enum(["AES256", "aws:kms", "aws:kms:dsse"])
+    .optional()
+    .describe("Sent with each upload, for a bucket whose policy requires it."),
+  sseKmsKeyId: z
+    .string()
+    .regex(/^[\w:/-]{1,2048}$/, { error: "must be the ID, alias or ARN of a key of AWS KMS" })
+    .optional()
+    .describe("The key of AWS KMS for that. It implies `aws:kms`."),
 });
 
 export type BackupSettings = z.infer<typeof backupSection>;

@@ -183,6 +183,25 @@ describe("a request to S3", () => {
     assert.equal(await requestsOf(replies, (store) => write(store, 8 * mebibyte)), 4);
   });
 
+  it("asks for server-side encryption where an upload begins, and not for its parts", async () => {
+    const seen: unknown[] = [];
+    await using server = createServer((request, response) => {
+      const header = "x-amz-server-side-encryption";
+      seen.push([request.headers[header], request.headers[`${header}-aws-kms-key-id`]].join());
+      request.resume().on("end", () => response.end());
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const keys = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
+    const access = await resolveS3Access({ endpoint, sseKmsKeyId: "alias/k" }, keys);
+
+    for (const size of [1, 8 * mebibyte]) {
+      await write(new S3Store({ bucket, key: "" }, access), size);
+    }
+
+    assert.deepEqual(seen, ["aws:kms,alias/k", "aws:kms,alias/k", ",", ","]);
+  });
+
   it("is sent three times at most, and once if it is denied or the bucket is full", async () => {
     const attempts = (reply: Reply, expected: RegExp | typeof isFull) =>
       requestsOf([reply, reply, reply], (store) => assert.rejects(write(store), expected));
@@ -224,6 +243,26 @@ describe("the settings for S3", () => {
       /no access key for the profile "x"/,
     );
     await assert.rejects(resolveS3Access({ credentialsFile: folder.path }, home), /regular file/);
+  });
+
+  it("come from a profile of the config file, as AWS reads it", async () => {
+    await using folder = await temporaryFolder();
+    const AWS_CONFIG_FILE = join(folder.path, "config");
+    writeFileSync(
+      AWS_CONFIG_FILE,
+      "[profile p] # ours\nregion = eu-2\nendpoint_url = http://127.0.0.1:9\n" +
+        "aws_access_key_id = of-config ; rotated\naws_secret_access_key = s\n",
+    );
+
+    const access = await resolveS3Access(
+      {},
+      { HOME: folder.path, AWS_CONFIG_FILE, AWS_PROFILE: "p" },
+    );
+
+    assert.deepEqual(
+      [access.accessKeyId, access.region, access.endpoint?.port],
+      ["of-config", "eu-2", "9"],
+    );
   });
 
   it("take a role's credentials, and an instance's only if the section says so", async () => {
