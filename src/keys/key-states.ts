@@ -115,7 +115,7 @@ export function nextRotationAt(key: Key): EpochMs | undefined {
   const { rotationPeriodDays: days } = key;
   if (days === undefined || newest === undefined || !mayDo(key, "rotate")) return undefined;
   if (key.versions.length >= keyVersionsMax) return undefined;
-  return epochMs(newest.createdAt + days * dayMs);
+  return epochMs((newest.periodStart ?? newest.createdAt) + days * dayMs);
 }
 
 /** Version numbers are never reused. */

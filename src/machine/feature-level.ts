@@ -50,6 +50,8 @@ export const since = {
   narrowGrants: 15,
   /** The access under which a login was issued, and revocations that are done. */
   leaseAccess: 15,
+  /** Keeping the schedule of a key through a rotation on demand. */
+  keySchedule: 15,
 } as const;
 
 type MembersView = Pick<StateView, "configuration" | "member">;

@@ -6,6 +6,7 @@ import type { Key } from "../../generated/record-types.ts";
 import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
 import { keyArn } from "../../keys/key-name.ts";
 import { keyVersionsMax, newestVersion, nextVersionNumber, mayDo } from "../../keys/key-states.ts";
+import { supports } from "../../machine/feature-level.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler } from "../operation-call.ts";
 import { changeKey, requireChangeable, requireOwn, type KeyPlan } from "./change-key.ts";
@@ -19,7 +20,12 @@ export const rotateKeyOnDemand: Handler<"RotateKeyOnDemand"> = async (call, requ
   const { keyId, destroyRetired = false } = request;
   const key = await changeKey(call, { action: "RotateKeyOnDemand", keyId }, (plan) => {
     if (destroyRetired) requireOwn(plan.key);
-    return rotated(plan, { keyring: call.keyring, destroysRetired: destroyRetired });
+    // As in AWS, the schedule of automatic rotation stays.
+    const { periodStart, createdAt } = newestVersion(plan.key) ?? {};
+    const keepsSchedule =
+      plan.key.rotationPeriodDays !== undefined && supports(call.deps.group.view, "keySchedule");
+    const kept = keepsSchedule && { periodStart: periodStart ?? createdAt };
+    return rotated(plan, { keyring: call.keyring, destroysRetired: destroyRetired, ...kept });
   });
   return { keyId: keyArn(call.deps.identity, key.id), version: newestVersion(key)?.version };
 };
@@ -46,6 +52,7 @@ export const disableKeyRotation: Handler<"DisableKeyRotation"> = async (call, { 
 interface Rotation {
   readonly keyring: Keyring;
   readonly destroysRetired: boolean;
+  readonly periodStart?: number | undefined;
 }
 
 /**
@@ -54,7 +61,7 @@ interface Rotation {
  */
 export function rotated(
   { key, records, now }: KeyPlan,
-  { keyring, destroysRetired }: Rotation,
+  { keyring, destroysRetired, ...schedule }: Rotation,
 ): Key {
   const before = newestVersion(key);
   if (!mayDo(key, "rotate") || before === undefined) {
@@ -74,5 +81,8 @@ export function rotated(
     version,
     destroysRetired: destroysRetired || underWay?.destroysRetired === true,
   });
-  return { ...key, versions: [...key.versions, { version, createdAt: now, sealedMaterial }] };
+  return {
+    ...key,
+    versions: [...key.versions, { version, createdAt: now, sealedMaterial, ...schedule }],
+  };
 }

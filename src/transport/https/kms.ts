@@ -12,6 +12,7 @@ import {
 import { jsonLimitsOf, parseGuardedJson } from "../../contract/guarded-json.ts";
 import { pendingWindowDays } from "../../contract/limits.ts";
 import type { KeyOperationName, ResponseOf } from "../../contract/operations.ts";
+import { digestOf } from "../../crypto/digest.ts";
 import { internalErrorMessage, type AwsProtocol, type AwsResponse } from "./aws-json.ts";
 import { unsupportedCall } from "./aws-unsupported.ts";
 
@@ -85,6 +86,8 @@ const translations: Readonly<Record<string, Translation>> = {
   }),
   PutKeyPolicy: as("PutKeyPolicy", { request: requireDefaultPolicy }),
   ListKeyPolicies: ofKey(() => ({ PolicyNames: [policyName], ...page() })),
+  // Tools such as Ansible list the grants of every key. Holdfast has none.
+  ListGrants: ofKey(() => ({ Grants: [], ...page() })),
 
   EnableKeyRotation: as("EnableKeyRotation"),
   DisableKeyRotation: as("DisableKeyRotation"),
@@ -208,9 +211,15 @@ function metadataOf(key: Key): Json {
     KeyState: key.keyState,
     DeletionDate: seconds(key.deletionDate),
     KeyManager: key.keyManager,
+    CurrentKeyMaterialId: materialId(key, key.versions?.at(-1)?.version),
     EncryptionAlgorithms: ["SYMMETRIC_DEFAULT"],
     ...symmetricKey,
   };
+}
+
+/** AWS's has 64 hexadecimal digits. This one is derived from the version, not its material. */
+function materialId({ keyId = "" }: Key, version: number | undefined): string | undefined {
+  return version === undefined ? undefined : digestOf(`${keyId} ${version}`);
 }
 
 function page(NextMarker?: string): Json {
@@ -228,7 +237,7 @@ const exceptions: Partial<Record<RefusalCode, string>> = {
   invalid_next_token: "InvalidMarkerException",
   reserved_tag_key: "TagException",
   duplicate_tag_key: "TagException",
-  too_many_tags: "LimitExceededException",
+  too_many_tags: "TagException",
   identities_elsewhere: "UnsupportedOperationException",
 };
 
@@ -241,11 +250,16 @@ function encodeError(refusal: Refusal | undefined): AwsResponse {
   const { awsType, http } = refusal === undefined ? internalError : wireStatus[refusal.code];
   const own = refusal && exceptionOf(refusal);
   const __type = own ?? (http === 500 ? "KMSInternalException" : awsType);
-  const message = refusal === undefined ? internalErrorMessage : describeRefusal(refusal);
+  const text = refusal === undefined ? internalErrorMessage : describeRefusal(refusal);
+  // Keys and secrets share their errors about tags.
+  const message = own === "TagException" ? text.replace("secret", "key") : text;
   return { http, body: JSON.stringify({ __type, message }) };
 }
 
 function exceptionOf(refusal: Refusal): string | undefined {
   if (refusal.code === "kms_key_state") return exceptionsOfStates[refusal.facts.state];
+  if (refusal.code === "kms_alias_invalid" && !refusal.facts.alias.startsWith("alias/")) {
+    return "ValidationException";
+  }
   return exceptions[refusal.code];
 }

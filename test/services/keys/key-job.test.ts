@@ -120,6 +120,22 @@ describe("the deletion of a key", () => {
 });
 
 describe("a rotation", () => {
+  it("keeps its date through a rotation on demand", async () => {
+    const keyId = await withKey(node);
+    await node.call("EnableKeyRotation", { keyId, rotationPeriodInDays: 90 });
+    const next = async () =>
+      (await node.call("DescribeKey", { keyId })).keyMetadata?.nextRotationDate;
+    const due = node.clock.now() + 90 * day;
+
+    node.clock.advance(10 * day);
+    await node.call("RotateKeyOnDemand", { keyId });
+    assert.equal(await next(), due);
+
+    node.clock.advance(80 * day);
+    await timers.run();
+    assert.equal(await next(), due + 90 * day);
+  });
+
   it("comes by itself when its period is over: yearly for the default key", async () => {
     const [often, never] = [await withKey(node), await withKey(node)];
     await node.call("EnableKeyRotation", { keyId: often, rotationPeriodInDays: 90 });

@@ -29,7 +29,7 @@ describe("the KMS API", () => {
       KeyUsage: "ENCRYPT_DECRYPT",
       BypassPolicyLockoutSafetyCheck: false,
     });
-    const { KeyId = "", CreationDate } = made ?? {};
+    const { KeyId = "", CreationDate, CurrentKeyMaterialId } = made ?? {};
     const { keyMetadata: own } = await node.admin.describeKey({ keyId: KeyId });
     assert.equal(CreationDate?.getTime(), Number(own?.creationDate));
     assert.deepEqual(made, {
@@ -37,6 +37,7 @@ describe("the KMS API", () => {
       Arn: `arn:aws:kms:us-east-1:000000000000:key/${KeyId}`,
       KeyId,
       CreationDate,
+      CurrentKeyMaterialId,
       CustomerMasterKeySpec: "SYMMETRIC_DEFAULT",
       Description: "payments",
       Enabled: true,
@@ -112,7 +113,12 @@ describe("the KMS API", () => {
     await kms.enableKeyRotation({ ...key, RotationPeriodInDays: 100 });
     const status = await kms.getKeyRotationStatus(key);
     assert.deepEqual([status.KeyRotationEnabled, status.RotationPeriodInDays], [true, 100]);
+    const material = async () => (await kms.describeKey(key)).KeyMetadata?.CurrentKeyMaterialId;
+    const first = await material();
     await kms.rotateKeyOnDemand(key);
+    assert.match(first ?? "", /^[\da-f]{64}$/);
+    assert.notEqual(await material(), first);
+    assert.deepEqual((await kms.listGrants(key)).Grants, []);
     assert.equal((await kms.listKeyRotations(key)).Rotations?.length, 1);
     await kms.disableKeyRotation(key);
     assert.equal((await kms.getKeyRotationStatus(key)).KeyRotationEnabled, false);
