@@ -30,7 +30,10 @@ export function proxyFor(
 ): URL | undefined {
   const setting = (name: string): string =>
     [environment[name.toLowerCase()], environment[name]].find(Boolean) ?? "";
-  const text = setting("HTTPS_PROXY").trim();
+  // Only an HTTP proxy can be used, and ALL_PROXY often names one for SOCKS.
+  const fallback = /^\s*socks/i.test(setting("ALL_PROXY")) ? "" : setting("ALL_PROXY");
+  // A URL parser would end the host at the backslash of a Windows login, DOMAIN\user.
+  const text = (setting("HTTPS_PROXY") || fallback).trim().replaceAll("\\", "%5C");
   const exceptions =
     setting("NO_PROXY")
       .toLowerCase()

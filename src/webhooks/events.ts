@@ -186,9 +186,14 @@ export function bodyOf(webhook: Webhook, event: WebhookEvent, identity: RegionId
   });
 }
 
+/** Slack rejects a longer section. */
+const maxSlackText = 3_000;
+
 /** Escapes `<`, which Slack's mentions and links need. Plain text disables all other markup. */
 function slackBody(message: string, url: string | undefined): string {
-  const text = message.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
+  const whole = message.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
+  const start = whole.slice(0, maxSlackText - 1).replace(/&\w*$|[\ud800-\udbff]$/, "");
+  const text = whole.length > maxSlackText ? `${start}…` : whole;
   return JSON.stringify({
     text,
     mrkdwn: false,

@@ -43,7 +43,7 @@ const pageEvents = 200;
 const maxAgeMs = dayMs;
 /** These statuses reject one event, which must not hold back the others for a day. */
 const rejections: ReadonlySet<number | undefined> = new Set([400, 413, 422]);
-const maxRejections = 10;
+const maxRejections = 3;
 /** Limits the rounds of `#restate`. The primary region announces any further changes itself. */
 const maxRestatements = 3;
 

@@ -140,6 +140,17 @@ describe("outbound requests behind a proxy", () => {
     );
   });
 
+  it("take a Windows login, and ALL_PROXY unless it is for SOCKS", () => {
+    const proxy = (variables: Record<string, string>) =>
+      proxyFor({ host: "127.0.0.2", port: 443 }, variables);
+
+    const login = proxy({ HTTPS_PROXY: "http://CORP\\me:pw@127.0.0.3:3128" });
+    assert.deepEqual([login?.username, login?.host], ["CORP%5Cme", "127.0.0.3:3128"]);
+    assert.equal(proxy({ all_proxy: "127.0.0.3:1" })?.port, "1");
+    assert.equal(proxy({ all_proxy: "127.0.0.3:1", HTTPS_PROXY: "127.0.0.3:2" })?.port, "2");
+    assert.equal(proxy({ ALL_PROXY: "socks5://127.0.0.3:1" }), undefined);
+  });
+
   it("verify the server, follow no redirect, and keep to the limits", async () => {
     useProxy();
 

@@ -233,7 +233,7 @@ describe("webhooks", () => {
     assert.doesNotMatch(Buffer.from(stored).toString("latin1"), /T0KEN|whsec/);
   });
 
-  it("drop an event after a day, or after ten rejections, and report it", async () => {
+  it("drop an event after a day, or after three rejections, and report it", async () => {
     await create();
     deliver();
     receiver.respond = ({ event }) =>
@@ -247,7 +247,7 @@ describe("webhooks", () => {
     await addSecret("good");
 
     assert.equal((await receiver.next("webhook.dropped")).event.detail?.["dropped"], 2);
-    assert.equal(receiver.attempts.filter(({ body }) => body.includes('"bad"')).length, 10);
+    assert.equal(receiver.attempts.filter(({ body }) => body.includes('"bad"')).length, 3);
     assert.equal((await receiver.next("secret.created")).event.detail?.["name"], "good");
     await until("it is shown", async () => (await status()).webhook?.dropped === 2);
     assert.equal(logged.filter((line) => line.includes("was dropped")).length, 2);

@@ -9,10 +9,28 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import type { DraftOf } from "../../src/contract/operations.ts";
 import { dayMs } from "../../src/secrets/limits.ts";
 import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
+import { bodyOf } from "../../src/webhooks/events.ts";
 import { webhookHandlers } from "../../src/webhooks/handlers.ts";
 import { callOn } from "../services/access/known-user.ts";
 import { serviceNode, type ServiceNode } from "../services/service-node.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
+
+describe("a message for Slack", () => {
+  it("is cut to Slack's limit, between two characters", () => {
+    for (const [character, escaped] of [
+      ["&", "&amp;"],
+      ["🔑", "🔑"],
+    ] as const) {
+      const event = { summary: character.repeat(4_000) };
+      const { text } = JSON.parse(
+        bodyOf({ format: "slack" } as never, event as never, { region: "r" } as never),
+      ) as { text: string };
+
+      assert.ok(text.length <= 3_000 && text.length > 2_990);
+      assert.equal(text.replaceAll(escaped, ""), "Holdfast r: …");
+    }
+  });
+});
 
 describe("a webhook's requests", () => {
   let node: ServiceNode;
