@@ -17,7 +17,8 @@ const secretsByChange: ExposureSource = async (deps, at, cursor) => {
   const range = { index: "changed", prefix: "", direction: "ascending", after } as const;
   const page = await deps.group.view.indexed({ ...range, limit: maxExamined });
   const last = page[maxExamined - 1];
-  return { exposures: await exposedSecrets(deps, at, page), next: last && JSON.stringify(last) };
+  const exposures = (await exposedSecrets(deps, at, page)).filter(({ kind }) => kind !== "plain");
+  return { exposures, next: last && JSON.stringify(last) };
 };
 
 const cursorsOf = new WeakMap<QueryView, Map<ExposureSource, string>>();

@@ -82,6 +82,7 @@ describe("holdfast scan", () => {
       "logs/*****:1: shop/key AWSCURRENT",
       "z\\x0a\ufffd:1: shop/key AWSCURRENT",
       "Not checked (symbolic link or special file): loop, pipe",
+      "Left out as settings: 1. Use --include-plain to include them.",
       "Findings: 4. Files read: 4. Secrets read: 2.",
     ]);
   });
@@ -147,6 +148,30 @@ describe("holdfast scan", () => {
     assert.ok(!terminal.raw.includes(values.KEY));
   });
 
+  it("leaves out hosts and what is marked as plain, and counts them", async () => {
+    await sh(
+      0,
+      `printf http://localhost:3000 | holdfast secret create site/URL --value-stdin
+      printf '{"host":"db.example.org","DOCS":"https://docs.example.org","KEY":"site-0123456789"}' |
+        holdfast secret create site/app --value-stdin
+      echo http://localhost:3000 https://docs.example.org db.example.org > README.md`,
+    );
+    assert.match(await sh(1, "holdfast scan --prefix site/"), /Findings: 2\./);
+
+    await sh(
+      0,
+      "holdfast secret tag site/URL holdfast:plain=true; holdfast secret tag site/app 'holdfast:plain=PORT DOCS'",
+    );
+
+    assert.match(await sh(0, "holdfast scan --prefix site/"), /^Left out as settings: 3\./);
+    await sh(0, "holdfast scan --secret site/URL --secret site/app");
+    assert.match(await sh(1, "holdfast scan --prefix site/ --include-plain"), /Findings: 3\./);
+    assert.match(await sh(1, "echo site-0123456789 | holdfast scan - --prefix site/"), /field KEY/);
+    for (const secretId of ["site/URL", "site/app"]) {
+      await node.client.deleteSecret({ secretId, forceDeleteWithoutRecovery: true });
+    }
+  });
+
   it("groups equal values", async () => {
     assert.match(
       await sh(1, "holdfast scan --reuse"),
@@ -165,7 +190,7 @@ describe("holdfast scan", () => {
     const output = await sh(1, "echo $OLD | holdfast scan -", token);
     assert.match(
       output,
-      /may not read.*shop\/key AWSPREVIOUS\nFindings: 0.*Secrets read: 2.\n.*incomplete/,
+      /may not read.*shop\/key AWSPREVIOUS\nLeft out.*\nFindings: 0.*Secrets read: 2.\n.*incomplete/,
     );
     assert.equal(await sh(1, "echo a-wrong-guess | holdfast scan -", token), output);
     await sh(0, "echo hi | holdfast scan - --readable-only", token);

@@ -121,7 +121,7 @@ describeConsole(
       }
       await far.getSecretValue({ secretId: "ops/far" });
       const values = {
-        changed: fields("new", "a"),
+        changed: fields("new", "c"),
         rewritten: fields("rewritten", "a"),
         edited: fields("edited", "b"),
       };
@@ -189,6 +189,26 @@ describeConsole(
       await assert.rejects(as("bob").getSecretValue({ secretId: "app/direct" }), {
         code: "access_denied",
       });
+    });
+
+    it("counts what is marked as plain, and lists it on request", async () => {
+      const [secretId, key] = ["app/direct", "holdfast:plain"];
+      const line = "access offboard user/alice --dry-run";
+      await harness.client.tagResource({ secretId, tags: [{ key, value: "true" }] });
+
+      const [without, all] = [
+        await holdfast("auditor", line),
+        await holdfast("auditor", `${line} --include-plain`),
+      ];
+
+      await harness.client.untagResource({ secretId, tagKeys: [key] });
+      assert.equal(column(without, "Secrets", "Name")?.includes(secretId), false);
+      assert.match(JSON.stringify(without), /Left out as settings: 1\./);
+      assert.ok(
+        column(all, "Secrets", "Name", "Knows")?.includes(
+          "app/direct: a setting that is marked as plain",
+        ),
+      );
     });
 
     it("lists exactly the values that she knows, and ends her access in both regions", async () => {

@@ -22,6 +22,7 @@ export const commands = [
     .option("--prefix <prefix>", "look for the secrets with this prefix; repeatable", collectPrefix)
     .option("--secret <id>", "look for this secret, without listing; repeatable", collect)
     .option("--ignore-field <key>", "do not look for this JSON field; repeatable", collect)
+    .option("--include-plain", "also look for hosts, users and what the tag holdfast:plain marks")
     .option("--readable-only", "do not fail because of secrets that you may not read")
     .option("--reuse", "group the secrets that have equal values")
     .details(

@@ -12,6 +12,7 @@ import {
 } from "../../contract/scan/load-values.ts";
 import { maxFindings, Scanner, type Finding } from "../../contract/scan/scanner.ts";
 import { KnownValues, type Origin } from "../../contract/scan/values.ts";
+import { leftOutNote } from "../../contract/sensitive.ts";
 import { readProblem } from "../changes/read-secrets.ts";
 import { UsageError } from "../core/errors.ts";
 import { showProgress, type Output } from "../core/output.ts";
@@ -26,6 +27,7 @@ export interface ScanOptions {
   readonly prefix?: readonly string[];
   readonly secret?: readonly string[];
   readonly ignoreField?: readonly string[];
+  readonly includePlain?: true;
   readonly exclude?: readonly string[];
   readonly readableOnly?: true;
   readonly reuse?: true;
@@ -44,7 +46,7 @@ export async function scan(
 ): Promise<Output> {
   const isExcluded = exclusionOf(options.exclude ?? []);
   const inputs = inputsOf(paths, options, isExcluded);
-  const values = new KnownValues(options.ignoreField);
+  const values = new KnownValues(options.ignoreField, options.includePlain);
   const coverage = await load(client, values, options);
   const scanner = new Scanner(values);
   const { findings, files, gaps: unread } = await scanAll(scanner, inputs, isExcluded);
@@ -62,6 +64,7 @@ export async function scan(
     ...(scanner.isTruncated ? [`After ${maxFindings} findings, each value is listed once.`] : []),
     ...reused.map((group) => `Same value: ${group.map(nameOf).join(", ")}`),
     ...describeGaps(gaps),
+    ...[values.plainCount].filter(Boolean).map(leftOutNote),
     `Findings: ${count}. Files read: ${files}. Secrets read: ${coverage.secrets}.`,
     ...(missed.length > 0 ? ["The scan is incomplete."] : []),
     ...(coverage.gaps.some(({ kind }) => !accepted.includes(kind)) ? [scopeHint] : []),
@@ -70,6 +73,7 @@ export async function scan(
     Findings: findings.map(capitalized),
     Reused: options.reuse && reused.map((group) => group.map(capitalized)),
     NotChecked: gaps.map(capitalized),
+    Plain: values.plainCount,
     Files: files,
     Secrets: coverage.secrets,
     Complete: missed.length === 0,

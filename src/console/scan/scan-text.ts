@@ -1,5 +1,5 @@
 // Runs the scanner in the browser. The values bypass the query cache, and are dropped afterwards.
-import { ValueLoader, type Coverage } from "../../contract/scan/load-values.ts";
+import { ValueLoader, type Coverage, type Gap } from "../../contract/scan/load-values.ts";
 import { Scanner, type Finding } from "../../contract/scan/scanner.ts";
 import { KnownValues } from "../../contract/scan/values.ts";
 import { ApiError, call } from "../api.ts";
@@ -39,5 +39,11 @@ export async function scanText(
   }).load([prefix]);
   const scanner = new Scanner(values);
   scanner.push(new TextEncoder().encode(text));
-  return { ...coverage, findings: scanner.end(), isTruncated: scanner.isTruncated };
+  const settings: Gap = {
+    kind: "skipped",
+    name: `${values.plainCount} in all`,
+    reason: "settings",
+  };
+  const gaps = values.plainCount === 0 ? coverage.gaps : [...coverage.gaps, settings];
+  return { ...coverage, gaps, findings: scanner.end(), isTruncated: scanner.isTruncated };
 }

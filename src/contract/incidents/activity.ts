@@ -26,6 +26,7 @@ export const exposedStates = {
   previous: "the previous login, whose user may still work",
   unknown: "a version that cannot be decrypted for comparison",
   denied: "a version that you may not check without DescribeSecret",
+  plain: "a setting that is marked as plain",
 } as const;
 
 export type VersionState = keyof typeof exposedStates | "replaced" | "absent";

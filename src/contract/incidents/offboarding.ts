@@ -1,6 +1,7 @@
 // Offboards a person in every region. Access ends first, so the audit logs that are read afterwards
 // have every value that they saw.
 import type { ComparedVersion, Holding } from "../../generated/public-contract.ts";
+import { leftOutNote } from "../sensitive.ts";
 import { exposedStates, valueReads, valueWrites } from "./activity.ts";
 import {
   batchesOf,
@@ -18,6 +19,7 @@ export interface OffboardOptions {
   readonly dryRun?: boolean | undefined;
   readonly rotate?: boolean | undefined;
   readonly since?: number | undefined;
+  readonly includePlain?: boolean | undefined;
 }
 
 /** How long a follower may take to receive the revocations, before it makes them itself. */
@@ -60,7 +62,7 @@ export async function offboard(
   }
   if (!found.isKnown && activities.length === 0) inquiry.problems.add(unknown(who, found, options));
   const secrets = [...found.logins.values()];
-  for (const exposure of await exposures(inquiry, activities)) {
+  for (const exposure of await exposures(inquiry, activities, options)) {
     secrets.push(exposureRow(exposure, await rotation(inquiry, exposure, options)));
   }
   const created = await creations(inquiry, activities, names);
@@ -188,6 +190,7 @@ const urgency = Object.keys(exposedStates);
 async function exposures(
   inquiry: Inquiry,
   activities: readonly RegionActivity[],
+  { includePlain = false }: OffboardOptions,
 ): Promise<readonly Exposure[]> {
   const all = activities.filter(
     ({ id, operation = "" }) => id && valueOperations.includes(operation),
@@ -206,7 +209,10 @@ async function exposures(
       for (const [at, seen] of batch.entries()) add(seen, compared.versions[at]);
     }
   });
-  return [...found.keys()].sort().flatMap((key) => found.get(key) ?? []);
+  const sorted = [...found.keys()].sort().flatMap((key) => found.get(key) ?? []);
+  const listed = sorted.filter(({ version }) => includePlain || version.state !== "plain");
+  if (listed.length < sorted.length) inquiry.notes.add(leftOutNote(sorted.length - listed.length));
+  return listed;
 }
 
 function exposureRow({ seen, version }: Exposure, Rotation: string): Row {

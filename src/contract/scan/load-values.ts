@@ -1,5 +1,6 @@
 // Reads the values for a scan with the caller's permissions, and records what it could not read.
 import type { OperationMethods } from "../../generated/public-contract.ts";
+import { sensitivityOf, type Sensitivity } from "../sensitive.ts";
 import { describeIfAllowed, isLeased, leasedReason } from "../skip-leased.ts";
 import {
   isSearchable,
@@ -45,6 +46,8 @@ export class ValueLoader {
   readonly #requested = new Set<string>();
   readonly #read = new Set<string>();
   readonly #gaps: Gap[] = [];
+  /** By requested ID. The tags of a secret that the caller may not describe are unknown. */
+  readonly #sensitivities = new Map<string, Sensitivity>();
 
   constructor(values: KnownValues, deps: LoadDeps) {
     this.#values = values;
@@ -73,12 +76,13 @@ export class ValueLoader {
   }
 
   async #readNamed(secret: string): Promise<void> {
-    // The read reports an error that concerns this secret.
-    const leased = await describeIfAllowed(this.#deps.client, secret).then(
-      isLeased,
-      this.#deps.codeOf,
-    );
-    if (leased === true) this.#gap("skipped", secret, leasedReason);
+    const described = await describeIfAllowed(this.#deps.client, secret).catch((error: unknown) => {
+      // The read reports an error that concerns this secret.
+      this.#deps.codeOf(error);
+      return undefined;
+    });
+    this.#sensitivities.set(secret, sensitivityOf(described?.tags));
+    if (isLeased(described)) this.#gap("skipped", secret, leasedReason);
     else await this.#readAll(labels.map((label) => ({ secret, label })));
   }
 
@@ -92,7 +96,7 @@ export class ValueLoader {
       const page = await client.listSecrets({ ...request, nextToken });
       const listed = page.secretList.filter(({ name = "" }) => name.startsWith(prefix));
       const origins = listed.flatMap(
-        ({ name: secret = "", deletedDate, owningService, secretVersionsToStages }) => {
+        ({ name: secret = "", deletedDate, owningService, secretVersionsToStages, tags }) => {
           if (deletedDate !== undefined) {
             this.#gap("skipped", secret, "scheduled for deletion");
             return [];
@@ -101,6 +105,7 @@ export class ValueLoader {
             this.#gap("skipped", secret, leasedReason);
             return [];
           }
+          this.#sensitivities.set(secret, sensitivityOf(tags));
           const present = Object.values(secretVersionsToStages).flat();
           return labels
             .filter((label) => present.includes(label))
@@ -148,7 +153,7 @@ export class ValueLoader {
     try {
       const value = await this.#deps.client.getSecretValue({ secretId, versionStage: label });
       const { name: secret = secretId } = value;
-      this.#values.add({ secret, label }, value);
+      this.#values.add({ secret, label }, value, this.#sensitivities.get(secretId));
       this.#read.add(secret);
     } catch (error) {
       const code = this.#deps.codeOf(error);

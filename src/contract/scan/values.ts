@@ -1,6 +1,7 @@
 // The values that a scan looks for, and the secrets that hold each. They exist only in memory.
 import { isJson, plainValue } from "../../base/json-object.ts";
 import { jsonTokens, tokenAt } from "../../base/json-tokens.ts";
+import { sensitivityOf, type Sensitivity } from "../sensitive.ts";
 import type { Value } from "../undo/values.ts";
 
 /** One character for each byte. Unlike an array, it can be the key of a map. */
@@ -22,25 +23,38 @@ export const maxValueMiB = 32;
 
 export class KnownValues {
   readonly origins = new Map<ByteString, Origin[]>();
+  /** How many values and fields were left out as settings. */
+  plainCount = 0;
   readonly #ignoredFields: readonly string[];
+  readonly #includesPlain: boolean;
   #count = 0;
   #bytes = 0;
 
-  constructor(ignoredFields: readonly string[] = []) {
+  constructor(ignoredFields: readonly string[] = [], includesPlain = false) {
     this.#ignoredFields = ignoredFields;
+    this.#includesPlain = includesPlain;
   }
 
   get isFull(): boolean {
     return this.#count >= maxValues || this.#bytes >= maxValueMiB * 2 ** 20;
   }
 
-  add(origin: Origin, { secretString, secretBinary }: Value): void {
+  add(
+    origin: Origin,
+    { secretString, secretBinary }: Value,
+    sensitivity: Sensitivity = sensitivityOf([]),
+  ): void {
+    const put = (value: ByteString, field?: string): void => {
+      if (this.#includesPlain || sensitivity(field) === "sensitive") {
+        this.#put(value, field === undefined ? origin : { ...origin, field });
+      } else this.plainCount += 1;
+    };
     const whole = byteString(secretBinary ?? secretString ?? "");
-    this.#put(whole, origin);
+    put(whole);
     for (const [field, text] of fieldsOf((secretString ?? textOf(whole)).replace(/^\ufeff/, ""))) {
       const value = byteString(text);
       if (isSearchable(value) && !this.#ignoredFields.includes(field)) {
-        this.#put(value, { ...origin, field: field || undefined });
+        put(value, field || undefined);
       }
     }
   }

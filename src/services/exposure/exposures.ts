@@ -21,7 +21,7 @@ import { hashOfSecret } from "../leases/lease-names.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { WorkSlices } from "../search/work-slices.ts";
-import { versionState } from "./version-state.ts";
+import { isPlain, versionState } from "./version-state.ts";
 import { isLeased } from "../../secrets/owning-service.ts";
 
 export const keyReplacementId = "latest";
@@ -108,8 +108,9 @@ export async function exposedSecrets(
     const secret = deps.group.view.secret(name, "once");
     if (secret === undefined) continue;
     if (exposedLoginsAt(deps.group.view, secret)) exposures.push({ kind: "lease", name });
-    else if (!isLeased(secret) && hasOldValue(deps, at, secret)) {
-      exposures.push({ kind: "secret", name });
+    else if (!isLeased(secret)) {
+      const kind = oldValueKind(deps, at, secret);
+      if (kind !== undefined) exposures.push({ kind: isPlain(secret) ? "plain" : kind, name });
     }
   }
   return exposures;
@@ -127,32 +128,39 @@ export function exposedLoginsAt(
 }
 
 /** Whether the current version is old, has the value of one, or kept a part of the last two. */
-function hasOldValue(deps: ServiceDeps, at: number, secret: SecretRecord): boolean {
+function oldValueKind(
+  deps: ServiceDeps,
+  at: number,
+  secret: SecretRecord,
+): "secret" | "plain" | undefined {
   const { name, arn, labels, versions } = secret;
   const versionId = labels.get(currentLabel) ?? "";
   const current = versions.get(versionId);
-  if (current === undefined) return false;
-  if (current.createdAt <= at) return true;
+  if (current === undefined) return undefined;
+  if (current.createdAt <= at) return "secret";
   const old = [...versions].filter(([, { createdAt }]) => createdAt <= at);
   const sealed = old.length > 0 ? deps.group.view.sealedValue(name, versionId, "once") : undefined;
-  if (sealed === undefined) return false;
+  if (sealed === undefined) return undefined;
   const { kind } = sealed;
   try {
-    if (old.slice(-2).some(([id]) => versionState(deps, secret, id) !== "replaced")) return true;
+    const states = old.slice(-2).map(([id]) => versionState(deps, secret, id));
+    if (states.some((state) => state !== "replaced" && state !== "plain")) return "secret";
     const keyring = requireKeyring(deps.keys);
     const under = decryptingMaterial(keySearch(deps), keyring, current.keyRef);
     using value = keyring.openValueOnce({ arn, versionId, kind }, sealed, under);
-    return old.some(([id, { fingerprint }]) =>
+    const isOld = old.some(([id, { fingerprint }]) =>
       hasSameBytes(fingerprint, keyring.fingerprint({ name, versionId: id, kind }, value)),
     );
+    return isOld ? "secret" : states.find((state) => state === "plain");
   } catch (error) {
     // The key is disabled or the node is sealed, so the value cannot be shown to differ.
-    if (error instanceof RefusedError) return true;
+    if (error instanceof RefusedError) return "secret";
     throw error;
   }
 }
 
-export const listExposures: Handler<"ListExposures"> = async (call, { nextToken: token }) => {
+export const listExposures: Handler<"ListExposures"> = async (call, request) => {
+  const { nextToken: token, includePlain = false } = request;
   const at = keyReplacement(call.deps.group.view)?.at;
   const listing = { operation: "ListExposures", query: "" } as const;
   // The cast is safe: only this function creates tokens for this listing.
@@ -162,7 +170,7 @@ export const listExposures: Handler<"ListExposures"> = async (call, { nextToken:
   for (const [index, source] of [...credentialSources, secretsByOrder].entries()) {
     if (index < first) continue;
     const { exposures, next } = await source(call.deps, at, index === first ? after : undefined);
-    response.exposures.push(...exposures);
+    response.exposures.push(...exposures.filter(({ kind }) => includePlain || kind !== "plain"));
     if (next !== undefined) {
       return { ...response, nextToken: sealPosition(call, listing, [index, next]) };
     }

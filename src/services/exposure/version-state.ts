@@ -5,6 +5,7 @@ import { jsonIfAny } from "../../base/json-object.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { VersionState } from "../../contract/incidents/activity.ts";
+import { sensitivityOf } from "../../contract/sensitive.ts";
 import {
   currentLabel,
   pendingLabel,
@@ -17,15 +18,24 @@ import { decryptingMaterial } from "../keys/key-material-of.ts";
 import { isLeased } from "../../secrets/owning-service.ts";
 
 export function versionState(deps: ServiceDeps, secret: SecretRecord, seen: string): VersionState {
+  const state = stateOf(deps, secret, seen);
+  return state !== "replaced" && isPlain(secret) ? "plain" : state;
+}
+
+export function isPlain({ tags }: SecretRecord): boolean {
+  return sensitivityOf(tags)(undefined) === "plain";
+}
+
+function stateOf(deps: ServiceDeps, secret: SecretRecord, seen: string): VersionState {
   // Logins are revoked instead.
   if (isLeased(secret)) return "replaced";
   const overlap = (label: string) => overlapOf(deps, secret, [seen, secret.labels.get(label)]);
   try {
     const current = overlap(currentLabel);
-    if (current === "all") return "current";
-    if (overlap(pendingLabel) === "all") return "pending";
-    if (current === "field") return "partial";
-    return current === "other user" && overlap(previousLabel) === "all" ? "previous" : "replaced";
+    if (current.kept === "current") return "current";
+    if (overlap(pendingLabel).kept === "current") return "pending";
+    if (current.kept === "partial" || !current.isOtherUser) return current.kept;
+    return overlap(previousLabel).kept === "current" ? "previous" : current.kept;
   } catch (error) {
     if (error instanceof RefusedError && error.refusal.code === "decryption_failed") {
       return "unknown";
@@ -34,12 +44,18 @@ export function versionState(deps: ServiceDeps, secret: SecretRecord, seen: stri
   }
 }
 
+interface Overlap {
+  /** The state of the version that was seen, if the other one is current. */
+  readonly kept: "current" | "partial" | "plain" | "replaced";
+  readonly isOtherUser?: boolean;
+}
+
 function overlapOf(
   deps: ServiceDeps,
   secret: SecretRecord,
   [seen, other = ""]: readonly [string, string | undefined],
-): "all" | "field" | "other user" | "none" {
-  if (seen === other) return "all";
+): Overlap {
+  if (seen === other) return { kept: "current" };
   const open = (versionId: string) => {
     const stored = deps.group.view.sealedValue(secret.name, versionId, "once");
     const keyring = requireKeyring(deps.keys);
@@ -53,31 +69,23 @@ function overlapOf(
       keyring.openValueOnce({ arn: secret.arn, versionId, kind: stored.kind }, stored, under)
     );
   };
-  if (!secret.versions.has(seen) || !secret.versions.has(other)) return "none";
+  if (!secret.versions.has(seen) || !secret.versions.has(other)) return { kept: "replaced" };
   using before = open(seen);
   using after = open(other);
-  if (before === undefined || after === undefined) return "none";
-  if (isSameSecret(before.reveal(), after.reveal())) return "all";
-  return fieldOverlap(fieldsOf(before.reveal()), fieldsOf(after.reveal()));
+  if (before === undefined || after === undefined) return { kept: "replaced" };
+  if (isSameSecret(before.reveal(), after.reveal())) return { kept: "current" };
+  return fieldOverlap(secret, fieldsOf(before.reveal()), fieldsOf(after.reveal()));
 }
 
 type Fields = readonly (readonly [name: string, value: string])[];
 
-/** Fields that say where to connect, and stay the same through a rotation. */
-const locating =
-  /(engine|host|hostname|port|dbname|database|user|username|arn|id|identifier)$|^ssl/i;
-const credential = /pass|secret|token|key/i;
-const minLength = 12;
-
-function fieldOverlap(before: Fields, after: Fields): "field" | "other user" | "none" {
-  const kept = new Set(after.map(([, value]) => value));
-  const isKept = ([name, value]: Fields[number]): boolean =>
-    kept.has(value) &&
-    !locating.test(name) &&
-    value.length >= (credential.test(name) ? 1 : minLength);
-  if (before.some(isKept)) return "field";
+function fieldOverlap({ tags }: SecretRecord, before: Fields, after: Fields): Overlap {
+  const present = new Set(after.map(([, value]) => value));
+  const names = before.flatMap(([name, value]) => (value !== "" && present.has(value) ? name : []));
+  const kinds = new Set(names.map(sensitivityOf(tags)));
   const [one, other] = [before, after].map((fields) => new Map(fields).get("username"));
-  return one === other ? "none" : "other user";
+  const rest = kinds.has("plain") ? "plain" : "replaced";
+  return { kept: kinds.has("sensitive") ? "partial" : rest, isOtherUser: one !== other };
 }
 
 /** The strings of a JSON value at any depth. Any other text is one field. */
@@ -87,7 +95,9 @@ function fieldsOf(bytes: Uint8Array): Fields {
   const pending: [string, unknown][] = [["", jsonIfAny(text) ?? text.trim()]];
   for (const [name, value] of pending) {
     if (typeof value === "string") fields.push([name, value]);
-    else if (value instanceof Object) pending.push(...Object.entries(value));
+    else if (Array.isArray(value)) {
+      pending.push(...value.map((each): [string, unknown] => [name, each]));
+    } else if (value instanceof Object) pending.push(...Object.entries(value));
   }
   return fields;
 }

@@ -147,6 +147,32 @@ describe("a region under new keys", () => {
     );
   });
 
+  it("lists a kept field of any name, unless it is a connection's or marked as plain", async () => {
+    const value = (password: string) =>
+      JSON.stringify({ host: "h", ssl_private_key: "k", password });
+    await put(regions.america, "db", value("old"));
+    regions.fleet.clock.advance(10);
+    const region = await restore();
+    const mark = (value: string) =>
+      region.call("TagResource", { secretId: "db", tags: [{ key: "holdfast:plain", value }] });
+    await mark("password");
+    assert.deepEqual(await exposed(region), ["secret db"]);
+    regions.fleet.clock.advance(10);
+    await put(region, "db", value("new"));
+    assert.deepEqual(await exposed(region), ["secret db"]);
+
+    for (const marked of ["PORT ssl_private_key", "true"]) {
+      await mark(marked);
+
+      assert.deepEqual(
+        [await exposed(region), await exposureProblem(region.parts)],
+        [[], undefined],
+      );
+      const { exposures } = await region.call("ListExposures", { includePlain: true });
+      assert.deepEqual(exposures, [{ kind: "plain", name: "db" }]);
+    }
+  });
+
   it("lists a secret until its value differs, after a full page too", async () => {
     const names = Array.from({ length: 999 }, (_, at) => `many/${at}`);
     for (const name of names) await regions.create(name);
