@@ -12,7 +12,7 @@ import { isReplica } from "../secrets/placement.ts";
 import type { PlannedRecords } from "../services/change-records.ts";
 import { requireKeyring } from "../services/deps.ts";
 import { expiryIn, leaseRecordId, newNonce, stemOf } from "../services/leases/lease-names.ts";
-import { leaseUnavailable, type WantedLogin } from "../services/leases/read-lease.ts";
+import { leaseUnavailable, type WantedLogin } from "../services/secrets/read-lease.ts";
 import type { LeaseDefinition } from "../services/secrets/lease-definition.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { hasLeft } from "./holders.ts";

@@ -15,7 +15,11 @@ import { BackgroundJob, jobCall, minIntervalMs, onLeader } from "../services/bac
 import { changeRecords } from "../services/change-records.ts";
 import type { LeasePort } from "../services/deps.ts";
 import { hashOfSecret } from "../services/leases/lease-names.ts";
-import { leaseUnavailable, mayHaveUsers, type WantedLogin } from "../services/leases/read-lease.ts";
+import {
+  leaseUnavailable,
+  mayHaveUsers,
+  type WantedLogin,
+} from "../services/secrets/read-lease.ts";
 import type { OperationCall } from "../services/operation-call.ts";
 import { findOwnSecret } from "../services/secrets/find-secret.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";

@@ -5,7 +5,7 @@ import { utf8 } from "../base/bytes.ts";
 import type { Lease } from "../generated/record-types.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import type { ServiceDeps } from "../services/deps.ts";
-import { grantsToRead, mayReadAt } from "../services/leases/lease-access.ts";
+import { grantsToRead, mayReadAt } from "../services/secrets/lease-access.ts";
 import { holderText } from "../services/leases/lease-names.ts";
 import { predict } from "../services/prediction/predict.ts";
 import { decodeOrigin, decodePrincipal } from "../services/principal-codec.ts";

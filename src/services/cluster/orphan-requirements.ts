@@ -22,7 +22,7 @@ import {
 } from "../requirements.ts";
 import { requireOwner } from "../managed/ownership.ts";
 import { contentsOf } from "../all-records.ts";
-import { requireNotLeased } from "../leases/read-lease.ts";
+import { requireNotLeased } from "../secrets/read-lease.ts";
 
 const { orphan: table } = recordTables;
 /** Requires another operation's action on the orphan's secret: current, then as retained. */

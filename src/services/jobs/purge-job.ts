@@ -20,7 +20,7 @@ import {
   jobCall,
   type ServiceJobDeps,
 } from "../background-job.ts";
-import { mayHaveUsers } from "../leases/read-lease.ts";
+import { mayHaveUsers } from "../secrets/read-lease.ts";
 
 /** Until the index is complete, each round scans this many secrets and then pauses. */
 const scanned = { secrets: 200, restMs: 100 } as const;

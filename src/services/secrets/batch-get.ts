@@ -21,7 +21,7 @@ import { enforce, required } from "../requirements.ts";
 import { secretRequirements } from "./requirements.ts";
 import { searchVisible } from "../listing/visible-secrets.ts";
 import { isLeased } from "../../secrets/owning-service.ts";
-import { readLease, requireNotLeased } from "../leases/read-lease.ts";
+import { readLease, requireNotLeased } from "./read-lease.ts";
 
 const maxValues = 20;
 

@@ -34,7 +34,7 @@ import {
   type RequirementTable,
 } from "../requirements.ts";
 import { inBatch, secretRequirements, secretResource } from "./requirements.ts";
-import { requireNotLeased } from "../leases/read-lease.ts";
+import { requireNotLeased } from "./read-lease.ts";
 
 export type Change = NonNullable<RequestOf<"ChangeSecrets">["changes"]>[number];
 type Version = NonNullable<Change["versions"]>[number];

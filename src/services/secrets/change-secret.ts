@@ -10,7 +10,7 @@ import { findOwnSecret, findSecret, lookUpSecret, findLiveSecret } from "./find-
 import { propose, type Handler, type OperationCall } from "../operation-call.ts";
 import { auditAbandoned, auditVersions } from "./audit-events.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { mayHaveUsers, requireNotLeased } from "../leases/read-lease.ts";
+import { mayHaveUsers, requireNotLeased } from "./read-lease.ts";
 
 /** AWS: UpdateSecretVersionStage. */
 export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = async (

@@ -15,7 +15,7 @@ import { openingMaterial } from "../keys/key-of-secret.ts";
 import type { SealedValue, SecretRecord, VersionId } from "../../secrets/secret.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { isLeased } from "../../secrets/owning-service.ts";
-import { readLease } from "../leases/read-lease.ts";
+import { readLease } from "./read-lease.ts";
 
 /** AWS: GetSecretValue. Also throws `decryption_failed` if the stored value does not decrypt. */
 export const getSecretValue: Handler<"GetSecretValue"> = async (call, request) => {

@@ -29,7 +29,7 @@ import { auditAbandoned, auditPruned } from "./audit-events.ts";
 import { localArn, standInPlacement } from "../regions/stand-in.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { contentsOf } from "../all-records.ts";
-import { requireNotLeased } from "../leases/read-lease.ts";
+import { requireNotLeased } from "./read-lease.ts";
 
 /**
  * AWS: CreateSecret. A retry plans another ARN, but returns the stored one. Replicas are requested

@@ -11,7 +11,7 @@ import { effectivePolicies } from "../authorization/effective-policies.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { storedPrincipal } from "../principal-codec.ts";
 import { isMet, required, type CallerInState } from "../requirements.ts";
-import { secretRequirements } from "../secrets/requirements.ts";
+import { secretRequirements } from "./requirements.ts";
 
 export type Reader = CallerInState["caller"];
 

@@ -15,7 +15,7 @@ import { openingMaterial } from "../keys/key-of-secret.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
 import { accessEnd, grantsToRead } from "./lease-access.ts";
-import { hashOfSecret, holderOf, leaseRecordId, type Holder } from "./lease-names.ts";
+import { hashOfSecret, holderOf, leaseRecordId, type Holder } from "../leases/lease-names.ts";
 
 export interface WantedLogin extends Holder, Pick<Lease, "reader" | "isGranted"> {
   /** When the holder's access expires, if that is before the period's logins do. */
