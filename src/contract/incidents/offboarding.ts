@@ -126,19 +126,22 @@ function noteFindings(found: Findings, Region: string, response: Response<"Offbo
     if (!found.revoked.has(key)) found.revoked.set(key, { Kind, Name, Region });
   }
   for (const each of response.remaining) noteRemaining(found, Region, each);
-  for (const each of response.leasedSecrets) noteLogin(found, Region, each);
+  noteLogins(found, Region, response);
   found.isKnown ||= response.isKnown === true;
   found.isRecorded ||= response.isRecorded === true;
   found.unmatched ??= response.unmatched;
 }
 
-function noteLogin(
+/** A response that is relayed from a region of 0.3.0 lacks the list. */
+function noteLogins(
   { logins }: Findings,
   Region: string,
-  { name = "", command = "" }: Holding,
+  { leasedSecrets = [] }: Partial<Response<"Offboard">>,
 ): void {
   const Knows = "a leased login that still works";
-  logins.set(name, { Name: name, Region, Knows, How: "read", When: "", Rotation: command });
+  for (const { name = "", command = "" } of leasedSecrets) {
+    logins.set(name, { Name: name, Region, Knows, How: "read", When: "", Rotation: command });
+  }
 }
 
 function noteRemaining(
