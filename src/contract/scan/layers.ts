@@ -23,10 +23,10 @@ interface Inner {
 
 const maxDepth = 2;
 /** Mail and forms with several lines are rare, so their layers begin only at a sign of them. */
-const rareSign = /quoted-printable|%0A\+/i;
+const rareSigns = [/quoted-printable/i, /%0A\+/i];
 /** How much of the text before that sign they get. */
 const tailBytes = 1_024;
-const utf8 = new TextDecoder();
+const latin1 = new TextDecoder("latin1");
 
 export class Layer {
   readonly #search: Search;
@@ -82,7 +82,9 @@ export class Layer {
   }
 
   #watch(tail: Uint8Array, chunk: Uint8Array): void {
-    if (!rareSign.test(utf8.decode(tail.subarray(-16)) + utf8.decode(chunk))) {
+    const seam = Uint8Array.of(...tail.subarray(-16), ...chunk.subarray(0, 16));
+    const texts = [latin1.decode(seam), latin1.decode(chunk)];
+    if (!rareSigns.some((sign) => texts.some((text) => sign.test(text)))) {
       const latest = chunk.length < tailBytes ? Uint8Array.of(...tail, ...chunk) : chunk;
       this.#tail = Uint8Array.from(latest.subarray(-tailBytes));
       return;

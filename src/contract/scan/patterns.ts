@@ -1,5 +1,6 @@
-// Finds many values in text without blanks. Each form of a value is indexed by the hash of eight of
-// its bytes, its anchor, so the time for a byte of text hardly depends on the number of values.
+// Finds many values in text without blanks. Each form of a value is indexed by eight of its bytes,
+// its anchor, so the time for a byte of text hardly depends on the number of values. The index has
+// the hashes of the anchor's first and last seven bytes, so the search can skip every second byte.
 import { withoutEscapes } from "./escapes.ts";
 import { folded, sextets } from "./transfer-encodings.ts";
 import {
@@ -19,7 +20,7 @@ interface Pattern {
   readonly bytes: ByteString;
   /** For base64: how many bits of the first character precede the value. */
   readonly skippedBits: number | undefined;
-  /** From the start of a match to the last byte of the anchor. */
+  /** From the start of a match to the last byte that was hashed. */
   readonly offset: number;
   /** Another pattern with the same hash. */
   readonly next: Pattern | undefined;
@@ -50,9 +51,9 @@ export class Patterns {
 
   search(text: Uint8Array, onMatch: (value: ByteString, start: number) => void): void {
     const filter = this.#filter;
-    for (let at = 0, high = 0, low = 0; at < text.length; at += 1) {
-      high = (high << 8) | (low >>> 24);
-      low = (low << 8) | (folded[text[at] ?? 0] ?? 0);
+    for (let at = 1, high = 0, low = 0; at < text.length; at += 2) {
+      high = (high << 16) | (low >>> 16);
+      low = (low << 16) | ((folded[text[at - 1] ?? 0] ?? 0) << 8) | (folded[text[at] ?? 0] ?? 0);
       const hash = hashOf(high, low);
       if ((~(filter[hash >> 13] ?? 0) & bitsOf(hash)) !== 0) continue;
       for (let each = this.#byHash.get(hash); each !== undefined; each = each.next) {
@@ -65,22 +66,34 @@ export class Patterns {
   #add(value: ByteString, bytes: ByteString, text: ByteString, skippedBits?: number): void {
     // The first character of base64 may depend on the byte before the value.
     const minOffset = skippedBits === undefined ? anchorBytes - 1 : anchorBytes;
-    let [offset, high, low, hash] = [-1, 0, 0, 0];
-    while (offset < minOffset || (this.#byHash.has(hash) && offset < text.length - 1)) {
+    let [offset, high, low, before, hash] = [-1, 0, 0, 0, 0];
+    const isUsed = (): boolean => this.#byHash.has(before) || this.#byHash.has(hash);
+    while (offset < minOffset || (isUsed() && offset < text.length - 1)) {
       offset += 1;
       high = (high << 8) | (low >>> 24);
       low = (low << 8) | (folded[text.charCodeAt(offset)] ?? 0);
-      hash = hashOf(high, low);
+      [before, hash] = [hash, hashOf(high, low)];
     }
-    this.#byHash.set(hash, { value, bytes, skippedBits, offset, next: this.#byHash.get(hash) });
-    this.#filter[hash >> 13] = (this.#filter[hash >> 13] ?? 0) | bitsOf(hash);
+    for (const [key, last] of [
+      [before, offset - 1],
+      [hash, offset],
+    ] as const) {
+      this.#byHash.set(key, {
+        value,
+        bytes,
+        skippedBits,
+        offset: last,
+        next: this.#byHash.get(key),
+      });
+      this.#filter[key >> 13] = (this.#filter[key >> 13] ?? 0) | bitsOf(key);
+    }
     this.maxLength = Math.max(this.maxLength, text.length + 1);
   }
 }
 
-/** 30 bits, which V8 stores without allocating. */
+/** Of the last seven bytes. It has 30 bits, which V8 stores without allocating. */
 function hashOf(high: number, low: number): number {
-  const sum = Math.imul(high, 0x9e37_79b1) ^ low;
+  const sum = Math.imul(high & 0xff_ffff, 0x9e37_79b1) ^ low;
   return Math.imul(sum ^ (sum >>> 15), 0x85eb_ca6b) >>> 2;
 }
 
