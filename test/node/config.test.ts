@@ -124,6 +124,13 @@ describe("loadConfiguration", () => {
     assert.throws(() => load(plain), /audit\.https\.url must be a URL that begins with https/);
   });
 
+  it("rejects a key of KMS beside an encryption that uses none", () => {
+    const backup = { to: "s3://bucket/p", serverSideEncryption: "AES256", sseKmsKeyId: "alias/k" };
+
+    assert.throws(() => load({ ...good, backup }), /backup\.sseKmsKeyId needs aws:kms/);
+    assert.throws(() => load({ ...good, audit: { archive: backup } }), /archive\.sseKmsKeyId/);
+  });
+
   it("reads where the unseal key comes from, in place of one key file", () => {
     const unseal = [
       { kind: "command", program: ["/usr/bin/kms", "--key", "k"] },

@@ -57,14 +57,13 @@ export async function awsCredentials(sources: CredentialSources): Promise<AwsCre
   }
 }
 
-/** A credentials file uses the names of the variables, in any case. */
-function keysIn(lookUp: (name: string) => string | undefined): AwsCredentials | undefined {
+function keysIn(variable: CredentialSources["variable"]): AwsCredentials | undefined {
   const [accessKeyId, secretAccessKey] = [
-    lookUp("AWS_ACCESS_KEY_ID"),
-    lookUp("AWS_SECRET_ACCESS_KEY"),
+    variable("AWS_ACCESS_KEY_ID"),
+    variable("AWS_SECRET_ACCESS_KEY"),
   ];
   if (accessKeyId === undefined || secretAccessKey === undefined) return undefined;
-  return { accessKeyId, secretAccessKey, sessionToken: lookUp("AWS_SESSION_TOKEN") };
+  return { accessKeyId, secretAccessKey, sessionToken: variable("AWS_SESSION_TOKEN") };
 }
 
 function clientConfig({ region, ca }: CredentialSources): {
@@ -112,10 +111,19 @@ function regularOrNull(path: string): string {
 
 type Profile = Readonly<Record<string, string | undefined>>;
 
+/**
+ * AWS's reader takes neither UTF-16 nor keys in upper case, which AWS's command line does. So it is
+ * handed the decoded text, which `fromIni` then uses too.
+ */
 async function readProfile(sources: ProfileSources): Promise<Profile | undefined> {
   const files = profileFiles(sources);
-  if (files.filepath === devNull && files.configFilepath === devNull) return undefined;
-  const { parseKnownFiles } = await import("@smithy/core/config");
+  const paths = [files.filepath, files.configFilepath].filter((path) => path !== devNull);
+  if (paths.length === 0) return undefined;
+  const { externalDataInterceptor, parseKnownFiles } = await import("@smithy/core/config");
+  for (const path of paths) {
+    const text = readSmallFile(path).replace(/^[ \t]*\w+[ \t]*=/gm, (key) => key.toLowerCase());
+    externalDataInterceptor.interceptFile(path, text);
+  }
   return (await parseKnownFiles(files))[files.profile];
 }
 
@@ -131,24 +139,16 @@ const credentialSettings = /^(aws_access_key_id|role_arn|credential_process|sso_
 async function fromProfile(sources: CredentialSources): Promise<AwsCredentials | undefined> {
   const { variable, file } = sources;
   const { named, ...files } = profileFiles(sources);
-  const section = sectionOf(
-    file === undefined ? textIfAny(named) : readSmallFile(named),
-    files.profile,
-  );
+  // Says why a file is unusable, which AWS's reader would take for empty.
+  if (file !== undefined || (named !== devNull && statOf(named))) readSmallFile(named);
   const profile = await readProfile(sources);
   if (Object.keys(profile ?? {}).some((key) => credentialSettings.test(key))) {
     const { fromIni } = await import("@aws-sdk/credential-provider-ini");
     return fromIni({ ...files, clientConfig: clientConfig(sources) })();
   }
   const isNamed = (file ?? (profile ? undefined : variable("AWS_PROFILE"))) !== undefined;
-  const keys = keysIn((name) => section.get(name));
-  // Keys beside a role are only for assuming it.
-  if (!section.has("ROLE_ARN") && (keys !== undefined || !isNamed)) return keys;
+  if (!isNamed) return undefined;
   throw new CredentialsError(`${named} has no access key for the profile "${files.profile}"`);
-}
-
-function textIfAny(path: string): string {
-  return path === devNull || statOf(path) === undefined ? "" : readSmallFile(path);
 }
 
 function statOf(path: string): Stats | undefined {
@@ -157,18 +157,6 @@ function statOf(path: string): Stats | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** AWS's reader takes neither UTF-16 nor keys in upper case, which its command line does. */
-function sectionOf(text: string, profile: string): ReadonlyMap<string, string> {
-  const keys = new Map<string, string>();
-  let section: string | undefined;
-  for (const line of text.split("\n").map((each) => each.trim())) {
-    section = /^\[([^\]]*)\]/.exec(line)?.[1]?.trim() ?? section;
-    const [, key, value] = /^(\w+)\s*=\s*(\S+)/.exec(line) ?? [];
-    if (section === profile && key && value) keys.set(key.toUpperCase(), value);
-  }
-  return keys;
 }
 
 /** Regular files only: a pipe would block. Throws `CredentialsError`. */

@@ -350,14 +350,14 @@ export async function resolveS3Access(
   environment: Environment,
 ): Promise<S3Access> {
   const variable = variablesOf(withoutOwnVariables(environment));
-  const profile = await profileSettings({ variable, file: settings.credentialsFile });
-  const { endpoint, region } = locationOf(settings, variable, profile);
   const caFile = settings.caFile ?? variable("AWS_CA_BUNDLE");
   const usesInstanceRole = settings.instanceRole === true && !isMetadataDisabled(variable);
   const noInstanceRole = usesInstanceRole
     ? undefined
     : "the instance role is off (backup.instanceRole); the keys of admin.env do not count for S3";
   try {
+    const profile = await profileSettings({ variable, file: settings.credentialsFile });
+    const { endpoint, region } = locationOf(settings, variable, profile);
     const ca = caFile === undefined ? undefined : readSmallFile(caFile);
     const renew = (): Promise<AwsCredentials> =>
       awsCredentials({ variable, file: settings.credentialsFile, region, ca, noInstanceRole });

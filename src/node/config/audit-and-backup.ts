@@ -81,7 +81,7 @@ function isDestination(to: string): boolean {
   return /^[a-z][a-z0-9+.-]*:\/\//i.test(to) ? parseS3Url(to) !== undefined : to !== "-";
 }
 
-export const backupSection = z.strictObject({
+const backupFields = z.strictObject({
   to: filePath
     .refine(isDestination, { error: "must be a directory or s3://bucket/prefix" })
     .describe("Where scheduled backups are stored: a directory, or `s3://bucket/prefix`."),
@@ -136,20 +136,33 @@ export const backupSection = z.strictObject({
     .describe("The key of AWS KMS for that. It implies `aws:kms`."),
 });
 
+function usesItsKey(settings: { serverSideEncryption?: unknown; sseKmsKeyId?: unknown }): boolean {
+  return settings.sseKmsKeyId === undefined || settings.serverSideEncryption !== "AES256";
+}
+const unusedKey = {
+  path: ["sseKmsKeyId"],
+  error: "needs aws:kms as serverSideEncryption, not AES256",
+};
+
+export const backupSection = backupFields.refine(usesItsKey, unusedKey);
+
 export type BackupSettings = z.infer<typeof backupSection>;
 
-const archiveSection = backupSection.omit({ keep: true }).extend({
-  to: backupSection.shape.to.describe(
-    "A directory, or `s3://bucket/prefix`. The archive is its folder `audit-archive`.",
-  ),
-  every: z
-    .string()
-    .refine((text) => durationMs(text) >= 1_000 && durationMs(text) <= durationMs("5m"), {
-      error: 'must be a duration from 1s to 5m, such as "30s"',
-    })
-    .default("5m")
-    .describe("The longest interval between uploads, from `1s` to `5m`."),
-});
+const archiveSection = backupFields
+  .omit({ keep: true })
+  .extend({
+    to: backupFields.shape.to.describe(
+      "A directory, or `s3://bucket/prefix`. The archive is its folder `audit-archive`.",
+    ),
+    every: z
+      .string()
+      .refine((text) => durationMs(text) >= 1_000 && durationMs(text) <= durationMs("5m"), {
+        error: 'must be a duration from 1s to 5m, such as "30s"',
+      })
+      .default("5m")
+      .describe("The longest interval between uploads, from `1s` to `5m`."),
+  })
+  .refine(usesItsKey, unusedKey);
 
 export type ArchiveSettings = z.infer<typeof archiveSection>;
 
