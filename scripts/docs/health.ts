@@ -52,9 +52,9 @@ export function localCheckReference(): string {
 }
 
 export function readinessReference(): string {
-  const rows = [...readinessChecks].map(([kind, { isWarning, summary, fixes }]) => [
+  const rows = [...readinessChecks].map(([kind, { isWarning, isGap, summary, fixes }]) => [
     code(kind),
-    isWarning ? "Warning" : "Not ready",
+    (isGap && "Incomplete") ?? (isWarning && "Warning") ?? "Not ready",
     summary,
     fixes
       .map(([where, what]) => {

@@ -1,5 +1,6 @@
 // The generated sections of the manual, by the name that a page gives in its marker.
 import { serviceSchema } from "../../src/agent/config.ts";
+import { connectionFields } from "../../src/contract/sensitive.ts";
 import { commandReference } from "./commands.ts";
 import { configurationReference } from "./configuration.ts";
 import { localCheckReference, readinessReference, regionCheckReference } from "./health.ts";
@@ -22,6 +23,7 @@ export const sections: Sections = {
   commands: commandReference,
   "condition-keys": conditionKeyReference,
   configuration: configurationReference,
+  "connection-fields": () => Array.from(connectionFields, (name) => `\`${name}\``).join(", "),
   connections: () => limitReference("connections"),
   errors: errorReference,
   "failed-sign-ins": () => limitReference("failedSignIns"),

@@ -11,7 +11,7 @@ import { RoleDenied, TooManyRoles, type Identities } from "./identities.ts";
 export interface ApiDeps {
   readonly config: ServiceConfig;
   /** The token that clients present, which protects against server-side request forgery. */
-  readonly ssrfToken: string;
+  readonly ssrfToken: () => string;
   readonly identities: Identities;
   /** Why the agent cannot serve; undefined if it can. */
   readonly unreadiness: () => Promise<string | undefined>;
@@ -86,7 +86,7 @@ function checkCaller(
     const value = headers[name.toLowerCase()];
     return (
       typeof value === "string" &&
-      isSameSecret(Buffer.from(value, "latin1"), Buffer.from(ssrfToken))
+      isSameSecret(Buffer.from(value, "latin1"), Buffer.from(ssrfToken()))
     );
   });
   if (!hasToken) return { status: 403, body: "Bad Token" };

@@ -2,6 +2,7 @@
 // the token. It outlasts a reload that changes none of its settings.
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import { follow, textIfRegular } from "../base/followed-file.ts";
 import type { Logger } from "pino";
 import { HoldfastError, isUnauthenticated } from "../client/call-errors.ts";
 import type { AnswerNote } from "../client/client.ts";
@@ -37,7 +38,8 @@ export class Service implements AsyncDisposable {
   }
 
   private constructor(settings: ServiceSettings, { log, areTemplatesRendered }: ServiceDeps) {
-    const { config, ssrfToken, options } = settings;
+    const { config, ssrf, options } = settings;
+    const ssrfToken = follow(ssrf.token, () => ssrf.file && textIfRegular(ssrf.file)?.trim());
     const identities = new Identities({ ...options, onAnswer: holdWarning(log) }, config);
     const unreadiness = async (): Promise<string | undefined> => {
       if (!this.#isPrefetched) return "prefetching";

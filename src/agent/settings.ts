@@ -42,7 +42,7 @@ export interface TemplateFile extends Rendering {
 /** A change to any of these restarts the listeners and empties the caches. */
 export interface ServiceSettings {
   readonly config: ServiceConfig;
-  readonly ssrfToken: string;
+  readonly ssrf: { readonly token: string; readonly file?: string | undefined };
   readonly options: ClientOptions;
   /** Where the token is renewed. */
   readonly tokenFile: string | undefined;
@@ -59,7 +59,7 @@ export interface Settings {
 export function readSettings(agent: AgentOptions, previous?: Settings): Settings {
   const { logging, capabilities, templates, state_directory: state } = readConfig(agent.configFile);
   const config = capabilities.secrets_manager;
-  const ssrfToken = config.enabled ? readSsrfToken(config) : "";
+  const ssrf = config.enabled ? readSsrfToken(config) : { token: "" };
   const credentials = agent.tokenFile === undefined ? config.credentials_file_path : undefined;
   const tokenFile = agent.tokenFile ?? credentials;
   const connection =
@@ -74,7 +74,7 @@ export function readSettings(agent: AgentOptions, previous?: Settings): Settings
   if (new Set(files.map(realDestination)).size < files.length) {
     throw new SettingsError("Two templates have one destination, through a symbolic link");
   }
-  return { logging, connection, service: { config, ssrfToken, options, tokenFile }, files };
+  return { logging, connection, service: { config, ssrf, options, tokenFile }, files };
 }
 
 function realDestination({ destination }: TemplateFile): string | number {
@@ -128,13 +128,14 @@ function readTemplate(file: string): Template {
   return templateIn(bytes, file);
 }
 
-function readSsrfToken({ security: { ssrf_env_variables: names } }: ServiceConfig): string {
+function readSsrfToken({
+  security: { ssrf_env_variables: names },
+}: ServiceConfig): ServiceSettings["ssrf"] {
   const name = names.find((each) => process.env[each] !== undefined) ?? "";
   const value = process.env[name] ?? "";
-  const token = value.startsWith("file://")
-    ? readSetting(name, value.slice("file://".length), maxFileBytes.token).trim()
-    : value;
-  if (token !== "") return token;
+  const file = /^file:\/\/(.*)/s.exec(value)?.[1];
+  const token = file === undefined ? value : readSetting(name, file, maxFileBytes.token).trim();
+  if (token !== "") return { token, file };
   throw new SettingsError(
     `The agent has no token for its clients: set ${names.join(" or ")} to a random string, or to file://PATH`,
   );

@@ -1,5 +1,5 @@
 // Converts public API messages between our types and those of the protobuf codec: one table of
-// shapes (generated from proto/ by scripts/generate-types.mjs) and two functions that walk it.
+// shapes (generated from proto/ by scripts/generate-types.mjs) and the functions that walk it.
 
 /**
  * The conversion that one field needs.
@@ -57,6 +57,18 @@ const inward: Direction = {
   absent: "kept",
   made: new WeakMap(),
 };
+
+const completing: Direction = {
+  scalars: { plain: same, long: same, time: same, bytes: same },
+  wrapped: (convertList) => convertList,
+  absent: "kept",
+  made: new WeakMap(),
+};
+
+/** One of our messages, with the lists that an earlier release does not send. */
+export function withAllLists(shapes: MessageShapes, name: string, message: object): Message {
+  return conversionOf(shapes, completing).message(name, message as Message);
+}
 
 /**
  * Converts one of our messages for the codec. Fields that are `undefined` are omitted; a map may be

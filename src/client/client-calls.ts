@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Metadata, type ServiceError } from "@grpc/grpc-js";
 import { assert } from "../base/assert.ts";
-import { followFile } from "../base/followed-file.ts";
+import { follow } from "../base/followed-file.ts";
 import { backoffMs } from "../base/backoff.ts";
 import { systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy, type Entropy } from "../base/entropy.ts";
@@ -49,7 +49,7 @@ export interface CallSettings {
   readonly token: string;
   readonly ca: string | undefined;
   readonly caFile?: string | undefined;
-  readonly tokenFile?: string | undefined;
+  readonly readToken?: (() => string | undefined) | undefined;
   readonly deadlineMs: number;
   readonly reads: ReadRouting;
   readonly onAnswer: ((response: AnswerNote) => void) | undefined;
@@ -132,8 +132,9 @@ export class ClientCalls {
   constructor(settings: CallSettings, world: World) {
     this.name = settings.region;
     this.#settings = settings;
-    const token = followFile(settings.tokenFile, settings.token);
-    this.#token = () => token().trim();
+    const { token, readToken } = settings;
+    const latest = readToken === undefined ? () => token : follow(token, readToken);
+    this.#token = () => latest().trim();
     this.#world = world;
     this.#connections = settings.endpoints.map(
       (endpoint) => new NodeConnection(endpoint, settings, world.clock),

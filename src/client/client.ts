@@ -57,8 +57,8 @@ export interface RegionAccess {
   readonly ca?: string;
   /** The file that `ca` came from. A later connection uses what it holds then. */
   readonly caFile?: string;
-  /** The file that `token` came from. A later call uses what it holds then. */
-  readonly tokenFile?: string;
+  /** Returns the token that replaces `token`, as from a file. Called at most once a second. */
+  readonly readToken?: (() => string | undefined) | undefined;
 }
 
 export interface ClientOptions extends RegionAccess {
@@ -121,11 +121,11 @@ export class HoldfastClient implements Disposable {
   constructor(options: ClientOptions, world: World = realWorld) {
     const { deadlineMs = defaultDeadlineMs, reads = "stick", onAnswer } = options;
     const callsTo = (
-      { region, endpoints, token, ca, caFile, tokenFile }: RegionAccess,
+      { region, endpoints, token, ca, caFile, readToken }: RegionAccess,
       notify = onAnswer,
     ): ClientCalls =>
       new ClientCalls(
-        { region, endpoints, token, ca, caFile, tokenFile, deadlineMs, reads, onAnswer: notify },
+        { region, endpoints, token, ca, caFile, readToken, deadlineMs, reads, onAnswer: notify },
         world,
       );
     this.#world = world;

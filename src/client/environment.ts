@@ -4,6 +4,7 @@
 import type { ClientOptions, RegionAccess } from "./client.ts";
 import { parseEndpoints } from "./endpoints.ts";
 import { variablesIn } from "../base/env-file.ts";
+import { textIfRegular } from "../base/followed-file.ts";
 import { withoutCredentials } from "../base/terminal.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../base/text-file.ts";
 
@@ -24,7 +25,10 @@ export function optionsFromEnvironment(environment: Environment): ClientOptions 
   const otherRegions = files.map((file) => {
     const variables = variablesIn(readSetting("HOLDFAST_OTHER_REGIONS", file));
     try {
-      return accessFrom(variables);
+      const value = (): string | undefined =>
+        variablesIn(textIfRegular(file) ?? "")["HOLDFAST_TOKEN"]?.match(/\S+/)?.[0];
+      // Not enumerable, so that a copy that is given another token does not return to the file's.
+      return Object.defineProperty(accessFrom(variables), "readToken", { value });
     } catch (error) {
       if (!(error instanceof SettingsError)) throw error;
       throw new SettingsError(`${error.message} (in "${file}")`, { cause: error });

@@ -3,6 +3,7 @@
 import { isUtf8 } from "node:buffer";
 import { wellFormed } from "../base/bytes.ts";
 import { jsonFields, plainValue, withField } from "../base/json-object.ts";
+import { sensitiveParts, sensitivityOf } from "../contract/sensitive.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 import { HoldfastError } from "./call-errors.ts";
 import { lastLoginNotice, loginExpiry } from "./leased-login.ts";
@@ -27,7 +28,7 @@ type Chain = readonly string[];
 
 /** Its methods reject with a `ResolveError`, or with the `HoldfastError` of a failed read. */
 export class Resolver {
-  /** Every string that a reference has resolved to, for masking. */
+  /** The sensitive parts of all that references have resolved to, for masking. */
   readonly revealed = new Set<string>();
   /** The IDs that were requested and the names that they belong to. */
   readonly secretIds = new Set<string>();
@@ -129,7 +130,7 @@ export class Resolver {
     const chain = [...outer, nameOf(reference)];
     const filtered =
       filter === "base64" ? value.toString("base64") : textFilters[filter](textIn(value, chain));
-    this.revealed.add(filtered);
+    if (filtered !== value.toString()) this.revealed.add(filtered);
     return Buffer.from(filtered);
   }
 
@@ -139,7 +140,9 @@ export class Resolver {
     const bytes = key === undefined ? bytesOf(stored) : fieldOf(this.#fieldsOf(stored), key, chain);
     if (!isUtf8(bytes)) return bytes;
     const value = await this.#expand(bytes.toString(), chain);
-    this.revealed.add(value.toString());
+    for (const part of sensitiveParts(value.toString(), key, sensitivityOf(stored.plain))) {
+      this.revealed.add(part);
+    }
     return value;
   }
 

@@ -170,7 +170,7 @@ function encodeMembers(value: Structure, members: Members): string {
   let written = "";
   for (const { name, awsName, shape } of namedMembers(members)) {
     const content = value[name];
-    if (content === undefined) continue;
+    if (content === undefined || awsName === "-") continue;
     written += `${written === "" ? "" : ","}"${awsName}":${encodeValue(content, shape)}`;
   }
   return `{${written}}`;

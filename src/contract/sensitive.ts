@@ -1,28 +1,67 @@
 // Which parts of a value are sensitive: all, except the fields that describe a connection and what
 // the secret's owner has marked as a setting. The mark changes no permission and no encryption.
+import { isJson, plainValue } from "../base/json-object.ts";
+import { jsonTokens, tokenAt } from "../base/json-tokens.ts";
 
-/** Its value is `true`, or the keys of a JSON value, separated by spaces. */
-const plainTag = "holdfast:plain";
+/** Its value is the mark: `true`, or the keys of a JSON value, separated by spaces. */
+export const plainTag = "holdfast:plain";
 
 type Tags = readonly { readonly key?: string | undefined; readonly value?: string | undefined }[];
 
 /** Those that Amazon RDS writes, and those that the built-in rotations read. */
-const connectionFields: ReadonlySet<string> = new Set(
+export const connectionFields: ReadonlySet<string> = new Set(
   `engine host hostname port dbname database user username masterarn nodes authSource
   ssl sslmode sslrootcert dbInstanceIdentifier dbClusterIdentifier passwordLength excludeCharacters
   token_endpoint token_endpoint_auth_method client_id scope expires_at`.split(/\s+/),
 );
 
-/** `field` is the innermost key of a JSON value, or undefined for the whole value. */
-export type Sensitivity = (field: string | undefined) => "sensitive" | "connection" | "plain";
+/** As in `"database": "postgres://app:PASSWORD@db"`, or a connection string of ODBC or JDBC. */
+const embeddedPassword = /:\/\/[^\s/:@]*:[^\s@]+@|\b(?:password|pwd)=/i;
 
-export function sensitivityOf(tags: Tags | undefined): Sensitivity {
-  const mark = tags?.find(({ key }) => key === plainTag)?.value?.trim() ?? "";
+/** `field` is the innermost key of a JSON value, or undefined for the whole value. */
+export type Sensitivity = (
+  field: string | undefined,
+  value?: string,
+) => "sensitive" | "connection" | "plain";
+
+export function markIn(tags: Tags | undefined): string | undefined {
+  return tags?.find(({ key }) => key === plainTag)?.value;
+}
+
+export function sensitivityOf(mark = ""): Sensitivity {
   const marked = new Set(mark.split(" ").filter(Boolean));
-  return (field) => {
-    if (field !== undefined && connectionFields.has(field)) return "connection";
-    return mark === "true" || (field !== undefined && marked.has(field)) ? "plain" : "sensitive";
+  return (field, value = "") => {
+    const isConnection = field !== undefined && connectionFields.has(field);
+    if (isConnection && !embeddedPassword.test(value)) return "connection";
+    const isMarked = mark.trim() === "true" || (field !== undefined && marked.has(field));
+    return isMarked ? "plain" : "sensitive";
   };
+}
+
+/** The strings and numbers of a JSON value at any depth, each with its innermost key. */
+export function* fieldsOf(json: string): Generator<readonly [key: string, value: string]> {
+  if (!/^\s*[{["]/.test(json) || !isJson(json)) return;
+  const outerKeys: string[] = [];
+  let key = "";
+  for (const { mark, start, end } of jsonTokens(json)) {
+    const text = plainValue(json.slice(start, end));
+    if (mark === "{") outerKeys.push(key);
+    else if (mark === "}") key = outerKeys.pop() ?? "";
+    else if (tokenAt(json, end).mark === ":") key = text;
+    else if (text.length > 1) yield [key, text];
+  }
+}
+
+/** Of a whole value, or of the one under `key`: itself and its fields, as far as sensitive. */
+export function sensitiveParts(
+  text: string,
+  key: string | undefined,
+  sensitivity: Sensitivity,
+): readonly string[] {
+  const inner = Array.from(fieldsOf(text), ([field, value]) => [field || key, value] as const);
+  return [[key, text] as const, ...inner]
+    .filter(([field, value]) => sensitivity(field, value) === "sensitive")
+    .map(([, value]) => value);
 }
 
 export function leftOutNote(count: number): string {

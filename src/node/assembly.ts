@@ -15,7 +15,7 @@ import { serveSealProposal, isSealProposal } from "../services/unsealing/seal-ch
 import type { ServiceDeps } from "../services/deps.ts";
 import { openNodeAudit, type NodeAudit } from "./node-audit.ts";
 import { backupMetrics, ScheduledBackups } from "./backups/scheduled-backups.ts";
-import { loadAdministrator, loadBootstrapFile, type Configuration } from "./config/config.ts";
+import { loadBootstrapFile, type Configuration } from "./config/config.ts";
 import { startRaft, recoveryWindowsOf } from "./start-raft.ts";
 import { serveCaConfirmation } from "./certificates/ca-confirmation.ts";
 import { enrollNode, isEnrollment } from "./certificates/enrollment.ts";
@@ -25,7 +25,7 @@ import {
   requirePeerIdentity,
   type NodeCertificates,
 } from "./certificates/live-certificates.ts";
-import { administratorCredentials } from "../api/auth/credentials.ts";
+import { followedAdministrator } from "./administrator.ts";
 import { addNodeMetrics } from "./metrics.ts";
 import { nodeHealth } from "./node-health.ts";
 import type { RegionHealth } from "../health/region-health.ts";
@@ -116,12 +116,7 @@ export async function startNode(
 ): Promise<RunningNode> {
   const { log, clock } = host;
   checkKeyFiles(configuration);
-  const { account, administratorFile } = configuration;
-  const administrator = administratorCredentials(
-    administratorFile === undefined
-      ? undefined
-      : { ...loadAdministrator(administratorFile), account },
-  );
+  const administrator = followedAdministrator(configuration, log);
   const certificates = nodeCertificates(configuration, { log, clock });
   requirePeerIdentity(configuration, certificates.peer);
   const metrics = new NodeMetrics();
@@ -194,7 +189,8 @@ async function startComponents(context: NodeContext): Promise<Components> {
     for (const job of [...jobs, rotations, running.schedule]) job?.poll();
     audit.poll(node, keys);
     regions.poll();
-    onServingChange(keys.status().kind === "open" && node.status().leader !== undefined);
+    const isOpen = keys.status().kind === "open" && audit.health()?.isWritable !== false;
+    onServingChange(isOpen && node.status().leader !== undefined);
   };
   const node = await startRaft(context, {
     onFatal,

@@ -11,14 +11,14 @@ import { RateLimits } from "../services/rate-limits.ts";
 import { WatchService } from "../services/watch/watch-secrets.ts";
 import { listenGrpc } from "../transport/grpc/listen.ts";
 import { AwsGateway } from "../transport/https/aws-gateway.ts";
-import { listenHttps, unrouted, type RouteHandler } from "../transport/https/listen.ts";
-import { healthRoutes, metricsRoute, voterRoute } from "../transport/https/monitoring.ts";
+import { listenHttps, unrouted } from "../transport/https/listen.ts";
+import { healthRoutes, metricsRoute, type Readiness } from "../transport/https/monitoring.ts";
 import { parseAddress } from "./config/config.ts";
 import { watchLimits } from "./config/sections.ts";
 import type { Components, NodeContext } from "./assembly.ts";
 import { expectedRead } from "../services/secrets/expected-read.ts";
 import { visibleStatus } from "../services/cluster/visible-status.ts";
-import { healthOf, isReadyVoter, statusOf } from "./node-status.ts";
+import { healthOf, isUpToDate, statusOf } from "./node-status.ts";
 import { consoleRoute } from "./open-console.ts";
 
 export interface Listeners {
@@ -66,8 +66,10 @@ export async function openListeners(
       routes: new Map([
         ["POST /", new AwsGateway({ ...shared, hostNames }).handle],
         ["GET /metrics", metricsRoute({ ...shared, metrics })],
-        ["GET /readyz/voter", readyVoterRoute(deps)],
-        ...healthRoutes(() => healthOf(deps)),
+        ...healthRoutes(
+          () => healthOf(deps),
+          () => readinessOf(deps),
+        ),
       ]),
       console: consoleRoute(deps, shared),
       otherwise: unrouted(entropy),
@@ -86,11 +88,11 @@ export async function openListeners(
   };
 }
 
-function readyVoterRoute(deps: NodeDeps): RouteHandler {
-  return voterRoute(
-    () => healthOf(deps),
-    () => isReadyVoter(deps.services, deps.configuration.nodeId),
-  );
+/** Takes the steps of a read: the keys, the audit log, and a read barrier. */
+async function readinessOf(deps: NodeDeps): Promise<Readiness> {
+  const { leader, auditFailing, nodeId } = healthOf(deps);
+  if (leader === undefined || auditFailing || !(await isUpToDate(deps.services))) return "unready";
+  return deps.node.view.configuration().voters.has(nodeId) ? "voter" : "serving";
 }
 
 function pipelineOf(

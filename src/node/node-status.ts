@@ -14,6 +14,7 @@ import { digestBytes } from "../storage/codecs/state-digest.ts";
 import { backupStatusOf, type BackupStatusDeps } from "./backups/scheduled-backups.ts";
 import { earliestExpiry, type NodeCertificates } from "./certificates/live-certificates.ts";
 import type { Configuration } from "./config/config.ts";
+import type { NodeAudit } from "./node-audit.ts";
 import type { NodeHealth } from "../transport/https/monitoring.ts";
 import type { JobDeps } from "../services/background-job.ts";
 
@@ -23,6 +24,7 @@ export interface StandingDeps {
   readonly keys: KeyringHolder;
   readonly rotations: { readonly counts: RotationCounts | undefined };
   readonly certificates: Pick<NodeCertificates, "states">;
+  readonly audit: Pick<NodeAudit, "health">;
 }
 
 export function healthOf(deps: StandingDeps): NodeHealth {
@@ -40,24 +42,33 @@ export function healthOf(deps: StandingDeps): NodeHealth {
     applied: logIndex(status.applied),
     standing: node.membership.members().members.find((each) => each.nodeId === nodeId)?.standing,
     space: status.space,
+    ...(deps.audit.health()?.isWritable === false && { auditFailing: true }),
     rotations: rotations.counts,
   };
 }
 
-/** Whether the node is an unsealed voter that has applied all that the region had committed. */
-export async function isReadyVoter(
+/** Whether the node is unsealed and has applied all that the region had committed. */
+export async function isUpToDate(
   { group, keys, clock }: ServiceDeps,
-  self: NodeId,
   withinMs = 1_000,
 ): Promise<boolean> {
   if (keys.keyring() === undefined) return false;
   try {
     await group.readBarrier({ deadlineMs: clock.monotonicMs() + withinMs });
+    return true;
   } catch (error) {
     if (error instanceof RefusedError) return false;
     throw error;
   }
-  return group.view.configuration().voters.has(self);
+}
+
+export async function isReadyVoter(
+  services: ServiceDeps,
+  self: NodeId,
+  withinMs?: number,
+): Promise<boolean> {
+  const isCurrent = await isUpToDate(services, withinMs);
+  return isCurrent && services.group.view.configuration().voters.has(self);
 }
 
 export function statusOf(

@@ -1,7 +1,7 @@
 // A whole node in the test's process, set up as `holdfast server dev` does it, with a client.
 // It shares the event loop, so a test must not call it from `spawnSync`.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import { variablesIn } from "../../src/base/env-file.ts";
@@ -33,7 +33,8 @@ export interface DevNode extends AsyncDisposable {
 export async function startDevNode({
   clock,
   region,
-}: { clock?: MovableClock; region?: string } = {}): Promise<DevNode> {
+  settings,
+}: { clock?: MovableClock; region?: string; settings?: object } = {}): Promise<DevNode> {
   const folder = await temporaryFolder();
   const dataDir = join(folder.path, "node");
   const advertise = { host: "127.0.0.1", port: await fourFreePorts() };
@@ -41,6 +42,8 @@ export async function startDevNode({
   const directory = nodeDirectory(dataDir);
   const report = () => undefined;
   await prepareDirectory(order, directory, report);
+  const written = JSON.parse(readFileSync(directory.config, "utf8")) as object;
+  writeFileSync(directory.config, JSON.stringify({ ...written, ...settings }));
   const configuration = loadConfiguration(directory.config);
   const node = await startNode(configuration, {
     ...quietHost,

@@ -108,7 +108,7 @@ describe("the command line and leased secrets", () => {
     assert.deepEqual((await postgres.users()).sort(), [ofA, ofB].sort());
     assert.match(
       await holdfast(1, "lease revoke --principal user/alice", asAlice),
-      /Warning: app\/a: /,
+      /^app\/a: .*\nVerdict: incomplete$/m,
     );
     assert.deepEqual(await postgres.users(), [ofA]);
     await holdfast(0, "lease revoke --principal user/alice");

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 import { Masker, patternsFor } from "../../src/cli/run/masking.ts";
+import { sensitiveParts, sensitivityOf } from "../../src/contract/sensitive.ts";
 
 function masked(patterns: readonly Buffer[], chunks: readonly Buffer[]): string {
   const masker = new Masker(patterns);
@@ -57,7 +58,7 @@ describe("masking", () => {
   it("hides lines, fields and common encodings, but not short values", () => {
     const patterns = patternsFor([
       "line one\r\nline two\n",
-      '{"pw":"p@ss\\"word","port":5432}',
+      ...sensitiveParts('{"pw":"p@ss\\"word","pin":5432}', undefined, sensitivityOf()),
       "true",
     ]);
     const text = String.raw`line two|p@ss"word|p@ss\"word|p%40ss%22word|cEBzcyJ3b3Jk|5432|true`;

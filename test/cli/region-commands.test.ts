@@ -137,7 +137,11 @@ describe("holdfast region", () => {
     assert.equal(back.stdout, "Secrets moved to us-east-1: 1\n");
     assert.equal(joined.stdout, "This region and us-east-1 are linked.\n");
     assert.match(status.stdout, /us-east-1 .* 2 /);
-    assert.match(compared.stdout, /^Replicas that differed: 1\nNo region can change it.*: db\n$/);
+    assert.match(
+      compared.stdout,
+      /^Replicas that differed: 1\nNo region can change it.*: db\nVerdict: 2 findings\n$/,
+    );
+    assert.equal(compared.exitCode, 1);
     assert.deepEqual(requests.at(-1), ["CompareRegion", { region: "us-east-1", decide: true }]);
     assert.equal(
       identities.stdout,

@@ -83,7 +83,8 @@ describe("holdfast scan", () => {
       "z\\x0a\ufffd:1: shop/key AWSCURRENT",
       "Not checked (symbolic link or special file): loop, pipe",
       "Left out as settings: 1. Use --include-plain to include them.",
-      "Findings: 4. Files read: 4. Secrets read: 2.",
+      "Files read: 4. Secrets read: 2.",
+      "Verdict: 4 findings",
     ]);
   });
 
@@ -93,7 +94,7 @@ describe("holdfast scan", () => {
       String.raw`printf 'PK\3\4..' > a.jar; seq 9999 | gzip | head -c 99 > cut.gz; echo hi > ok`,
     );
     const report = JSON.parse(
-      await sh(1, "holdfast scan . $KEY - --prefix shop/ --prefix typo/ -o json"),
+      await sh(1, "holdfast scan . $KEY - --prefix shop/ --prefix typo/ -o json 2>/dev/null"),
     ) as { NotChecked: object[]; Complete: boolean; Files: number };
     assert.deepEqual(
       report.NotChecked.map((gap) => Object.values(gap).join(" ")),
@@ -156,7 +157,7 @@ describe("holdfast scan", () => {
         holdfast secret create site/app --value-stdin
       echo http://localhost:3000 https://docs.example.org db.example.org > README.md`,
     );
-    assert.match(await sh(1, "holdfast scan --prefix site/"), /Findings: 2\./);
+    assert.match(await sh(1, "holdfast scan --prefix site/"), /Verdict: 2 findings/);
 
     await sh(
       0,
@@ -165,7 +166,10 @@ describe("holdfast scan", () => {
 
     assert.match(await sh(0, "holdfast scan --prefix site/"), /^Left out as settings: 3\./);
     await sh(0, "holdfast scan --secret site/URL --secret site/app");
-    assert.match(await sh(1, "holdfast scan --prefix site/ --include-plain"), /Findings: 3\./);
+    assert.match(
+      await sh(1, "holdfast scan --prefix site/ --include-plain"),
+      /Verdict: 3 findings/,
+    );
     assert.match(await sh(1, "echo site-0123456789 | holdfast scan - --prefix site/"), /field KEY/);
     for (const secretId of ["site/URL", "site/app"]) {
       await node.client.deleteSecret({ secretId, forceDeleteWithoutRecovery: true });
@@ -190,7 +194,7 @@ describe("holdfast scan", () => {
     const output = await sh(1, "echo $OLD | holdfast scan -", token);
     assert.match(
       output,
-      /may not read.*shop\/key AWSPREVIOUS\nLeft out.*\nFindings: 0.*Secrets read: 2.\n.*incomplete/,
+      /Secrets read: 2.\n.*may not read.*shop\/key AWSPREVIOUS\n.*\nVerdict: incomplete\n/,
     );
     assert.equal(await sh(1, "echo a-wrong-guess | holdfast scan -", token), output);
     await sh(0, "echo hi | holdfast scan - --readable-only", token);
@@ -214,7 +218,7 @@ describe("holdfast scan", () => {
     );
     assert.match(
       await sh(1, "echo $OLD | holdfast scan - --secret shop/key", token),
-      /:1: shop\/key AWSPREVIOUS\nFindings: 1.*\n$/,
+      /:1: shop\/key AWSPREVIOUS\n.*\nVerdict: 1 finding\n$/,
     );
     await node.client.putGrant({ holder: "user/reader", level: "read", prefix: "shop/" });
     assert.match(await sh(1, "echo hi | holdfast scan -", token), /may not see all/);

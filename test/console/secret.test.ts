@@ -132,6 +132,23 @@ describeConsole("a secret's page", (harness) => {
     assert.equal(await storedValue(harness, secretId), json("a", "one"));
   });
 
+  it("marks keys as settings, and removes the mark", async () => {
+    const secretId = "settings/marked";
+    await harness.client.createSecret({ name: secretId, secretString: '{"PORT":"3000"}' });
+    const marks = async () =>
+      (await harness.client.describeSecret({ secretId })).tags?.map(({ value }) => value) ?? [];
+    const page = await harness.open(`/secret/${secretId}?tab=tags`);
+
+    await button(page, "Mark as a setting").click();
+    await page.getByRole("textbox", { name: "Keys" }).fill("PORT");
+    await confirm(page, "Mark as a setting");
+    assert.deepEqual(await marks(), ["PORT"]);
+
+    await button(page, "Remove the mark").click();
+    await confirm(page, "Remove the mark");
+    assert.deepEqual(await marks(), []);
+  });
+
   it("changes labels, tags, the description and the policy", async () => {
     const secretId = "settings/a";
     await harness.client.createSecret({

@@ -70,9 +70,9 @@ describe("operations", () => {
 });
 
 function asModel(members: Members) {
-  const entries = Object.entries(members).map(
-    ([name, member]) => [awsNameOf(name, member), member] as const,
-  );
+  const entries = Object.entries(members)
+    .map(([name, member]) => [awsNameOf(name, member), member] as const)
+    .filter(([name]) => name !== "-");
   return {
     members: Object.fromEntries(
       entries.map(([name, member]) => [name, asModelShape(member.shape)]),

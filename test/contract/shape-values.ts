@@ -6,7 +6,9 @@ import type { Members, Shape } from "../../src/contract/shape.ts";
 /** What fits the type of `members`; whether it is within the limits is left to chance. */
 export function valuesOfMembers(members: Members): fc.Arbitrary<Readonly<Record<string, unknown>>> {
   const content = Object.fromEntries(
-    Object.entries(members).map(([name, { shape }]) => [name, valuesOf(shape)]),
+    Object.entries(members)
+      .filter(([, { awsName }]) => awsName !== "-")
+      .map(([name, { shape }]) => [name, valuesOf(shape)]),
   );
   return fc.record(content, { requiredKeys: [], noNullPrototype: true });
 }

@@ -12,6 +12,7 @@ import { underNewKeys } from "../node/new-keys/under-new-keys.ts";
 import { allow, from, to } from "../replication/protected-fleet.ts";
 import { addressDrill } from "./address-drill.ts";
 import type { Drill } from "./drill.ts";
+import { standbyDrills } from "./standby-drills.ts";
 import type { SimulatedSite } from "./simulated-site.ts";
 import { shippingDrills } from "./shipping-drills.ts";
 
@@ -293,6 +294,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     prints: /in eu-west-1: upgrade every node/,
     remedy: upgrade,
   },
+  ...standbyDrills,
   {
     check: "readiness/identities_not_shared",
     when: "a region that stopped following",
@@ -302,20 +304,6 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
       await follow("region identities share");
       await follow("region identities follow", {}, "--yes");
     },
-  },
-  {
-    check: "readiness/target_failing",
-    when: "a full disk in the other region",
-    cause: ({ europe }) => (europe.machine.member = { lowSpace: true }),
-    prints: /disk: The data disk of eu-west-1-n1 is nearly full. Free or add space/,
-    remedy: ({ europe }) => (europe.machine.member = {}),
-  },
-  {
-    check: "readiness/target_at_risk",
-    when: "a wrong clock in the other region",
-    cause: ({ europe }) => (europe.machine.member = { clockSkewMs: 30_000 }),
-    prints: /clocks: The clock of eu-west-1-n1 is 30 s ahead.* Correct it/,
-    remedy: ({ europe }) => (europe.machine.member = {}),
   },
   {
     check: "readiness/no_replica",

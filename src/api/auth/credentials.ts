@@ -139,7 +139,9 @@ export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
   const day = dayKeysOf(deps.keys);
   return {
     usedSignatures: administrator.usedSignatures,
-    administratorKeyId: administrator.administratorKeyId,
+    get administratorKeyId() {
+      return administrator.administratorKeyId;
+    },
 
     signer: (accessKeyId, scope, sessionToken): Signer => {
       const presented = sessionToken && inSession({ accessKeyId, sessionToken }, deps);

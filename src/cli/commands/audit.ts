@@ -138,7 +138,7 @@ interface KnownHeads extends Pick<VerifyAuditOrder, "formerKeys"> {
   readonly notAsked?: string;
 }
 
-/** The files can also be verified alone, so an unreachable region is no failure. */
+/** Without the region, the files are still verified as far as they can be. */
 async function committedHeads(self: Command): Promise<KnownHeads> {
   try {
     using client = await connect(clientOptionsOf(self));

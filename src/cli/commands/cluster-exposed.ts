@@ -11,13 +11,16 @@ interface Options {
   readonly includePlain?: true;
 }
 
+const neverReplaced =
+  'This region\'s keys were never replaced, so nothing was examined. Only "holdfast server restore --new-keys" replaces them.';
+
 export const exposedCommand = command(
   "cluster exposed",
   "list what the keys from before a restore with --new-keys still reveal",
   "--fail-if-any",
 )
   .option("--limit <count>", "show this many; all are counted", wholeNumber, 10_000)
-  .option("--fail-if-any", "exit with 1 unless the keys were replaced and the list is empty")
+  .option("--fail-if-any", "exit with 1 if anything is listed")
   .option("--include-plain", "also list the settings that the tag holdfast:plain marks")
   .call(async (client, { limit, failIfAny, includePlain }: Options, self: Command) => {
     using progress = showProgress("Finding what is exposed");
@@ -32,9 +35,6 @@ export const exposedCommand = command(
       plain += page.exposures.length - listed.length;
       progress.update(count);
     } while (page.nextToken !== undefined);
-    if (page.keysReplacedAt === undefined) {
-      printWarning("This region's keys were never replaced.", self);
-    }
     if (plain > 0) printWarning(leftOutNote(plain), self);
     if (count > limit) {
       printWarning(`Showing ${limit} of ${count}. Raise --limit for more.`, self);
@@ -47,6 +47,7 @@ export const exposedCommand = command(
     return {
       ...output,
       json: { Count: count, Plain: plain, ...output.json },
-      isFailure: failIfAny === true && (count > 0 || page.keysReplacedAt === undefined),
+      verdict: { findings: count, gaps: page.keysReplacedAt === undefined ? [neverReplaced] : [] },
+      isFailure: failIfAny === true && count > 0,
     };
   });

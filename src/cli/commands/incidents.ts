@@ -4,7 +4,7 @@ import type { HoldfastClient } from "../../client/client.ts";
 import type { Inquiry, Report } from "../../contract/incidents/inquiry.ts";
 import type { OffboardOptions } from "../../contract/incidents/offboarding.ts";
 import { collect, command, secretArgument } from "../core/command.ts";
-import { printWarning, reply, showProgress, type Output } from "../core/output.ts";
+import { reply, showProgress, type Output } from "../core/output.ts";
 import { pastTime, timeExamples } from "../core/time.ts";
 import { callOffline } from "../local/subprocess.ts";
 
@@ -123,11 +123,7 @@ function inquire(question: (inquiry: Inquiry, name: string, options: Options) =>
       },
     });
     const report = await question(inquiry, name, options);
-    for (const problem of report.problems) printWarning(`Incomplete. ${problem}`, self);
-    return {
-      ...outputOf(report),
-      isFailure: report.problems.length > 0 || hasFindings(report, options),
-    };
+    return { ...outputOf(report), isFailure: hasFindings(report, options) };
   };
 }
 
@@ -139,7 +135,8 @@ function hasFindings({ tables }: Report, { failIfAny, failIfStale, dryRun }: Opt
   );
 }
 
-function outputOf({ tables, policy, regions, period, notes, problems }: Report): Output {
+function outputOf({ tables, policy, regions, period, notes, verdict }: Report): Output {
+  const problems = verdict.gaps;
   const lists = Object.fromEntries(tables.map(({ name, rows }) => [name, rows]));
   const scope = { Regions: regions, Period: period, Notes: notes, Problems: problems };
   const drawn = tables.flatMap(({ title, rows, rows: [first] }): Output[] =>
@@ -150,6 +147,7 @@ function outputOf({ tables, policy, regions, period, notes, problems }: Report):
   const times = period ? ` from ${period.From} to ${period.Until}` : "";
   return {
     json: { Policy: policy, ...lists, ...scope },
+    verdict,
     sections: [
       ...(policy === undefined ? [] : [{ text: JSON.stringify(policy, undefined, 2) }]),
       ...drawn,

@@ -117,6 +117,12 @@ async function leasesOf(
   return all;
 }
 
+/** Logins that should have ended, and failures of the database. */
+function findingsIn({ leases, problem }: ReplyFrom<"ListLeases">): number {
+  const open = leases.filter((each) => each.hasLostAccess === true || each.error !== undefined);
+  return open.length + Number(problem !== undefined);
+}
+
 async function list(
   client: HoldfastClient,
   secretId: string | undefined,
@@ -124,19 +130,24 @@ async function list(
   self: Command,
 ): Promise<Output> {
   if (secretId !== undefined) {
-    const { json } = reply("ListLeasesResponse", await leasesOf(client, secretId, self));
-    return { json: { Leases: [], ...json }, columns: ["Leases", ...leaseFields] };
+    const listed = await leasesOf(client, secretId, self);
+    return {
+      json: { Leases: [], ...reply("ListLeasesResponse", listed).json },
+      columns: ["Leases", ...leaseFields],
+      verdict: { findings: findingsIn(listed), gaps: [] },
+    };
   }
+  let findings = 0;
   const { results, gaps } = await forEachLeased(client, undefined, async (Secret) => {
-    const { leases, problem } = await leasesOf(client, Secret, self);
-    if (problem !== undefined) printWarning(`${Secret}: ${problem}`, self);
-    return leases.map((lease) => ({ Secret, ...reply("DatabaseLease", lease).json }));
+    const listed = await leasesOf(client, Secret, self);
+    if (listed.problem !== undefined) printWarning(`${Secret}: ${listed.problem}`, self);
+    findings += findingsIn(listed);
+    return listed.leases.map((lease) => ({ Secret, ...reply("DatabaseLease", lease).json }));
   });
-  for (const gap of gaps) printWarning(gap, self);
   return {
     json: { Leases: results.flat(), Complete: gaps.length === 0 },
     columns: ["Leases", "Secret", ...leaseFields],
-    isFailure: results.length === 0 && gaps.length > 0,
+    verdict: { findings, gaps },
   };
 }
 
@@ -180,10 +191,9 @@ async function revoke(
   if (isUnmatched && found.isUnknown) {
     gaps.push(`This region knows no ${who}. Check the name with "holdfast lease list".`);
   }
-  for (const gap of gaps) printWarning(gap, self);
-  const isPending = results.some(({ Pending, Problem }) => Pending > 0 || Problem !== undefined);
-  const Complete = !isPending && gaps.length === 0;
-  if (isPending) {
+  const open = results.filter(({ Pending, Problem }) => Pending > 0 || Problem !== undefined);
+  const Complete = open.length + gaps.length === 0;
+  if (open.length > 0) {
     printWarning('Some logins may still work. Run "holdfast lease list" to follow them.', self);
   } else if (Complete && forget !== true && isUnmatched) {
     printWarning('No login matched. Run "holdfast lease list" to see the holders.', self);
@@ -191,7 +201,8 @@ async function revoke(
   return {
     json: { Secrets: results, Complete },
     columns: ["Secrets", "Secret", "Revoked", "Pending", "Problem"],
-    isFailure: !Complete,
+    verdict: { findings: open.length, gaps },
+    isFailure: open.length > 0,
   };
 }
 

@@ -3,6 +3,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { Option } from "commander";
 import { printable, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
+import { readinessVerdict } from "../../contract/health/readiness-checks.ts";
 import type { CheckReadinessResponse, ReadinessFinding } from "../../generated/public-contract.ts";
 import { collectTag, command, group, type KeyValue } from "../core/command.ts";
 import { isCallError } from "../core/errors.ts";
@@ -69,11 +70,12 @@ export const protectionCommands = [
       const message = await client.checkReadiness({ to, maxLagSeconds: maxLag });
       const { region: from = "", ready = false, secrets = 0, inSync = 0, findings } = message;
       const warnings = findingsText(message.warnings);
-      const verdict = `${to} is ${ready ? "ready" : "NOT ready"} to take over from ${from}.`;
+      const heading = `${to} is ${ready ? "ready" : "NOT ready"} to take over from ${from}.`;
       const text =
-        `${verdict} Secrets in sync: ${inSync} of ${secrets}\n${findingsText(findings)}` +
+        `${heading} Secrets in sync: ${inSync} of ${secrets}\n${findingsText(findings)}` +
         (warnings && `Warnings:\n${warnings}`);
-      return reply("CheckReadinessResponse", message, { text, isFailure: !ready });
+      const verdict = readinessVerdict(findings);
+      return reply("CheckReadinessResponse", message, { text, verdict, isFailure: !ready });
     }, scanTimeout),
 
   group("region stand-in", "accept requests that are addressed to another region"),

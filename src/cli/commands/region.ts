@@ -65,7 +65,13 @@ export const commands = [
         ...message.stranded.map((each) => `Replica that receives no updates: ${each}`),
         ...message.undecided.map((each) => `No region can change it (see --decide): ${each}`),
       ];
-      return reply("CompareRegionResponse", message, lines.join("\n"));
+      const open = message.stranded.length + message.undecided.length;
+      return reply("CompareRegionResponse", message, {
+        text: lines.join("\n"),
+        verdict: { findings: (message.repaired ?? 0) + open, gaps: [] },
+        // Replicas that differed are being repaired. The others need a decision.
+        isFailure: open > 0,
+      });
     }, regionTimeout),
 
   command(

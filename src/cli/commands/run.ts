@@ -6,7 +6,7 @@ import { printErr, oneLine } from "../../base/terminal.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
 import type { Template } from "../../client/references.ts";
 import { collect, command, keyValue, type KeyValue } from "../core/command.ts";
-import { clientOptionsOf, connect, profileOfChildren } from "../core/connection.ts";
+import { clientOptionsOf, connect, profileOfChildren, tokenReader } from "../core/connection.ts";
 import {
   inFile,
   readBytes,
@@ -181,10 +181,8 @@ async function run(argv: readonly string[], options: RunOptions, self: Command):
   const overrides = await readEnvFiles({ ...options, envFile: [], fromFile }, tokens);
   const environment = { ...process.env, ...profileOfChildren(self) };
   const { supervise } = await import("../run/supervisor.ts");
-  const { tokenFile } = self.optsWithGlobals<{ tokenFile?: string }>();
-  // A descriptor is closed, and its number may then be another file's.
-  const isFollowed = tokenFile !== undefined && !/^\/(dev|proc)\//.test(tokenFile);
-  using client = await connect({ ...clientOptions, ...(isFollowed && { tokenFile }) });
+  const readToken = tokenReader(self, clientOptions.token);
+  using client = await connect({ ...clientOptions, readToken });
   await supervise(client, {
     argv,
     descriptors: withoutTokenFile(inherited, self),

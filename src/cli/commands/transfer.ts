@@ -30,6 +30,7 @@ interface ImportOptions extends Options {
   readonly currentOnly?: true;
   readonly policies: boolean;
   readonly kmsKey?: string;
+  readonly plain?: readonly string[];
 }
 
 interface ExportOptions extends Options, ModeAndOwner {
@@ -72,6 +73,7 @@ export const commands = [
     .argument("<source>", "FILE, -, vault:MOUNT/PATH, or aws:PREFIX")
     .addOption(new Option("--into <name>", "store all keys as one JSON secret").conflicts("prefix"))
     .option("--prefix <prefix>", "store one secret for each key or path, under this prefix")
+    .option("--plain <key...>", "mark these keys as settings, which scans and masking leave out")
     .option("--current-only", "leave out earlier versions, version IDs, dates and ARNs")
     .option("--no-policies", "leave out the resource policies of AWS")
     .option("--kms-key <key>", "the key that encrypts the new secrets")
@@ -139,6 +141,11 @@ async function importSecrets(
     file === undefined
       ? await readStore(source, id, options)
       : { contents: file, end: fileEnd(source) };
+  (await import("../transfer/settings.ts")).markSettings(
+    contents,
+    options.plain ?? [],
+    options.prefix,
+  );
   return await transfer(
     contents,
     new RegionDestination(client, options.kmsKey),

@@ -1,5 +1,6 @@
 // How a command reaches a region. The client, and grpc-js with it, loads on first use.
 import type { Command } from "commander";
+import { textIfRegular } from "../../base/followed-file.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
 import type { AnswerNote, ClientOptions, HoldfastClient } from "../../client/client.ts";
@@ -75,6 +76,23 @@ export function profileOfChildren(
   const isOverridden = (endpoint ?? tokenFile ?? environment["HOLDFAST_TOKEN"] ?? "") !== "";
   const name = isOverridden ? noProfile : namedProfile(command, environment);
   return name === undefined ? {} : { HOLDFAST_PROFILE: name };
+}
+
+/** Reads `token` again where it came from: the file of `--token-file`, or a profile. */
+export function tokenReader(command: Command, token: string): ClientOptions["readToken"] {
+  const { tokenFile } = command.optsWithGlobals<{ tokenFile?: string }>();
+  if (tokenFile !== undefined) {
+    // A descriptor is closed, and its number may then be another file's.
+    return /^\/(dev|proc)\//.test(tokenFile) ? undefined : () => textIfRegular(tokenFile)?.trim();
+  }
+  const isOwn = (text = ""): boolean => isSameSecret(Buffer.from(text.trim()), Buffer.from(token));
+  if (isOwn(process.env["HOLDFAST_TOKEN"])) return undefined;
+  const [name = "", first] = [...readProfiles().byName].find(([, each]) => isOwn(each.token)) ?? [];
+  return () => {
+    const profile = readProfiles().byName.get(name);
+    // A token for another region must not be sent to this one.
+    return profile?.endpoint === first?.endpoint ? profile?.token : undefined;
+  };
 }
 
 function fromProfile(

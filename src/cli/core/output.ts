@@ -11,6 +11,7 @@ import {
   printValue,
   styled,
 } from "../../base/terminal.ts";
+import { outcomeOf, verdictLines, type Verdict } from "../../contract/verdict.ts";
 import { messageShapes } from "../../generated/public-contract.ts";
 import { exitCodes, SilentExit } from "./errors.ts";
 
@@ -33,6 +34,8 @@ export interface Output {
   readonly sections?: readonly Output[];
   /** Like `text`, but printed byte for byte. Only for a value that the user requested raw. */
   readonly raw?: Uint8Array | string;
+  /** Ends the result. If it is incomplete, the exit code is 1. */
+  readonly verdict?: Verdict | undefined;
   /** The result is printed, and the exit code is 1. */
   readonly isFailure?: boolean;
 }
@@ -52,10 +55,11 @@ export function isStructured(command: Command): boolean {
 }
 
 export async function print(
-  output: Output,
+  result: Output,
   command: Command,
   stream: "stdout" | "stderr" = "stdout",
 ): Promise<void> {
+  const output = withVerdict(result, command);
   const isRaw = output.json === undefined || !isStructured(command);
   if (isRaw && output.raw !== undefined) await printValue(output.raw);
   else {
@@ -64,6 +68,20 @@ export async function print(
     }
   }
   if (output.isFailure === true) throw new SilentExit(exitCodes.failure);
+}
+
+/** A person reads the verdict last. A program gets it as fields, and each gap also as a warning. */
+function withVerdict({ verdict, ...output }: Output, command: Command): Output {
+  if (verdict === undefined) return output;
+  const isFailure = output.isFailure === true || verdict.gaps.length > 0;
+  const isRows = formatOf(command) === "text" && (output.text ?? output.sections) === undefined;
+  if (!isRows && !isStructured(command)) {
+    const last = { text: verdictLines(verdict).map(oneLine).join("\n") };
+    return { sections: [...(output.sections ?? [output]), last], isFailure };
+  }
+  for (const gap of verdict.gaps) printWarning(`Incomplete. ${gap}`, command);
+  const json = { ...output.json, Verdict: outcomeOf(verdict), Gaps: verdict.gaps };
+  return { ...output, json, isFailure };
 }
 
 /** The result has users' text escaped. */

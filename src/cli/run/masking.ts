@@ -1,16 +1,13 @@
 // Replaces secret values in a stream of bytes, wherever the stream is cut into chunks.
-import { jsonFields, plainValue } from "../../base/json-object.ts";
 import { textFilters } from "../../client/references.ts";
 
 const mask = Buffer.from("*****");
 /** Masking shorter values, such as `true` or `5432`, would ruin the output and reveal them. */
 const minBytes = 6;
 
-/** Each value as programs tend to print it: whole, by line, by field, and encoded. */
+/** Each value as programs tend to print it: whole, by line, and encoded. */
 export function patternsFor(values: Iterable<string>): readonly Buffer[] {
-  const texts = [...values]
-    .flatMap((value) => [value, ...Array.from(jsonFields(value)?.values() ?? [], plainValue)])
-    .filter((text) => Buffer.byteLength(text) >= minBytes);
+  const texts = [...values].filter((text) => Buffer.byteLength(text) >= minBytes);
   const forms = texts.flatMap((text) => {
     // The round trip replaces lone surrogates, which cannot be percent-encoded.
     const bytes = Buffer.from(text);

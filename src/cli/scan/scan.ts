@@ -53,8 +53,10 @@ export async function scan(
   const reused =
     options.reuse === true ? values.reused().map((group) => group.toSorted(byOrigin)) : [];
   const gaps = [...coverage.gaps, ...unread];
-  const accepted = options.readableOnly === true ? ["skipped", "denied"] : ["skipped"];
-  const missed = gaps.filter(({ kind }) => !accepted.includes(kind));
+  const accepted: Gap["kind"][] = options.readableOnly ? ["skipped", "denied"] : ["skipped"];
+  const missed: Gap["kind"][] = options.readableOnly ? ["failed"] : ["denied", "failed"];
+  const missing = describeGaps(gaps, missed);
+  if (coverage.gaps.some(({ kind }) => missed.includes(kind))) missing.push(scopeHint);
   const count = findings.length + reused.length;
   const lines = [
     ...findings.map((each) => {
@@ -63,11 +65,9 @@ export async function scan(
     }),
     ...(scanner.isTruncated ? [`After ${maxFindings} findings, each value is listed once.`] : []),
     ...reused.map((group) => `Same value: ${group.map(nameOf).join(", ")}`),
-    ...describeGaps(gaps),
+    ...describeGaps(gaps, accepted),
     ...[values.plainCount].filter(Boolean).map(leftOutNote),
-    `Findings: ${count}. Files read: ${files}. Secrets read: ${coverage.secrets}.`,
-    ...(missed.length > 0 ? ["The scan is incomplete."] : []),
-    ...(coverage.gaps.some(({ kind }) => !accepted.includes(kind)) ? [scopeHint] : []),
+    `Files read: ${files}. Secrets read: ${coverage.secrets}.`,
   ];
   const json = {
     Findings: findings.map(capitalized),
@@ -76,10 +76,11 @@ export async function scan(
     Plain: values.plainCount,
     Files: files,
     Secrets: coverage.secrets,
-    Complete: missed.length === 0,
+    Complete: missing.length === 0,
     Truncated: scanner.isTruncated,
   };
-  return { json, text: lines.map(oneLine).join("\n"), isFailure: count + missed.length > 0 };
+  const verdict = { findings: count, gaps: missing };
+  return { json, text: lines.map(oneLine).join("\n"), verdict, isFailure: count > 0 };
 }
 
 const scopeHint = "Choose the secrets with --prefix, --secret or --readable-only.";

@@ -1,5 +1,4 @@
 // The result of a question: what it could not cover comes first.
-import Alert from "@cloudscape-design/components/alert";
 import Header from "@cloudscape-design/components/header";
 import Pagination from "@cloudscape-design/components/pagination";
 import SpaceBetween from "@cloudscape-design/components/space-between";
@@ -9,22 +8,16 @@ import { useState, type ReactNode } from "react";
 import { csvText } from "../../contract/csv.ts";
 import type { Report, Row } from "../../contract/incidents/inquiry.ts";
 import { CsvButton } from "../ui/csv-button.tsx";
+import { VerdictAlert } from "../ui/verdict.tsx";
 
 const pageSize = 50;
 
 export function ReportView({ report }: { readonly report: Report }): ReactNode {
-  const { tables, policy, regions, period, notes, problems } = report;
+  const { tables, policy, regions, period, notes, verdict } = report;
+  const times = period ? ` from ${period.From} to ${period.Until}` : "";
   return (
     <SpaceBetween size="l">
-      {problems.length > 0 && (
-        <Alert type="error" header="Incomplete">
-          {lines(problems)}
-        </Alert>
-      )}
-      <Alert type={notes.length > 0 ? "warning" : "info"}>
-        Covers {regions.join(", ")}
-        {period && ` from ${period.From} to ${period.Until}`}.{lines(notes)}
-      </Alert>
+      <VerdictAlert verdict={verdict} notes={[`Covers ${regions.join(", ")}${times}.`, ...notes]} />
       {policy && (
         <Textarea
           readOnly

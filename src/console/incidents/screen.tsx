@@ -6,12 +6,12 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useMutation } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { Inquiry, type Report } from "../../contract/incidents/inquiry.ts";
-import { offboard } from "../../contract/incidents/offboarding.ts";
+import { offboard, type OffboardOptions } from "../../contract/incidents/offboarding.ts";
 import { readers, suggest, whoCan } from "../../contract/incidents/questions.ts";
 import { call } from "../api.ts";
 import { useCan } from "../ui/can.ts";
 import { Dialog } from "../ui/dialog.tsx";
-import { Choice } from "../ui/fields.tsx";
+import { Choice, IncludePlain } from "../ui/fields.tsx";
 import { WhoInput } from "../ui/holders.tsx";
 import { SecretInput } from "../ui/name-inputs.tsx";
 import { Actions, Page } from "../ui/page.tsx";
@@ -25,7 +25,12 @@ type Work = (inquiry: Inquiry) => Promise<Report>;
 interface Question extends Omit<Tab, "content"> {
   readonly about: "Secret" | "Person or principal";
   readonly choice: readonly [label: string, options: Record<string, string>, initial: string];
-  readonly run: (inquiry: Inquiry, name: string, choice: string) => Promise<Report>;
+  readonly run: (
+    inquiry: Inquiry,
+    name: string,
+    choice: string,
+    options: OffboardOptions,
+  ) => Promise<Report>;
 }
 
 const periods = { 1: "1 day", 7: "7 days", 30: "30 days", 90: "90 days", all: "All records" };
@@ -60,7 +65,8 @@ const questions: readonly Question[] = [
     needs: "SummarizeAudit",
     about: "Person or principal",
     choice: ["Period", periods, "all"],
-    run: (inquiry, who, days) => offboard(inquiry, who, { dryRun: true, since: startOf(days) }),
+    run: (inquiry, who, days, options) =>
+      offboard(inquiry, who, { ...options, dryRun: true, since: startOf(days) }),
   },
   {
     id: "suggest",
@@ -84,6 +90,7 @@ export function Screen(): ReactNode {
 function Form({ id, about, choice: [label, options, initial], run }: Question): ReactNode {
   const [typed, setTyped] = useState(useParameter("name")[0]);
   const [choice, setChoice] = useState(initial);
+  const [includePlain, setIncludePlain] = useState(false);
   const [records, onProgress] = useState(0);
   const report = useMutation({
     networkMode: "always",
@@ -105,7 +112,9 @@ function Form({ id, about, choice: [label, options, initial], run }: Question): 
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          if (name !== "" && !report.isPending) report.mutate((each) => run(each, name, choice));
+          if (name !== "" && !report.isPending) {
+            report.mutate((each) => run(each, name, choice, { includePlain }));
+          }
         }}
       >
         <SpaceBetween size="s">
@@ -115,12 +124,17 @@ function Form({ id, about, choice: [label, options, initial], run }: Question): 
           <FormField label={label}>
             <Choice options={options} value={choice} onChange={setChoice} />
           </FormField>
+          {id === "offboard" && <IncludePlain checked={includePlain} onChange={setIncludePlain} />}
           <Actions>
             <Button variant="primary" disabled={name === ""} loading={report.isPending}>
               {id === "offboard" ? "Preview" : "Show"}
             </Button>
             {id === "offboard" && report.isSuccess && (
-              <OffboardButton who={name} since={startOf(choice)} start={report.mutate} />
+              <OffboardButton
+                who={name}
+                options={{ since: startOf(choice), includePlain }}
+                start={report.mutate}
+              />
             )}
           </Actions>
         </SpaceBetween>
@@ -136,18 +150,18 @@ function Form({ id, about, choice: [label, options, initial], run }: Question): 
 
 interface OffboardProps {
   readonly who: string;
-  readonly since: number;
+  readonly options: OffboardOptions;
   readonly start: (work: Work) => void;
 }
 
-function OffboardButton({ who, since, start }: OffboardProps): ReactNode {
+function OffboardButton({ who, options, start }: OffboardProps): ReactNode {
   const [isOpen, setOpen] = useState(false);
   const [rotate, setRotate] = useState(false);
   const toggle = (): void => {
     setOpen(!isOpen);
   };
   const confirm = (): void => {
-    start((inquiry) => offboard(inquiry, who, { rotate, since }));
+    start((inquiry) => offboard(inquiry, who, { ...options, rotate }));
   };
   if (useCan("Offboard", undefined, { who }) !== true || who.startsWith("role/")) return null;
   return (

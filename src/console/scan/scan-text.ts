@@ -1,5 +1,5 @@
 // Runs the scanner in the browser. The values bypass the query cache, and are dropped afterwards.
-import { ValueLoader, type Coverage, type Gap } from "../../contract/scan/load-values.ts";
+import { ValueLoader, type Coverage } from "../../contract/scan/load-values.ts";
 import { Scanner, type Finding } from "../../contract/scan/scanner.ts";
 import { KnownValues } from "../../contract/scan/values.ts";
 import { ApiError, call } from "../api.ts";
@@ -7,19 +7,21 @@ import { ApiError, call } from "../api.ts";
 export interface Result extends Coverage {
   readonly findings: readonly Finding[];
   readonly isTruncated: boolean;
+  readonly plainCount: number;
 }
 
 interface Options {
   readonly prefix: string;
+  readonly includePlain: boolean;
   readonly signal: AbortSignal;
   readonly onProgress: (secrets: number) => void;
 }
 
 export async function scanText(
   text: string,
-  { prefix, signal, onProgress }: Options,
+  { prefix, includePlain, signal, onProgress }: Options,
 ): Promise<Result> {
-  const values = new KnownValues();
+  const values = new KnownValues([], includePlain);
   const coverage = await new ValueLoader(values, {
     client: {
       listSecrets: (request = {}) => call("ListSecrets", request, { signal }),
@@ -39,11 +41,6 @@ export async function scanText(
   }).load([prefix]);
   const scanner = new Scanner(values);
   scanner.push(new TextEncoder().encode(text));
-  const settings: Gap = {
-    kind: "skipped",
-    name: `${values.plainCount} in all`,
-    reason: "settings",
-  };
-  const gaps = values.plainCount === 0 ? coverage.gaps : [...coverage.gaps, settings];
-  return { ...coverage, gaps, findings: scanner.end(), isTruncated: scanner.isTruncated };
+  const { plainCount } = values;
+  return { ...coverage, plainCount, findings: scanner.end(), isTruncated: scanner.isTruncated };
 }

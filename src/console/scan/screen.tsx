@@ -1,17 +1,18 @@
 // Scan: which secrets are in a pasted text. The text is matched here, and no request depends on it.
-import Alert from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
 import FormField from "@cloudscape-design/components/form-field";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Textarea from "@cloudscape-design/components/textarea";
 import { useEffect, useRef, useState, type ReactNode } from "react";
 import { describeGaps, prefixForm } from "../../contract/scan/load-values.ts";
+import { leftOutNote } from "../../contract/sensitive.ts";
 import { useCan } from "../ui/can.ts";
-import { TextField } from "../ui/fields.tsx";
+import { IncludePlain, TextField } from "../ui/fields.tsx";
 import { secretPath } from "../ui/links.ts";
 import { Actions, Page, PermittedPage } from "../ui/page.tsx";
 import { ListPanel, PageLink, Panel } from "../ui/panels.tsx";
 import { ErrorAlert } from "../ui/states.tsx";
+import { VerdictAlert } from "../ui/verdict.tsx";
 import { scanText, type Result } from "./scan-text.ts";
 
 const maxCharacters = 1_000_000;
@@ -34,6 +35,7 @@ interface State {
 function Scan(): ReactNode {
   const [text, setText] = useState("");
   const [prefix, setPrefix] = useState("");
+  const [includePlain, setIncludePlain] = useState(false);
   const [{ progress, result, error }, setState] = useState<State>({});
   const running = useRef<AbortController>(undefined);
   useEffect(() => () => running.current?.abort(), []);
@@ -48,7 +50,7 @@ function Scan(): ReactNode {
       const onProgress = (count: number): void => {
         setState({ progress: count });
       };
-      setState({ result: await scanText(text, { prefix, signal, onProgress }) });
+      setState({ result: await scanText(text, { prefix, includePlain, signal, onProgress }) });
       setText("");
     } catch (failure) {
       if (!signal.aborted) setState({ error: failure });
@@ -80,6 +82,7 @@ function Scan(): ReactNode {
               setPrefix(value);
             }}
           />
+          <IncludePlain checked={includePlain} onChange={setIncludePlain} />
           <Actions>
             <Button
               variant="primary"
@@ -125,27 +128,18 @@ function PastedText(props: {
   );
 }
 
-function Outcome({ findings, isTruncated, secrets, gaps }: Result): ReactNode {
-  const isComplete = gaps.every(({ kind }) => kind === "skipped");
-  const isFound = findings.length > 0;
-  const verdict = isFound ? "The text contains secrets" : "Nothing found";
-  const typeIfNone = isComplete ? "info" : "warning";
+function Outcome({ findings, isTruncated, secrets, gaps, plainCount }: Result): ReactNode {
   return (
     <SpaceBetween size="l">
-      <div role="status">
-        <Alert
-          type={isFound ? "error" : typeIfNone}
-          header={isComplete ? verdict : `${verdict}. The scan is incomplete.`}
-        >
-          Secrets read: {secrets}.
-          {describeGaps(gaps).map((line) => (
-            <div key={line} className="wrap">
-              {line}
-            </div>
-          ))}
-        </Alert>
-      </div>
-      {isFound && (
+      <VerdictAlert
+        verdict={{ findings: findings.length, gaps: describeGaps(gaps, ["denied", "failed"]) }}
+        notes={[
+          `Secrets read: ${secrets}.`,
+          ...describeGaps(gaps, ["skipped"]),
+          ...[plainCount].filter(Boolean).map(leftOutNote),
+        ]}
+      />
+      {findings.length > 0 && (
         <ListPanel
           title="Findings"
           description={isTruncated && "Some repeated findings are not listed."}

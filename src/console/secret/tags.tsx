@@ -5,7 +5,9 @@ import Form from "@cloudscape-design/components/form";
 import Header from "@cloudscape-design/components/header";
 import Table from "@cloudscape-design/components/table";
 import { useState, type ReactNode } from "react";
+import { markIn, plainTag } from "../../contract/sensitive.ts";
 import { useCan } from "../ui/can.ts";
+import { ChangeButton } from "../ui/change-button.tsx";
 import { useChange } from "../ui/change.ts";
 import { Actions } from "../ui/page.tsx";
 import { Empty } from "../ui/states.tsx";
@@ -27,7 +29,18 @@ export function TagsTab({ secret: { name, tags = [], isConfigurable } }: SecretP
     <Table
       wrapLines
       ariaLabels={{ tableLabel: "Tags" }}
-      header={<Header actions={edit}>Tags</Header>}
+      header={
+        <Header
+          actions={
+            <Actions>
+              {isConfigurable && <MarkButtons name={name} mark={markIn(tags)} />}
+              {edit}
+            </Actions>
+          }
+        >
+          Tags
+        </Header>
+      }
       items={rows}
       empty={<Empty title="No tags">Searches and access policies can use tags.</Empty>}
       columnDefinitions={[
@@ -35,6 +48,45 @@ export function TagsTab({ secret: { name, tags = [], isConfigurable } }: SecretP
         { header: "Value", cell: ({ value }) => value },
       ]}
     />
+  );
+}
+
+function MarkButtons({ name, mark }: { name: string; mark: string | undefined }): ReactNode {
+  const keys = {
+    label: "Keys",
+    description: "Keys of a JSON value, separated by spaces. Leave it empty for the whole secret.",
+    placeholder: "PORT PUBLIC_URL",
+    initial: mark === "true" ? "" : mark,
+    optional: true,
+  } as const;
+  return (
+    <>
+      <ChangeButton
+        operation="TagResource"
+        resource={name}
+        label="Mark as a setting"
+        fields={{ keys }}
+        request={(values) => ({
+          secretId: name,
+          tags: [{ key: plainTag, value: values.keys.trim() || "true" }],
+        })}
+        success="Marked as a setting."
+      >
+        A setting is not masked in the output of programs, and scans and offboarding leave it out.
+        Permissions and encryption stay the same.
+      </ChangeButton>
+      {mark !== undefined && (
+        <ChangeButton
+          operation="UntagResource"
+          resource={name}
+          label="Remove the mark"
+          request={() => ({ secretId: name, tagKeys: [plainTag] })}
+          success="Removed the mark."
+        >
+          All of the value is treated as a secret again.
+        </ChangeButton>
+      )}
+    </>
   );
 }
 

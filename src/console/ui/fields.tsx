@@ -1,4 +1,5 @@
 // Labelled inputs. No browser feature may remember or spell-check what is typed into them.
+import Checkbox from "@cloudscape-design/components/checkbox";
 import FormField, { type FormFieldProps } from "@cloudscape-design/components/form-field";
 import Input, { type InputProps } from "@cloudscape-design/components/input";
 import Select from "@cloudscape-design/components/select";
@@ -54,5 +55,23 @@ export function Choice<Value extends string>(props: ChoiceProps<Value>): ReactNo
         onChange(detail.selectedOption.value as Value);
       }}
     />
+  );
+}
+
+/** Its description ties it to the note of a report that has left settings out. */
+export function IncludePlain(props: {
+  readonly checked: boolean;
+  readonly onChange: (checked: boolean) => void;
+}): ReactNode {
+  return (
+    <Checkbox
+      checked={props.checked}
+      description="As --include-plain does on the command line."
+      onChange={({ detail }) => {
+        props.onChange(detail.checked);
+      }}
+    >
+      Include what is marked as a setting
+    </Checkbox>
   );
 }

@@ -1,5 +1,7 @@
 // The group of checks.ts that `region readiness` reports.
+import type { ReadinessFinding } from "../../generated/public-contract.ts";
 import type { PublicOperationName } from "../operations.ts";
+import type { Verdict } from "../verdict.ts";
 
 export interface RegionPair {
   /** The region that might be lost. */
@@ -10,6 +12,8 @@ export interface RegionPair {
 export interface ReadinessCheck {
   /** Unless set, the region is not ready: the problem would stop an application or lose a write. */
   readonly isWarning?: true;
+  /** Something could not be assessed, so the verdict is incomplete. */
+  readonly isGap?: true;
   /** The operations that a caller must be allowed to call to see the finding's examples. */
   readonly names?: readonly PublicOperationName[];
   readonly summary: string;
@@ -22,10 +26,19 @@ const secrets = ["ListSecrets"] as const;
 /** The leader's checks for a failover from `FROM` to `TO`, in the best order to fix them. */
 export const readiness = {
   unreachable: {
+    isGap: true,
     summary: "Errors on the link to TO, which could not be checked",
     fixes: [
       ["from", "holdfast region status"],
       ["to", "start and unseal its nodes, or repair the connection between the region ports"],
+    ],
+  },
+  only_replicas: {
+    isGap: true,
+    summary: "Replicas in FROM, which is the primary region of no secret and so had none to assess",
+    fixes: [
+      ["to", "holdfast region readiness --to FROM"],
+      ["from", "holdfast region compare TO"],
     ],
   },
   upgrade_needed: {
@@ -108,6 +121,20 @@ export const readiness = {
     summary: "Host names that the certificate of FROM covers, and that of TO does not",
     fixes: [["to", "replace the files of tls.server on every node with a certificate for NAME"]],
   },
+  provider_not_allowed: {
+    names: ["ListIdentityProviders"],
+    summary:
+      "Identity providers whose keys TO may not fetch, so that their tokens would be rejected",
+    fixes: [["to", "restart every node with HOST in outbound.identityProviderHosts"]],
+  },
+  target_not_checked: {
+    isGap: true,
+    summary: "Regions that report no health or settings until their leader is upgraded",
+    fixes: [
+      ["to", "holdfast doctor"],
+      ["to", "upgrade every node"],
+    ],
+  },
   host_name_missing: {
     isWarning: true,
     summary: "Host names of FROM that TO does not accept",
@@ -144,12 +171,14 @@ export const readiness = {
     summary: "Other findings of TO",
     fixes: [["to", "holdfast doctor"]],
   },
-  target_not_checked: {
-    isWarning: true,
-    summary: "Regions that report no health or settings until their leader is upgraded",
-    fixes: [
-      ["to", "holdfast doctor"],
-      ["to", "upgrade every node"],
-    ],
-  },
 } as const satisfies Readonly<Record<string, ReadinessCheck>>;
+
+/** `findings` are those that make a region not ready. */
+export function readinessVerdict(findings: readonly ReadinessFinding[]): Verdict {
+  const checks: Readonly<Partial<Record<string, ReadinessCheck>>> = readiness;
+  const gaps = findings.filter(({ kind = "" }) => checks[kind]?.isGap);
+  return {
+    findings: findings.length - gaps.length,
+    gaps: gaps.map(({ summary = "", count = 0 }) => `${summary}: ${count}.`),
+  };
+}

@@ -42,14 +42,11 @@ export class Coverage {
     return { From: isoTime(Math.max(this.since, ...starts)), Until: isoTime(this.#startedAt) };
   }
 
-  /** Retention is the operator's choice. Any other loss makes a result incomplete. */
-  messages(kind: "notes" | "problems"): readonly string[] {
-    const lines = this.#gaps
-      .filter(({ reason }) => (reason === "retention") === (kind === "notes"))
-      .map(({ region, nodeId, reason, untilDate }) => {
-        const subject = nodeId === "" ? region : `Node ${nodeId} of ${region}`;
-        return `${subject} ${causes[reason] ?? "lacks audit records"} up to ${isoTime(untilDate)}. Run the command with --archive, or choose a later period.`;
-      });
+  get gaps(): readonly string[] {
+    const lines = this.#gaps.map(({ region, nodeId, reason, untilDate }) => {
+      const subject = nodeId === "" ? region : `Node ${nodeId} of ${region}`;
+      return `${subject} ${causes[reason] ?? "lacks audit records"} up to ${isoTime(untilDate)}. Run the command with --archive, or choose a later period.`;
+    });
     return [...new Set(lines)];
   }
 

@@ -1,7 +1,9 @@
 // One question put to every region, for the command line and the console. It collects what could
 // not be covered, so that no report looks complete when it is not.
-import type { OperationMethods } from "../../generated/public-contract.ts";
+import { withAllLists } from "../../base/message-shape.ts";
+import { messageShapes, type OperationMethods } from "../../generated/public-contract.ts";
 import type { PublicOperationName } from "../operations.ts";
+import type { Verdict } from "../verdict.ts";
 import {
   activityKey,
   maxActivities,
@@ -35,8 +37,8 @@ export interface Report {
   /** In which the audit logs that were read are complete. Absent if none was read. */
   readonly period: Readonly<Record<"From" | "Until", string>> | undefined;
   readonly notes: readonly string[];
-  /** What was not checked or not done. */
-  readonly problems: readonly string[];
+  /** Its gaps are what was not checked or not done. */
+  readonly verdict: Verdict;
 }
 
 export interface RegionActivity extends Activity {
@@ -126,14 +128,13 @@ export class Inquiry {
     return [...rows.values()].sort((one, other) => one.lastDate - other.lastDate);
   }
 
-  report(tables: Report["tables"], policy?: object): Report {
+  report(tables: Report["tables"], findings: number): Report {
     return {
       tables,
-      policy,
       regions: this.#regions.filter((each) => !this.#unreachable.has(each)),
       period: this.#coverage.period,
-      notes: [...this.notes, ...this.#coverage.messages("notes")],
-      problems: [...this.problems, ...this.#coverage.messages("problems")],
+      notes: [...this.notes],
+      verdict: { findings, gaps: [...this.problems, ...this.#coverage.gaps] },
     };
   }
 
@@ -147,7 +148,11 @@ export class Inquiry {
     }
     const relayed = { region, operation, request: JSON.stringify(request) };
     const { response } = (await call("CallRegion", relayed as never)) as Response<"CallRegion">;
-    return JSON.parse(response ?? "");
+    return withAllLists(
+      messageShapes,
+      `${operation}Response`,
+      JSON.parse(response ?? "") as object,
+    );
   }
 
   /** Access may have been revoked by now, so an unreadable archive must not lose the report. */

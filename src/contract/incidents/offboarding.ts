@@ -65,20 +65,14 @@ export async function offboard(
   for (const exposure of await exposures(inquiry, activities, options)) {
     secrets.push(exposureRow(exposure, await rotation(inquiry, exposure, options)));
   }
-  const created = await creations(inquiry, activities, names);
-  return inquiry.report([
-    {
-      name: "Revoked",
-      title: dryRun ? "Would be revoked" : "Revoked",
-      rows: [...found.revoked.values()],
-    },
-    {
-      name: "Remaining",
-      title: "Created by them, and not removed",
-      rows: [...found.remaining.values(), ...created],
-    },
+  const revoked = [...found.revoked.values()];
+  const remaining = [...found.remaining.values(), ...(await creations(inquiry, activities, names))];
+  const tables = [
+    { name: "Revoked", title: dryRun ? "Would be revoked" : "Revoked", rows: revoked },
+    { name: "Remaining", title: "Created by them, and not removed", rows: remaining },
     { name: "Secrets", title: "Secrets to change", rows: secrets },
-  ]);
+  ];
+  return inquiry.report(tables, (dryRun ? revoked.length : 0) + remaining.length + secrets.length);
 }
 
 function unknown(who: string, { unmatched }: Findings, { dryRun }: OffboardOptions): string {
@@ -132,15 +126,23 @@ function noteFindings(found: Findings, Region: string, response: Response<"Offbo
   found.unmatched ??= response.unmatched;
 }
 
-/** A response that is relayed from a region of 0.3.0 lacks the list. */
 function noteLogins(
   { logins }: Findings,
   Region: string,
-  { leasedSecrets = [] }: Partial<Response<"Offboard">>,
+  { leasedSecrets }: Response<"Offboard">,
 ): void {
   const Knows = "a leased login that still works";
-  for (const { name = "", command = "" } of leasedSecrets) {
-    logins.set(name, { Name: name, Region, Knows, How: "read", When: "", Rotation: command });
+  for (const [at, { name = "", command = "" }] of leasedSecrets.entries()) {
+    // Secrets that the caller may not see all have one name.
+    const repeats = leasedSecrets.slice(0, at).filter((each) => each.name === name).length;
+    logins.set(`${name} ${repeats}`, {
+      Name: name,
+      Region,
+      Knows,
+      How: "read",
+      When: "",
+      Rotation: command,
+    });
   }
 }
 

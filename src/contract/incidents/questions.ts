@@ -31,7 +31,8 @@ export async function whoCan(inquiry: Inquiry, secretId: string, action?: string
     } while (nextToken !== undefined);
   });
   const title = `May call ${action ?? "GetSecretValue"} on ${named}`;
-  return inquiry.report([{ name: "Access", title, rows: [...rows].sort().map(([, row]) => row) }]);
+  const sorted = [...rows].sort().map(([, row]) => row);
+  return inquiry.report([{ name: "Access", title, rows: sorted }], rows.size);
 }
 
 /** A reader that fetches the current version and then the previous one is not stale. */
@@ -60,7 +61,7 @@ export async function readers(inquiry: Inquiry, secretId: string, since: number)
     })),
   );
   rows.sort((one, other) => (one.LastRead < other.LastRead ? 1 : -1));
-  return inquiry.report([{ name: "Readers", title: `Readers of ${name}`, rows }]);
+  return inquiry.report([{ name: "Readers", title: `Readers of ${name}`, rows }], rows.length);
 }
 
 export async function suggest(inquiry: Inquiry, who: string, since: number): Promise<Report> {
@@ -93,7 +94,10 @@ export async function suggest(inquiry: Inquiry, who: string, since: number): Pro
     .filter((name) => !recorded.has(name.replace(/^policy (\S+) of \S+ statement/, "identity $1")))
     .map((Statement) => ({ Statement }));
   const policy = resources.size === 0 ? undefined : policyOf(resources);
-  return inquiry.report([{ name: "Unused", title: "Never used", rows }], policy);
+  return {
+    ...inquiry.report([{ name: "Unused", title: "Never used", rows }], rows.length),
+    policy,
+  };
 }
 
 /** One statement for the actions that have the same resources. */

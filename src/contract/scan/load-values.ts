@@ -1,6 +1,6 @@
 // Reads the values for a scan with the caller's permissions, and records what it could not read.
 import type { OperationMethods } from "../../generated/public-contract.ts";
-import { sensitivityOf, type Sensitivity } from "../sensitive.ts";
+import { markIn, sensitivityOf, type Sensitivity } from "../sensitive.ts";
 import { describeIfAllowed, isLeased, leasedReason } from "../skip-leased.ts";
 import {
   isSearchable,
@@ -81,7 +81,7 @@ export class ValueLoader {
       this.#deps.codeOf(error);
       return undefined;
     });
-    this.#sensitivities.set(secret, sensitivityOf(described?.tags));
+    this.#sensitivities.set(secret, sensitivityOf(markIn(described?.tags)));
     if (isLeased(described)) this.#gap("skipped", secret, leasedReason);
     else await this.#readAll(labels.map((label) => ({ secret, label })));
   }
@@ -105,7 +105,7 @@ export class ValueLoader {
             this.#gap("skipped", secret, leasedReason);
             return [];
           }
-          this.#sensitivities.set(secret, sensitivityOf(tags));
+          this.#sensitivities.set(secret, sensitivityOf(markIn(tags)));
           const present = Object.values(secretVersionsToStages).flat();
           return labels
             .filter((label) => present.includes(label))
@@ -175,8 +175,9 @@ export function nameOf({ secret = "", label = "", field }: Partial<Origin>): str
   return `${secret} ${label}${field === undefined ? "" : ` field ${field}`}`;
 }
 
-/** A sentence for each reason, with the first few names. */
-export function describeGaps(gaps: readonly Gap[]): string[] {
+/** A sentence for each reason of the given kinds, with the first few names. */
+export function describeGaps(all: readonly Gap[], kinds: readonly Gap["kind"][]): string[] {
+  const gaps = all.filter(({ kind }) => kinds.includes(kind));
   return Array.from(new Set(gaps.map(({ reason }) => reason)), (reason) => {
     const names = gaps.filter((gap) => gap.reason === reason).map(({ name }) => name);
     const more = names.length > 5 ? ` and ${names.length - 5} more` : "";

@@ -1,7 +1,5 @@
 // The values that a scan looks for, and the secrets that hold each. They exist only in memory.
-import { isJson, plainValue } from "../../base/json-object.ts";
-import { jsonTokens, tokenAt } from "../../base/json-tokens.ts";
-import { sensitivityOf, type Sensitivity } from "../sensitive.ts";
+import { fieldsOf, sensitivityOf, type Sensitivity } from "../sensitive.ts";
 import type { Value } from "../undo/values.ts";
 
 /** One character for each byte. Unlike an array, it can be the key of a map. */
@@ -42,10 +40,10 @@ export class KnownValues {
   add(
     origin: Origin,
     { secretString, secretBinary }: Value,
-    sensitivity: Sensitivity = sensitivityOf([]),
+    sensitivity: Sensitivity = sensitivityOf(),
   ): void {
     const put = (value: ByteString, field?: string): void => {
-      if (this.#includesPlain || sensitivity(field) === "sensitive") {
+      if (this.#includesPlain || sensitivity(field, value) === "sensitive") {
         this.#put(value, field === undefined ? origin : { ...origin, field });
       } else this.plainCount += 1;
     };
@@ -75,20 +73,6 @@ export class KnownValues {
     else origins.push(origin);
     this.#count += 1;
     this.#bytes += key.length;
-  }
-}
-
-/** Strings and numbers at any depth, each with its key. */
-function* fieldsOf(json: string): Generator<readonly [key: string, value: string]> {
-  if (!/^\s*[{["]/.test(json) || !isJson(json)) return;
-  const outerKeys: string[] = [];
-  let key = "";
-  for (const { mark, start, end } of jsonTokens(json)) {
-    const text = plainValue(json.slice(start, end));
-    if (mark === "{") outerKeys.push(key);
-    else if (mark === "}") key = outerKeys.pop() ?? "";
-    else if (tokenAt(json, end).mark === ":") key = text;
-    else if (text.length > 1) yield [key, text];
   }
 }
 

@@ -124,7 +124,9 @@ export const configurationSchema = z.strictObject({
     ),
   administratorFile: filePath
     .optional()
-    .describe("The bootstrap administrator (mode 0600), who can do everything except read values."),
+    .describe(
+      "The bootstrap administrator (mode 0600), who can do everything except read values. A replaced file takes effect within a second.",
+    ),
   firstStartFile: filePath
     .optional()
     .describe(

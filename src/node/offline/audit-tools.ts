@@ -223,20 +223,47 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
     const place = file === undefined ? "" : `${file}, line ${line ?? 0}: `;
     return [`The trail of ${nodeId} failed verification: ${place}${sentence}`];
   });
-  if (problems.length > 0) throw new OfflineRefusal(problems.join("\n"));
+  const verdict = { findings: problems.length, gaps: gapsOf(verified, order) };
+  if (problems.length > 0) {
+    throw new OfflineRefusal(problems.join("\n"), { report: { facts: [], verdict } });
+  }
   const compared = heads === undefined ? `not compared: ${notAsked}` : "as committed";
   return {
     facts: [
       ["heads", "With the region", compared],
       ["publicKey", "Signed by", publicKey ?? "not looked at: the region's key is not known"],
-      ...elsewhere(verified, heads),
+      ...[elsewhere(verified, heads).join(", ")]
+        .filter(Boolean)
+        .map((names): Fact => ["notNamed", "Not checked", names]),
       ...verified.flatMap((each) => detailsOf(each, heads)),
     ],
     lists: { trails: verified.map(listed) },
-    text: trails.some(({ chainId }) => chainId !== undefined)
-      ? "The archive is unmodified up to its last segments."
-      : "The trail is complete and unmodified.",
+    verdict,
+    isFailure: verdict.gaps.length > 0,
   };
+}
+
+/** The logs of nodes that the paths do not name are no gap, except in a whole region's archive. */
+function gapsOf(
+  verified: readonly (readonly [FoundTrail, VerifiedTrail])[],
+  { heads, publicKey, paths }: VerifyAuditOrder,
+): readonly string[] {
+  const gaps: string[] = [];
+  const hasEnd = verified.some(([{ extent }]) => extent === "whole" || extent === "part");
+  if (heads === undefined && (hasEnd || publicKey === undefined)) {
+    gaps.push(
+      "Without the region's heads, a log that was cut short or rewritten cannot be told from a whole one. Connect to the region, or use --heads.",
+    );
+  }
+  if (verified.every(([, { records }]) => records === 0)) gaps.push("No record was read.");
+  const isWholeArchive = verified.every(
+    ([{ chainId, nodeId }]) =>
+      chainId !== undefined &&
+      !paths.some((path) => resolve(path).split("/").slice(-2).includes(nodeId)),
+  );
+  const absent = isWholeArchive ? elsewhere(verified, heads) : [];
+  if (absent.length > 0) gaps.push(`The archive has no records of ${absent.join(", ")}.`);
+  return gaps;
 }
 
 /** A replaced key counts only for a chain that the region had committed under it. */
@@ -291,7 +318,7 @@ function notArchived(last: VerifiedTrail["last"], heads: VerifyAuditOrder["heads
 function elsewhere(
   verified: readonly (readonly [FoundTrail, VerifiedTrail])[],
   heads: VerifyAuditOrder["heads"] = [],
-): readonly Fact[] {
+): readonly string[] {
   const looked = new Set(verified.map(([{ nodeId, chainId }]) => chainId ?? nodeId));
   const nodes = new Set(verified.map(([{ nodeId }]) => nodeId));
   // An archive can hold one chain of a node and lack another.
@@ -300,7 +327,7 @@ function elsewhere(
       .filter(({ nodeId, chainId }) => !looked.has(nodeId) && !looked.has(chainId))
       .map(({ nodeId, chainId }) => (nodes.has(nodeId) ? chainId : nodeId)),
   );
-  return others.size === 0 ? [] : [["notNamed", "Not checked", [...others].sort().join(", ")]];
+  return [...others].sort();
 }
 
 /** Throws `OfflineRefusal` for a malformed public key. */

@@ -62,10 +62,14 @@ function isForPeople(error: unknown): error is Error {
 async function main(order = "", form = "table"): Promise<number> {
   try {
     const report = await carryOut(JSON.parse(order) as OfflineOrder, form);
-    if (report !== undefined) await printOut(reportIn(form, report));
-    return report?.isFailure === true ? offlineExitCodes.refused : 0;
+    if (report === undefined) return 0;
+    await printOut(reportIn(form, report));
+    return report.isFailure === true ? offlineExitCodes.refused : 0;
   } catch (error) {
     if (!isForPeople(error)) throw error;
+    if (error instanceof OfflineRefusal && error.report) {
+      await printOut(reportIn(form, error.report));
+    }
     const Message = error.message.replace(/\.$/, "");
     const failure = { Code: "command_failed", Message, ExitCode: offlineExitCodes.refused };
     printErr(`${form === "json" ? JSON.stringify({ Error: failure }) : Message}\n`);

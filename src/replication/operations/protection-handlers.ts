@@ -82,8 +82,12 @@ function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness">
     const known = requireKnown(call, to);
     const isCached = cached === true && maxLagSeconds === undefined;
     const recent = isCached ? protection.recentAssessment(to) : undefined;
-    const readiness = recent ?? (await protection.assess(call, known, maxLagSeconds));
-    const all = explained(call, readiness.findings, { from: region, to });
+    const { replicas, ...readiness } =
+      recent ?? (await protection.assess(call, known, maxLagSeconds));
+    // This is normal in a standby, so only a caller who asks there is told.
+    const isStandby = readiness.secrets === 0 && replicas > 0;
+    const gaps = isStandby ? [{ kind: "only_replicas", count: replicas, examples: [] }] : [];
+    const all = explained(call, [...gaps, ...readiness.findings], { from: region, to });
     const [findings, warnings] = [all.filter(isBlocking), all.filter((each) => !isBlocking(each))];
     return { ...readiness, region, to, ready: findings.length === 0, findings, warnings };
   };

@@ -5,6 +5,7 @@ import { isCovered, patternOf } from "../../access/policy-pattern.ts";
 import { arnIn } from "../../base/arn.ts";
 import type { RegionPair } from "../../contract/health/readiness-checks.ts";
 import type {
+  IdentityProvider,
   KnownRegion,
   ReportedFinding,
   StoredRule,
@@ -14,7 +15,7 @@ import type { QueryView } from "../../machine/state-view.ts";
 import { sharedSecrets } from "../document-digests.ts";
 import type { RegionSetup } from "../known-regions.ts";
 import { Findings } from "./findings.ts";
-import { addSetupFindings } from "./regional-setup.ts";
+import { addSetupFindings, mayFetchKeys } from "./regional-setup.ts";
 
 import { isLivePrimary, dependenciesOf, superuserOf, superuserReader } from "./rules.ts";
 import { fetchTargetStatus, type TargetStatus, isDisabledKey } from "./target-status.ts";
@@ -29,6 +30,7 @@ import {
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
+import { urlAddress } from "../../services/outbound-hosts.ts";
 import { principalIn } from "../../services/principal-codec.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { isMatched, rulesFor } from "../stored-rules.ts";
@@ -39,6 +41,8 @@ export interface Readiness {
   /** Secrets whose primary region this is. */
   readonly secrets: number;
   readonly inSync: number;
+  /** Secrets whose primary region is another. They are not assessed. */
+  readonly replicas: number;
   /** Secrets that the rules cover, and how many of them are in sync or have failed. */
   readonly ruleSecrets: number;
   readonly ruleInSync: number;
@@ -63,10 +67,17 @@ export async function assessReadiness(
 ): Promise<Readiness> {
   const { view } = call.deps.group;
   const survey = new Survey(call, to.region, maxLagSeconds);
-  for await (const secret of sharedSecrets(view, isLivePrimary, call.caller)) survey.visit(secret);
+  let replicas = 0;
+  for await (const secret of sharedSecrets(view, () => true, call.caller)) {
+    if (isLivePrimary(secret)) survey.visit(secret);
+    else if (isReplica(secret)) replicas += 1;
+  }
   for await (const policy of regionalPolicies(view, survey.regions)) survey.addPolicy(policy);
+  for await (const [each] of contentsOf(view, recordTables.identityProvider)) {
+    survey.addProvider(each);
+  }
   const status = trouble ?? (await orTrouble(fetchTargetStatus(wire, to, survey.question())));
-  return survey.result(status, setup);
+  return { ...survey.result(status, setup), replicas };
 }
 
 /**
@@ -116,6 +127,8 @@ class Survey {
   /** The secrets that each rotation function rotates. */
   readonly #functions = new Map<string, string[]>();
   readonly #keys = new Set<string>();
+  /** By name, for the providers whose keys a node fetches. */
+  readonly #providerHosts = new Map<string, string>();
   #hasRegionalPolicy = false;
 
   constructor(call: OperationCall, to: string, maxLagSeconds: number) {
@@ -155,6 +168,11 @@ class Survey {
     this.#conditional.add("regional_policy", name);
   }
 
+  addProvider({ name, kind, keys, keysUrl, issuer }: IdentityProvider): void {
+    const host = urlAddress(keysUrl ?? issuer)?.host;
+    if (kind === "oidc" && keys === undefined && host) this.#providerHosts.set(name, host);
+  }
+
   question(): LinkRequest<"readiness"> {
     const { from, to } = this.regions;
     // A key that is disabled here too is assumed to be disabled on purpose.
@@ -165,7 +183,7 @@ class Survey {
   }
 
   /** `status`: the other region's response, or why there is none. */
-  result(status: TargetStatus | string, setup: RegionSetup): Readiness {
+  result(status: TargetStatus | string, setup: RegionSetup): Omit<Readiness, "replicas"> {
     for (const name of this.#dependencies) {
       const secret = this.#call.deps.group.view.secret(name);
       if (secret === undefined || isMatched(this.#rules, secret)) continue;
@@ -208,8 +226,17 @@ class Survey {
     }
     for (const each of health.failing) findings.add("target_failing", each);
     for (const each of health.atRisk) findings.add("target_at_risk", each);
+    this.#addProvidersOf(health, setup);
     const needed = isTransparent ? setup : { ...setup, hostNames: [], certifiedNames: [] };
     addSetupFindings(findings, { to, needed, found: health });
+  }
+
+  #addProvidersOf(found: RegionSetup, needed: RegionSetup): void {
+    for (const [name, host] of this.#providerHosts) {
+      if (mayFetchKeys(needed, host) && !mayFetchKeys(found, host)) {
+        this.#findings.add("provider_not_allowed", `provider/${name}: ${host}`);
+      }
+    }
   }
 
   #countForRule(state: ReplicaState): void {

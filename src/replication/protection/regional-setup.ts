@@ -1,5 +1,6 @@
 // Compares the setup that is not replicated, to find what a region lacks to take over from this
 // one.
+import { isAllowedHost } from "../../services/outbound-hosts.ts";
 import type { StateKind, storedState } from "../../storage/stored-state.ts";
 import type { RegionSetup } from "../known-regions.ts";
 import type { FindingKind, Findings } from "./findings.ts";
@@ -66,4 +67,12 @@ export function addSetupFindings(findings: Findings, setups: Setups): void {
     const [kind, examples] = compare(setups);
     for (const example of examples) findings.add(kind, example);
   }
+}
+
+/** Whether a region may call an identity provider's host. */
+export function mayFetchKeys({ outboundHosts }: RegionSetup, host: string): boolean {
+  const hosts = outboundHosts.flatMap(
+    (entry) => /^(\S+) in identityProviderHosts$/.exec(entry)?.[1] ?? [],
+  );
+  return hosts.includes("*") || isAllowedHost(host, hosts);
 }

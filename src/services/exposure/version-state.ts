@@ -5,7 +5,7 @@ import { jsonIfAny } from "../../base/json-object.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { VersionState } from "../../contract/incidents/activity.ts";
-import { sensitivityOf } from "../../contract/sensitive.ts";
+import { markIn, sensitivityOf } from "../../contract/sensitive.ts";
 import {
   currentLabel,
   pendingLabel,
@@ -23,7 +23,7 @@ export function versionState(deps: ServiceDeps, secret: SecretRecord, seen: stri
 }
 
 export function isPlain({ tags }: SecretRecord): boolean {
-  return sensitivityOf(tags)(undefined) === "plain";
+  return sensitivityOf(markIn(tags))(undefined) === "plain";
 }
 
 function stateOf(deps: ServiceDeps, secret: SecretRecord, seen: string): VersionState {
@@ -81,8 +81,9 @@ type Fields = readonly (readonly [name: string, value: string])[];
 
 function fieldOverlap({ tags }: SecretRecord, before: Fields, after: Fields): Overlap {
   const present = new Set(after.map(([, value]) => value));
-  const names = before.flatMap(([name, value]) => (value !== "" && present.has(value) ? name : []));
-  const kinds = new Set(names.map(sensitivityOf(tags)));
+  const kept = before.filter(([, value]) => value !== "" && present.has(value));
+  const sensitivity = sensitivityOf(markIn(tags));
+  const kinds = new Set(kept.map(([name, value]) => sensitivity(name, value)));
   const [one, other] = [before, after].map((fields) => new Map(fields).get("username"));
   const rest = kinds.has("plain") ? "plain" : "replaced";
   return { kept: kinds.has("sensitive") ? "partial" : rest, isOtherUser: one !== other };

@@ -1,6 +1,7 @@
 // The operations that read one secret, GetSecretValue and DescribeSecret, and GetRandomPassword.
 import { textOf } from "../../base/bytes.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
+import { markIn } from "../../contract/sensitive.ts";
 import { describeSecret as describe } from "../../secrets/queries/describe-secret.ts";
 import { defaultPasswordRequest, randomPassword } from "../../secrets/queries/random-password.ts";
 import { findSecret } from "./find-secret.ts";
@@ -83,15 +84,16 @@ export function readVersion(
   call.deps.accessNotes.note(secret, versionId);
   const { arn, name } = secret;
   const versionStages = labels.length === 0 ? undefined : labels;
-  const createdDate = version.createdAt;
+  const plain = markIn(secret.tags);
+  const facts = { arn, name, versionId, versionStages, createdDate: version.createdAt };
+  const response = plain === undefined ? facts : { ...facts, plain };
   // Return the value as it was written, binary or string. Copy the bytes: `plaintext` is wiped.
   if (stored.kind === "binary") {
-    const secretBinary = new Uint8Array(plaintext.reveal());
-    return { arn, name, versionId, versionStages, createdDate, secretBinary };
+    return Object.assign(response, { secretBinary: new Uint8Array(plaintext.reveal()) });
   }
   const secretString = textOf(plaintext.reveal());
   assert(secretString !== undefined, "a string was sealed as UTF-8");
-  return { arn, name, versionId, versionStages, createdDate, secretString };
+  return Object.assign(response, { secretString });
 }
 
 interface StoredVersion {

@@ -25,38 +25,30 @@ export interface NodeHealth {
   readonly space: "enough" | "low";
   /** The node's member role, such as `voter`; undefined while it does not know one. */
   readonly standing: string | undefined;
+  /** Present while the node cannot write its audit log, and so returns no values. */
+  readonly auditFailing?: true | undefined;
   /** How many rotations are due, failed or overdue. Only the leader reports this. */
   readonly rotations?: RotationCounts | undefined;
 }
 
-/** `GET /healthz` is 200 while the process responds; `GET /readyz` 503 if sealed or leaderless. */
-export function healthRoutes(health: () => NodeHealth): ReadonlyMap<string, RouteHandler> {
-  return new Map<string, RouteHandler>([
-    [
-      "GET /healthz",
-      (_request, response) => {
-        sendHealth(response, 200, health());
-      },
-    ],
-    [
-      "GET /readyz",
-      (_request, response) => {
-        const found = health();
-        const canServe = found.leader !== undefined && !found.locked;
-        sendHealth(response, canServe ? 200 : 503, found);
-      },
-    ],
-  ]);
-}
+/** `voter`: the node can serve a read, and also counts toward the quorum. */
+export type Readiness = "unready" | "serving" | "voter";
 
-/** `GET /readyz/voter`: 200 only while the node counts toward the quorum. */
-export function voterRoute(
+/** `/healthz` is 200 while the process responds, and `/readyz` while the node can serve a read. */
+export function healthRoutes(
   health: () => NodeHealth,
-  isReady: () => Promise<boolean>,
-): RouteHandler {
-  return async (_request, response) => {
-    sendHealth(response, (await isReady()) ? 200 : 503, health());
-  };
+  readiness: () => Promise<Readiness>,
+): ReadonlyMap<string, RouteHandler> {
+  const route =
+    (isReady: () => Promise<boolean>): RouteHandler =>
+    async (_request, response) => {
+      sendHealth(response, (await isReady()) ? 200 : 503, health());
+    };
+  return new Map([
+    ["GET /healthz", route(() => Promise.resolve(true))],
+    ["GET /readyz", route(async () => (await readiness()) !== "unready")],
+    ["GET /readyz/voter", route(async () => (await readiness()) === "voter")],
+  ]);
 }
 
 function sendHealth(response: ServerResponse, http: number, health: NodeHealth): void {

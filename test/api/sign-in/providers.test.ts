@@ -197,11 +197,11 @@ describe("single sign-on", () => {
       "provider end-sessions company ",
       "people company:person/",
     ]) {
-      const { exitCode, stderr } = await run(`access ${line}dnaa@example.com`);
+      const { exitCode, stdout, stderr } = await run(`access ${line}dnaa@example.com`);
 
       assert.equal(exitCode, 1, line);
       assert.match(
-        stderr,
+        stdout + stderr,
         /Nobody has signed in as .* Did you mean company:person\/dana@example\.com\?/,
       );
     }

@@ -5,7 +5,6 @@ import { readFileSync } from "node:fs";
 import { connect as connectPlain } from "node:net";
 import { connect, type ConnectionOptions, type TLSSocket } from "node:tls";
 import { describe, it } from "mocha";
-import type { NodeHealth } from "../../../src/transport/https/monitoring.ts";
 import { signedRequest, wireBytes } from "./signed-request.ts";
 import { healthy, openEndpoint, parseAnswer, type TestEndpoint } from "./test-endpoint.ts";
 import { hangMs, until } from "../../support/waiting.ts";
@@ -216,17 +215,18 @@ describe("listenHttps", () => {
 });
 
 describe("healthRoutes", () => {
-  const cases: readonly (readonly [string, string, Partial<NodeHealth>, number])[] = [
-    ["lives", "/healthz", {}, 200],
-    ["lives without its root key", "/healthz", { locked: true }, 200],
-    ["lives without a leader", "/healthz", { leader: undefined }, 200],
-    ["is ready", "/readyz", {}, 200],
-    ["is not ready without its root key", "/readyz", { locked: true }, 503],
-    ["is not ready without a leader", "/readyz", { leader: undefined }, 503],
-  ];
-  for (const [what, path, state, http] of cases) {
+  const cases = [
+    ["lives", "/healthz", {}, "voter", 200],
+    ["lives without its root key", "/healthz", { locked: true }, "unready", 200],
+    ["lives without a leader", "/healthz", { leader: undefined }, "unready", 200],
+    ["is ready", "/readyz", {}, "voter", 200],
+    ["is ready as a learner", "/readyz", {}, "serving", 200],
+    ["is no voter as a learner", "/readyz/voter", {}, "serving", 503],
+    ["is not ready, and why", "/readyz", { locked: true }, "unready", 503],
+  ] as const;
+  for (const [what, path, state, readiness, http] of cases) {
     it(`say that a node ${what}`, async () => {
-      await using endpoint = await openEndpoint({ health: state });
+      await using endpoint = await openEndpoint({ health: state, readiness });
 
       const answer = parseAnswer(await endpoint.send(get(path)));
 

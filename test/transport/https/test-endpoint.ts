@@ -4,7 +4,11 @@ import type { Clock } from "../../../src/base/clock.ts";
 import { LoginThrottle } from "../../../src/api/auth/login-throttle.ts";
 import { UsedSignatures } from "../../../src/api/auth/signature.ts";
 import { AwsGateway } from "../../../src/transport/https/aws-gateway.ts";
-import { healthRoutes, type NodeHealth } from "../../../src/transport/https/monitoring.ts";
+import {
+  healthRoutes,
+  type NodeHealth,
+  type Readiness,
+} from "../../../src/transport/https/monitoring.ts";
 import { listenHttps, unrouted, type HttpsLimits } from "../../../src/transport/https/listen.ts";
 import { logIndex, nodeId, term } from "../../../src/base/ids.ts";
 import type { Caller } from "../../../src/services/authorization/caller.ts";
@@ -40,6 +44,7 @@ export interface EndpointChoices {
   readonly bodiesBytes?: number;
   readonly limits?: Partial<HttpsLimits>;
   readonly health?: Partial<NodeHealth>;
+  readonly readiness?: Readiness;
   readonly oldest?: "TLSv1.2";
   readonly audit?: PipelineChoices["audit"];
 }
@@ -107,7 +112,10 @@ export async function openEndpoint(choices: EndpointChoices = {}): Promise<TestE
     tls: { key, cert, oldest: choices.oldest },
     routes: new Map([
       ["POST /", gateway.handle],
-      ...healthRoutes(() => ({ ...healthy, ...choices.health })),
+      ...healthRoutes(
+        () => ({ ...healthy, ...choices.health }),
+        () => Promise.resolve(choices.readiness ?? "voter"),
+      ),
     ]),
     otherwise: unrouted({ uuid: () => "00000000-0000-4000-8000-000000000002" }),
     limits: { timeoutCheckMs: 20, requestMs: 400, headersMs: 200, ...choices.limits },
