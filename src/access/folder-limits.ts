@@ -4,7 +4,7 @@ import type { CompiledStatement } from "./compiled-policy.ts";
 import type { StatementQuestion } from "./decide.ts";
 import { overlaps, secretOf, secretPrefix } from "./grant-scope.ts";
 import type { PolicyStatement } from "./policy-document.ts";
-import { listedPrefixes } from "./statement-prefixes.ts";
+import { listedPrefixes, secretKey } from "./statement-prefixes.ts";
 
 export interface Folder {
   readonly prefix: string;
@@ -47,7 +47,6 @@ const callerKey = /^aws:(?:principal(?:arn|account|type|tag\/.*)|userid|username
 /** Those that say nothing about the caller. Any other key may depend on its credential. */
 const requestKey =
   /^(?:secretsmanager:|kms:|aws:(?:securetransport|currenttime|epochtime|source(?:ip|vpc)|useragent|request|resource|tagkeys))/i;
-const secretKey = /^(?:aws|secretsmanager):(?:resourcetag\/|secretid$)/i;
 
 function hasVariable(part: object): boolean {
   return JSON.stringify(part).includes("${");

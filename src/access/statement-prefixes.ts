@@ -5,6 +5,8 @@ import { overlaps } from "./grant-scope.ts";
 import type { PolicyStatement } from "./policy-document.ts";
 
 const service = "arn:aws:secretsmanager:";
+/** The condition keys that differ between secrets. */
+export const secretKey = /^(?:aws|secretsmanager):(?:resourcetag\/|secretid$)/i;
 
 function statementsOn(
   policies: readonly AttachedPolicy[],
@@ -39,6 +41,22 @@ export function listedPrefixes(patterns: readonly string[]): readonly string[] {
 /** The policies allow the action only on secrets with these prefixes. */
 export function allowedPrefixes(policies: readonly AttachedPolicy[], action: string): string[] {
   return statementsOn(policies, "allow", action).flatMap(prefixesOf);
+}
+
+/** Whether an Allow could cover the whole prefix, whatever the tags and names of its secrets. */
+export function couldAllowAll(
+  policies: readonly AttachedPolicy[],
+  action: string,
+  prefix: string,
+): boolean {
+  return statementsOn(policies, "allow", action).some(({ resources, conditions }) => {
+    const listed = listedPrefixes(resources.items);
+    const covers =
+      resources.sense === "these"
+        ? listed.some((each) => prefix.startsWith(each))
+        : !listed.some((each) => overlaps(each, prefix));
+    return covers && !conditions.some(({ key }) => secretKey.test(key));
+  });
 }
 
 /** Whether a Deny could apply to the action when it is performed for a secret with the prefix. */

@@ -150,6 +150,22 @@ export function parseDotenv(text: string, dialect?: Dialect): Dotenv {
   );
 }
 
+/**
+ * For a file that a developer writes for Holdfast itself. The readers of Docker and systemd, which
+ * keep quotes or comments in a value, count only as long as all agree.
+ */
+export function parseOwnDotenv(text: string, dialect?: Dialect): Dotenv {
+  try {
+    return parseDotenv(text, dialect);
+  } catch (error) {
+    if (dialect !== undefined || !(error instanceof Disagreement)) throw error;
+    const readers = ["dotenv", "python", "compose"] as const;
+    return resultOf(agreed(readers.map((each) => readAs(text, each))), []);
+  }
+}
+
+class Disagreement extends TextError {}
+
 function* likelyKeys(text: string): Generator<string> {
   for (const [key] of text.matchAll(/^\w+(?==)/gm)) yield key;
 }
@@ -206,7 +222,7 @@ function takeLine(reading: Reading & { next: number }, line: number): Assignment
 
 function disagreement(disputes: readonly string[]): TextError {
   const more = disputes.length - maxReportedLines;
-  return new TextError(
+  return new Disagreement(
     `the .env dialects disagree on ${disputes.slice(0, maxReportedLines).join(", ")}` +
       `${more > 0 ? ` and ${more} more` : ""}; name the program that reads the file with ` +
       `--dialect ${dialects.join("|")}`,

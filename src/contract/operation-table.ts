@@ -438,7 +438,7 @@ export const publicRows: {
     audit: ["secretId", "superuser", "periodSeconds", "graceSeconds", "maxHolders"],
     since: 14,
   },
-  ListLeases: { kind: "read", on: "secret", audit: ["secretId"] },
+  ListLeases: { kind: "lead", on: "secret", audit: ["secretId"] },
   RevokeLeases: {
     kind: "write",
     on: "secret",

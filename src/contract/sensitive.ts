@@ -15,8 +15,8 @@ export const connectionFields: ReadonlySet<string> = new Set(
   token_endpoint token_endpoint_auth_method client_id scope expires_at`.split(/\s+/),
 );
 
-/** As in `"database": "postgres://app:PASSWORD@db"`, or a connection string of ODBC or JDBC. */
-const embeddedPassword = /:\/\/[^\s/:@]*:[^\s@]+@|\b(?:password|pwd)=/i;
+/** A host, a name or an address has neither: a URL's user, or a parameter with its value. */
+const couldHoldCredential = /[\w:][:/][^\s@]*\w[^\s@]*@[\w[]|\w ?= ?[\w'"{]/;
 
 /** `field` is the innermost key of a JSON value, or undefined for the whole value. */
 export type Sensitivity = (
@@ -32,7 +32,7 @@ export function sensitivityOf(mark = ""): Sensitivity {
   const marked = new Set(mark.split(" ").filter(Boolean));
   return (field, value = "") => {
     const isConnection = field !== undefined && connectionFields.has(field);
-    if (isConnection && !embeddedPassword.test(value)) return "connection";
+    if (isConnection && !couldHoldCredential.test(value.slice(0, 512))) return "connection";
     const isMarked = mark.trim() === "true" || (field !== undefined && marked.has(field));
     return isMarked ? "plain" : "sensitive";
   };
@@ -64,6 +64,7 @@ export function sensitiveParts(
     .map(([, value]) => value);
 }
 
-export function leftOutNote(count: number): string {
-  return `Left out as settings: ${count}. Use --include-plain to include them.`;
+export function leftOutNote(count: number, names: readonly string[] = []): string {
+  const some = [...names.slice(0, 20), ...(names.length > 20 ? ["and more"] : [])].join(", ");
+  return `Left out as settings: ${count}${some && ` (${some})`}. Use --include-plain to include them.`;
 }

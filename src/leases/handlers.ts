@@ -29,7 +29,13 @@ export function leaseHandlers(leases: Leases): Handlers {
   return {
     CreateLeasedSecret: createLeasedSecret(leases),
     UpdateLeasedSecret: updateLeasedSecret(leases),
-    ListLeases: listLeases,
+    ListLeases: async (call, request) => {
+      const secret = findSecret(call, request.secretId);
+      // Throws for an ordinary secret.
+      currentPeriod(secret);
+      const gap = await leases.gapInRecords(call.caller, secret);
+      return { ...(await listLeases(call, request)), gap };
+    },
     RevokeLeases: revokeLeases(leases),
     IssueLease: leases.serveIssue.bind(leases),
   };

@@ -7,7 +7,7 @@ import type { Lease } from "../generated/record-types.ts";
 import { supports } from "../machine/feature-level.ts";
 import type { IndexedName } from "../machine/state-view.ts";
 import { isLeased } from "../secrets/owning-service.ts";
-import { isReplica } from "../secrets/placement.ts";
+import { homeRegionOf, isReplica } from "../secrets/placement.ts";
 import type { SecretRecord, SecretTarget } from "../secrets/secret.ts";
 import { allOf } from "../services/all-records.ts";
 import type { Caller } from "../services/authorization/caller.ts";
@@ -144,6 +144,23 @@ export class Leases implements LeasePort {
       throw leaseUnavailable('the secret\'s managers find the cause with "holdfast lease list"');
     }
     return {};
+  }
+
+  /** Why the database may have users without a record here. A new leader first looks for them. */
+  async gapInRecords(caller: Caller, secret: SecretRecord): Promise<string | undefined> {
+    const { services: deps } = this.deps;
+    const { revoker } = this.of(secret);
+    if (isReplica(secret)) {
+      return `Its primary region is ${homeRegionOf(secret)}. Run this command there.`;
+    }
+    if (isOnHold(deps.group.view)) {
+      return "Logins that are newer than the backup are found after the resume.";
+    }
+    const sweep = () => inTime({ deps, caller }, revoker.pass({ isSweep: true }));
+    if (!revoker.hasSwept) await sweep();
+    return revoker.hasSwept
+      ? undefined
+      : "This leader has not reached the database yet, which may have users that it does not know.";
   }
 
   /** Waits for the database as long as the caller does. The job finishes what is left. */

@@ -37,8 +37,7 @@ interface Pass {
 export class Revoker {
   /** As of the last sweep and the last pass. */
   readonly counts = { active: 0, pending: 0, dropped: 0 };
-  /** Whether this leader has seen the database's users. */
-  hasSwept = false;
+  #hasSwept = false;
   /** Why the last attempt to create logins failed. */
   #issueProblem: string | undefined;
   #issuedAtMs = 0;
@@ -63,13 +62,29 @@ export class Revoker {
     this.#session = session;
   }
 
+  /** Whether the records have been compared with the database since this node took charge. */
+  get hasSwept(): boolean {
+    this.#noteDuty();
+    return this.#hasSwept;
+  }
+
+  #noteDuty(): string {
+    const { secret, deps } = this.#store;
+    const duty = JSON.stringify([
+      secret.deletion,
+      isReplica(secret),
+      deps.services.group.leadership(),
+    ]);
+    if (duty !== this.#duty) [this.#duty, this.#sweepAtMs, this.#hasSwept] = [duty, 0, false];
+    return duty;
+  }
+
   /** Does what is due. */
   async tend(): Promise<void> {
     const store = this.#store;
     const { group, clock } = store.deps.services;
     const { secret } = store;
-    const duty = JSON.stringify([secret.deletion, isReplica(secret), group.leadership()]);
-    if (duty !== this.#duty) [this.#duty, this.#sweepAtMs, this.hasSwept] = [duty, 0, false];
+    const duty = this.#noteDuty();
     const state = `${group.view.counters().recordRevision ?? 0} ${secret.changedAt} ${duty}`;
     const hasChanged = state !== this.#checked || clock.now() >= this.#reviewAt;
     if (hasChanged) await this.#review();
@@ -229,7 +244,7 @@ export class Revoker {
     this.counts.active = active;
     this.#sweepAtMs = Math.min(this.#sweepAtMs, clock.monotonicMs() + leftMs);
     await this.#review();
-    this.hasSwept = true;
+    this.#hasSwept = true;
     this.#failures = 0;
     // Nobody may read again to show that the cause is gone.
     if (clock.monotonicMs() > this.#issuedAtMs + 60_000) this.#issueProblem = undefined;

@@ -121,7 +121,7 @@ describe("the command line and leased secrets", () => {
     await postgres[Symbol.asyncDispose]();
     assert.match(await holdfast(1, "lease revoke --secret app/a"), /may still work/);
     await node.client.deleteSecret({ secretId: "app/a" });
-    assert.ok((await holdfast(0, "lease list")).includes(id));
+    assert.match(await holdfast(1, "lease list"), new RegExp(`${id}[^]*not reached the database`));
     await holdfast(0, "lease revoke --secret app/a --forget");
     assert.deepEqual((await node.client.listLeases({ secretId: "app/a" })).leases, []);
   });

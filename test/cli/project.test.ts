@@ -157,6 +157,13 @@ describe("holdfast run in a project", () => {
     assert.equal((await run(`${flags} --set A=mine`)).stdout, "mine,b,db://mine\n");
   });
 
+  it("reads quotes, comments and trailing spaces in an overrides file", async () => {
+    const overrides = join(root, "mine.env");
+    writeFileSync(overrides, 'A="two words"\nB=mine  \nC=3 # the third\n');
+
+    assert.equal((await run(`--overrides ${overrides}`)).stdout, "two words,mine,3\n");
+  });
+
   it("takes an overrides file that may be absent", async () => {
     const overrides = join(root, "mine.env");
     assert.equal((await run(`--overrides-if-exists ${overrides}`)).stdout, "dev,b,\n");

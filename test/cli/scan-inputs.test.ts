@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { gzipSync } from "node:zlib";
+import { deflateSync, gzipSync } from "node:zlib";
 import { describe, it } from "mocha";
 import { readContent, type Chunks } from "../../src/cli/scan/containers.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
@@ -35,6 +35,33 @@ async function tarOf(files: Record<string, Buffer | string>, format = "gnu"): Pr
   const words = ["c", `--format=${format}`, "-C", folder.path, ...Object.keys(files)];
   return execFileSync("tar", words, { maxBuffer: 1 << 26 });
 }
+
+describe("a scan of compressed data inside a file", () => {
+  it("opens gzip inside base64, wherever the chunks end", async () => {
+    const lines = gzipSync("a value")
+      .toString("base64")
+      .replaceAll("=", "")
+      .match(/.{1,16}/g);
+    const text = Buffer.from(`data: |\n  ${lines?.join("\n  ")}\nnext: 1`.padStart(600));
+    for (let at = 513; at < text.length; at += 1) {
+      const found = await contentOf([text.subarray(0, at), text.subarray(at)]);
+      assert.deepEqual(found.slice(1), ["(gzip in base64) a value"]);
+    }
+  });
+
+  it("opens the oldest format of tar", async () => {
+    assert.equal((await contentOf([await tarOf({ a: gzipSync("inner") }, "v7")]))[0], "a inner");
+  });
+
+  it("fails for an archive behind a script, and for Git's objects", async () => {
+    const installer = Buffer.concat([Buffer.from("#!/bin/sh\nexit\n"), gzipSync("a value")]);
+    const image = await tarOf({ ".git/objects/ab/cd": deflateSync("blob 1\0a") });
+
+    assert.match((await contentOf([installer])).join(), /failed: a script with an archive/);
+    assert.match((await contentOf([image])).join(), /ab\/cd failed: compressed as zlib or a Git/);
+    assert.deepEqual(await contentOf([Buffer.from("#!/bin/sh\n")]), [" #!/bin/sh\n"]);
+  });
+});
 
 describe("a scan of a gzip stream", () => {
   const [member, rest] = [gzipSync("line\n"), Buffer.from("\0a value")];
@@ -87,8 +114,8 @@ describe("a scan of a tar archive", () => {
     const lines = await contentOf([await tarOf(files)]);
 
     assert.deepEqual(lines.slice(1, -1), [
-      "a.jar failed: compressed; unpack it, or use --exclude",
-      "b.gz failed: Z_DATA_ERROR",
+      "a.jar failed: compressed as zip; unpack it, or use --exclude",
+      "b.gz failed: damaged gzip stream: invalid block type",
       "c.skip skipped: excluded",
       "d last",
     ]);

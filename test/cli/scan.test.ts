@@ -100,8 +100,8 @@ describe("holdfast scan", () => {
       report.NotChecked.map((gap) => Object.values(gap).join(" ")),
       [
         "failed typo/* no secret has this prefix",
-        "failed a.jar compressed; unpack it, or use --exclude",
-        "failed cut.gz Z_BUF_ERROR",
+        "failed a.jar compressed as zip; unpack it, or use --exclude",
+        "failed cut.gz damaged gzip stream: unexpected end of file",
         "failed ***** ENOENT",
         "failed (standard input) empty",
       ],

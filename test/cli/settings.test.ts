@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { responseText } from "../../src/contract/codec.ts";
+import { sensitivityOf } from "../../src/contract/sensitive.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { runHoldfast, type Run } from "./run-holdfast.ts";
 
@@ -94,6 +95,53 @@ describe("settings", () => {
       await printed("--from mixed", "$host $database $URL $nested"),
       'db.example.com ***** https://example.com/?k=***** {"inner":"*****"}',
     );
+  });
+
+  it("keep their mark when an import replaces the value, and the plan says so", async () => {
+    writeFileSync(`${file}.new`, "NODE_ENV=another\n");
+
+    const plan = await node.holdfast(
+      `import ${file}.new --prefix each/ --existing overwrite --dry-run`,
+    );
+
+    assert.match(plan, /keeps holdfast:plain=true, so the new value counts as a setting/);
+  });
+
+  it("include a connection's fields only if they cannot hold a credential", () => {
+    const kindOf = (value: string) => sensitivityOf()("host", value);
+    const credentials = [
+      "a:pw@tcp(localhost)/db",
+      "redis://token@localhost",
+      "scott/tiger@localhost",
+      "Server=localhost;Password = x",
+      "https://localhost/t?secret=x",
+    ];
+    const settings = [
+      "localhost:5432",
+      "me@localhost",
+      "https://localhost/token",
+      ":/@\"'\\",
+      "[::1]",
+    ];
+
+    assert.deepEqual(new Set(credentials.map(kindOf)), new Set(["sensitive"]));
+    assert.deepEqual(new Set(settings.map(kindOf)), new Set(["connection"]));
+  });
+
+  it("leave no secret unmasked in what common programs print of it", async () => {
+    const value = `Hq7x'Lm2V&Zr4!"Kp8w/é<${"long".repeat(12)}`;
+    await node.client.createSecret({ name: "odd", secretString: value });
+    const script = String.raw`exec 2>&1; (set -x; : "$V"); printf '%q\n' "$V"; export -p | grep ' V='
+      echo "$V" | base64; for user in a ab abc; do printf %s "$user:$V" | base64 -w0; echo; done
+      python3 -c 'import html,json,os; v=os.environ["V"]; print(json.dumps(v), repr(v), html.escape(v))'`;
+    const environment = { ...node.environment, LANG: "C.UTF-8" };
+
+    const { stdout } = await runHoldfast(["run", "--env", "V=odd", "--", "bash", "-c", script], {
+      environment,
+    });
+
+    assert.equal(stdout.match(/\*{5}/g)?.length, 11, stdout);
+    assert.doesNotMatch(stdout, /\w{8}/);
   });
 
   it("add no field to a response of AWS's API", () => {

@@ -61,6 +61,72 @@ describe("a verdict", () => {
     });
   }
 
+  const secrets = "arn:aws:secretsmanager:*:*:secret:";
+  const reads = (Resource: string, more = {}) => ({
+    Effect: "Allow",
+    Action: ["secretsmanager:GetSecretValue", "secretsmanager:DescribeSecret"],
+    Resource: secrets + Resource,
+    ...more,
+  });
+  const own = { Effect: "Allow", Action: "holdfast:*", Resource: "*" };
+  const policy = (...Statement: object[]) => JSON.stringify({ Version: "2012-10-17", Statement });
+  const Condition = { StringNotEquals: { "aws:ResourceTag/team": "other" } };
+  interface Caller {
+    identity: object;
+    boundary?: object;
+    isDenied?: true;
+    verdict?: string;
+  }
+  const callers: Record<string, Caller> = {
+    nothing: { identity: reads("nothing/*"), verdict: "clear" },
+    boundary: { identity: reads("boundary/*"), boundary: reads("boundary/seen-*") },
+    condition: { identity: reads("condition/*", { Condition }) },
+    pattern: { identity: reads("pattern/????-??????") },
+    denial: { identity: reads("denial/*"), isDenied: true },
+  };
+  for (const [name, caller] of Object.entries(callers)) {
+    const { identity, boundary, isDenied, verdict = "incomplete" } = caller;
+    it(`of a scan is ${verdict} if ${name} hides a secret from the caller`, async () => {
+      const [principal, tags] = [`user/${name}`, [{ key: "team", value: "other" }]];
+      await node.client.createSecret({ name: `${name}/seen`, secretString: "first-0123456789" });
+      await node.client.createSecret({ name: `${name}/hidden`, secretString: "x", tags });
+      if (boundary) {
+        await node.client.putPolicy({ policyName: name, policyDocument: policy(boundary, own) });
+      }
+      const created = await node.client.createPrincipal({
+        principal,
+        permissionsBoundary: boundary && name,
+      });
+      await node.client.putPolicy({
+        holder: principal,
+        policyName: "p",
+        policyDocument: policy(identity, own),
+      });
+      const denial = {
+        Effect: "Deny",
+        Principal: { AWS: created.principal?.arn },
+        Action: "*",
+        Resource: "*",
+      };
+      if (isDenied) {
+        await node.client.putResourcePolicy({
+          secretId: `${name}/hidden`,
+          resourcePolicy: policy(denial),
+        });
+      }
+      const { token = "" } = await node.client.createToken({ principal });
+
+      const { stdout } = await runHoldfast(
+        ["scan", join(node.folder, "clean"), "--prefix", `${name}/`],
+        {
+          environment: { ...node.environment, HOLDFAST_TOKEN: token },
+        },
+      );
+
+      assert.match(stdout, new RegExp(`Secrets read: [12][^]*Verdict: ${verdict}\\n$`));
+    });
+  }
+
   it("of /readyz is 503 for as long as the node cannot write its audit log", async () => {
     const ca = readFileSync(node.environment["HOLDFAST_CA_FILE"] ?? "");
     const probe = async (path: string): Promise<number | undefined> => {

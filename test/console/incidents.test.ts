@@ -203,7 +203,7 @@ describeConsole(
 
       await harness.client.untagResource({ secretId, tagKeys: [key] });
       assert.equal(column(without, "Secrets", "Name")?.includes(secretId), false);
-      assert.match(JSON.stringify(without), /Left out as settings: 1\./);
+      assert.match(JSON.stringify(without), /Left out as settings: 1 \(app\/direct\)/);
       assert.ok(
         column(all, "Secrets", "Name", "Knows")?.includes(
           "app/direct: a setting that is marked as plain",

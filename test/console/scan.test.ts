@@ -57,7 +57,7 @@ describeConsole("scanning pasted text", (harness) => {
     ]);
     const page = await harness.open("/scan", { token });
     await scan(page, password);
-    await page.getByText("Nothing found. The scan is incomplete.").waitFor();
+    await page.getByText("Verdict: incomplete").waitFor();
     await page.getByText("Not checked (you may not read the value): scan/db AWSCURRENT").waitFor();
   });
 });

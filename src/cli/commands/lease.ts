@@ -118,9 +118,13 @@ async function leasesOf(
 }
 
 /** Logins that should have ended, and failures of the database. */
-function findingsIn({ leases, problem }: ReplyFrom<"ListLeases">): number {
+function findingsIn({ leases, problem, gap }: ReplyFrom<"ListLeases">): number {
   const open = leases.filter((each) => each.hasLostAccess === true || each.error !== undefined);
-  return open.length + Number(problem !== undefined);
+  return open.length + Number(problem !== undefined && gap === undefined);
+}
+
+function gapsOf(name: string, { gap }: ReplyFrom<"ListLeases">): readonly string[] {
+  return gap === undefined ? [] : [`${name}: ${gap}`];
 }
 
 async function list(
@@ -134,20 +138,22 @@ async function list(
     return {
       json: { Leases: [], ...reply("ListLeasesResponse", listed).json },
       columns: ["Leases", ...leaseFields],
-      verdict: { findings: findingsIn(listed), gaps: [] },
+      verdict: { findings: findingsIn(listed), gaps: gapsOf(secretId, listed) },
     };
   }
   let findings = 0;
+  const unknown: string[] = [];
   const { results, gaps } = await forEachLeased(client, undefined, async (Secret) => {
     const listed = await leasesOf(client, Secret, self);
     if (listed.problem !== undefined) printWarning(`${Secret}: ${listed.problem}`, self);
     findings += findingsIn(listed);
+    unknown.push(...gapsOf(Secret, listed));
     return listed.leases.map((lease) => ({ Secret, ...reply("DatabaseLease", lease).json }));
   });
   return {
     json: { Leases: results.flat(), Complete: gaps.length === 0 },
     columns: ["Leases", "Secret", ...leaseFields],
-    verdict: { findings, gaps },
+    verdict: { findings, gaps: [...gaps, ...unknown] },
   };
 }
 

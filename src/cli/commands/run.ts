@@ -1,7 +1,7 @@
 // `holdfast run`, `inject` and `agent`: the ways to give secrets to a program.
 import { closeSync, lstatSync, statSync } from "node:fs";
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { parseDotenv } from "../../base/dotenv.ts";
+import { parseDotenv, parseOwnDotenv, type Dotenv } from "../../base/dotenv.ts";
 import { printErr, oneLine } from "../../base/terminal.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
 import type { Template } from "../../client/references.ts";
@@ -178,7 +178,11 @@ async function run(argv: readonly string[], options: RunOptions, self: Command):
     lstatSync(file, { throwIfNoEntry: false }),
   );
   const fromFile = joined(present, options.overrides);
-  const overrides = await readEnvFiles({ ...options, envFile: [], fromFile }, tokens);
+  const overrides = await readEnvFiles(
+    { ...options, envFile: [], fromFile },
+    tokens,
+    parseOwnDotenv,
+  );
   const environment = { ...process.env, ...profileOfChildren(self) };
   const { supervise } = await import("../run/supervisor.ts");
   const readToken = tokenReader(self, clientOptions.token);
@@ -255,12 +259,16 @@ function withoutTokenFile(descriptors: readonly number[], self: Command): readon
 async function readEnvFiles(
   { envFile = [], fromFile = [], dialect }: RunOptions,
   tokens: readonly string[],
+  parse = parseDotenv,
 ): Promise<Sources["files"]> {
   const files = [];
   for (const file of [...envFile, ...fromFile]) {
     const text = await readText(file, envInput);
     if (text === "" && envFile.includes(file)) requireNoPipe(file);
-    files.push({ file, variables: variablesOf({ file, text }, dialect, tokens) });
+    files.push({
+      file,
+      variables: variablesOf({ file, text }, (each) => parse(each, dialect), tokens),
+    });
   }
   return files;
 }
@@ -275,18 +283,14 @@ function requireNoPipe(file: string): void {
 
 function variablesOf(
   { file, text }: { readonly file: string; readonly text: string },
-  dialect: Dialect | undefined,
+  parse: (text: string) => Dotenv,
   tokens: readonly string[],
 ): Readonly<Record<string, string>> {
   // The # of a reference begins no comment. Unicode reserves U+FDD0 for such internal use.
   const guarded = text.replace(/\{\{[ \t]*holdfast:[^\n{}]*\}\}/g, (each) =>
     each.replaceAll("#", "\ufdd0"),
   );
-  const {
-    variables: read,
-    ignoredLines,
-    notes,
-  } = inFile(file, envInput, () => parseDotenv(guarded, dialect));
+  const { variables: read, ignoredLines, notes } = inFile(file, envInput, () => parse(guarded));
   const restored = (value: string): string =>
     guarded === text ? value : value.replaceAll("\ufdd0", "#");
   const variables = new Map(Array.from(read, ([name, value]) => [name, restored(value)]));

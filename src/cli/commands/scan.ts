@@ -28,8 +28,11 @@ export const commands = [
     .details(
       "Reads the values with your permissions, and never prints one. Each read is audited.\nThe exit code is 1 if anything was found, or if the scan is incomplete.",
     )
-    .call(async (client, paths: readonly string[], options: ScanOptions) =>
-      (await import("../scan/scan.ts")).scan(client, paths, options),
+    .call(
+      async (client, paths: readonly string[], options: ScanOptions) =>
+        (await import("../scan/scan.ts")).scan(client, paths, options),
+      // Another region has only some of the secrets.
+      { otherRegions: [] },
     ),
 ];
 

@@ -6,13 +6,12 @@ import { maxFileBytes } from "../../base/text-file.ts";
 import type { AnswerNote, ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment, readSetting, SettingsError } from "../../client/environment.ts";
 import { isSettingsError } from "./errors.ts";
-import { printWarning, showProgress } from "./output.ts";
+import { holdNotices, printWarning, showProgress } from "./output.ts";
 import { namedProfile, noProfile, readProfiles, requireProfile, type Profile } from "./profiles.ts";
 
 /** Connection settings by the names of their variables. */
 export type Settings = Readonly<Record<string, string | undefined>>;
 
-const warnedOfHold = new WeakSet<Command>();
 const unaffectedByHold = ["Status", "CheckHealth", "ListMembers", "InviteMember", "ResumeCluster"];
 
 export async function connect(options: ClientOptions): Promise<HoldfastClient> {
@@ -39,12 +38,10 @@ function holdWarning(command: Command): (response: AnswerNote) => void {
         command,
       );
     }
-    if (onHold !== true || warnedOfHold.has(command) || unaffectedByHold.includes(method)) return;
-    warnedOfHold.add(command);
-    printWarning(
-      `The region at ${endpoint} is on hold after a recovery. What it returns may be out of date, and changes reach no other region before "holdfast cluster resume".`,
-      command,
-    );
+    if (onHold !== true || holdNotices.has(command) || unaffectedByHold.includes(method)) return;
+    const notice = `The region at ${endpoint} is on hold after a recovery. What it returns may be out of date, and changes reach no other region before "holdfast cluster resume".`;
+    holdNotices.set(command, notice);
+    printWarning(notice, command);
   };
 }
 

@@ -22,6 +22,9 @@ export type Format = (typeof formats)[number];
 
 type Json = Readonly<Record<string, unknown>>;
 
+/** For each command that a region on hold has responded to. Its verdict cannot be complete. */
+export const holdNotices = new WeakMap<Command, string>();
+
 /** A command's result. */
 export interface Output {
   /** Printed in the chosen format. Without it, `text` or `raw` is printed in every format. */
@@ -71,8 +74,9 @@ export async function print(
 }
 
 /** A person reads the verdict last. A program gets it as fields, and each gap also as a warning. */
-function withVerdict({ verdict, ...output }: Output, command: Command): Output {
-  if (verdict === undefined) return output;
+function withVerdict({ verdict: own, ...output }: Output, command: Command): Output {
+  if (own === undefined) return output;
+  const verdict = { ...own, gaps: own.gaps.concat(holdNotices.get(command) ?? []) };
   const isFailure = output.isFailure === true || verdict.gaps.length > 0;
   const isRows = formatOf(command) === "text" && (output.text ?? output.sections) === undefined;
   if (!isRows && !isStructured(command)) {
@@ -80,8 +84,13 @@ function withVerdict({ verdict, ...output }: Output, command: Command): Output {
     return { sections: [...(output.sections ?? [output]), last], isFailure };
   }
   for (const gap of verdict.gaps) printWarning(`Incomplete. ${gap}`, command);
-  const json = { ...output.json, Verdict: outcomeOf(verdict), Gaps: verdict.gaps };
-  return { ...output, json, isFailure };
+  return { ...output, json: withVerdictFields(output.json, verdict), isFailure };
+}
+
+/** `Complete` is older than the verdict, and must not contradict it. */
+function withVerdictFields(json: Json | undefined, verdict: Verdict): Json {
+  const fields = { ...json, Verdict: outcomeOf(verdict), Gaps: verdict.gaps };
+  return "Complete" in fields && verdict.gaps.length > 0 ? { ...fields, Complete: false } : fields;
 }
 
 /** The result has users' text escaped. */

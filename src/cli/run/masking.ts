@@ -1,5 +1,5 @@
 // Replaces secret values in a stream of bytes, wherever the stream is cut into chunks.
-import { textFilters } from "../../client/references.ts";
+import { spellingsOf } from "./spellings.ts";
 
 const mask = Buffer.from("*****");
 /** Masking shorter values, such as `true` or `5432`, would ruin the output and reveal them. */
@@ -8,23 +8,8 @@ const minBytes = 6;
 /** Each value as programs tend to print it: whole, by line, and encoded. */
 export function patternsFor(values: Iterable<string>): readonly Buffer[] {
   const texts = [...values].filter((text) => Buffer.byteLength(text) >= minBytes);
-  const forms = texts.flatMap((text) => {
-    // The round trip replaces lone surrogates, which cannot be percent-encoded.
-    const bytes = Buffer.from(text);
-    const url = textFilters.url(bytes.toString());
-    return [
-      ...text.split("\n").map((line) => line.trim()),
-      JSON.stringify(text).slice(1, -1),
-      encodeURIComponent(bytes.toString()),
-      url,
-      // Forms, and encoders that take the text for a path.
-      url.replaceAll("%20", "+"),
-      url.replaceAll("%2F", "/"),
-      new URLSearchParams([["", text]]).toString().slice(1),
-      bytes.toString("base64"),
-      text.trim(),
-    ];
-  });
+  // The round trip replaces lone surrogates, which cannot be percent-encoded.
+  const forms = texts.flatMap((text) => spellingsOf(Buffer.from(text).toString()));
   return [...new Set(forms)].map((form) => Buffer.from(form)).filter((f) => f.length >= minBytes);
 }
 

@@ -4,6 +4,7 @@ import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import { extract } from "tar-stream";
 import { readFailure, TextError } from "../../base/text-file.ts";
+import { Embedded } from "./embedded.ts";
 
 export type Chunks = AsyncIterable<Buffer> | Iterable<Buffer>;
 
@@ -16,10 +17,24 @@ export interface Reader {
 
 /** Listed in docs/limits.md. */
 const limits = { depth: 8, expandedGiB: 64 };
-/** The first bytes of zip, xz, Zstandard, bzip2, 7-Zip, RAR and LZ4, in hexadecimal. */
-const unsupported = /^(504b0304|fd377a58|28b52ffd|425a683.3141|377abcaf|526172211a|04224d18)/;
-/** Up to the end of a tar header's `ustar`. */
-const headBytes = 262;
+const tooDeep = `nested more than ${limits.depth} deep`;
+/** The first bytes of the compressed formats that a scan does not open, in hexadecimal. */
+const unsupported = Object.entries({
+  zip: /^504b0304/,
+  xz: /^(fd377a58|5d0000..0)/,
+  Zstandard: /^28b52ffd/,
+  bzip2: /^425a683.3141/,
+  "7-Zip": /^377abcaf/,
+  RAR: /^526172211a/,
+  LZ4: /^04224d18/,
+  "a Debian package": /^213c617263683e0a64656269616e/,
+  RPM: /^edabeedb/,
+  SquashFS: /^68737173/,
+  "zlib or a Git object": /^78(01|9c|da)/,
+  "a Git pack or bundle": /^(5041434b000000|2320763.206769742062756e646c65)/,
+});
+/** A tar header. */
+const headBytes = 512;
 /** How many entries' names are read as one file. */
 const maxNames = 1_000;
 
@@ -44,15 +59,32 @@ function guarded(chunks: Chunks, place: Place): Promise<void> {
 
 async function read(chunks: Chunks, place: Place): Promise<void> {
   const { head, all } = await peek(chunks);
-  const start = head.toString("hex", 0, 6);
+  const start = head.toString("hex", 0, 16);
   const isGzip = start.startsWith("1f8b08");
-  const isContainer = isGzip || head.toString("latin1", 257, headBytes) === "ustar";
-  if (isContainer && place.depth < limits.depth) {
-    return (isGzip ? readGzip : readTar)(all, { ...place, depth: place.depth + 1 });
+  const inner = { ...place, depth: place.depth + 1 };
+  const isContainer = isGzip || isTar(head);
+  if (isContainer && place.depth < limits.depth) return (isGzip ? readGzip : readTar)(all, inner);
+  const embedded = new Embedded(head);
+  await place.reader.onFile(place.path, embedded.watch(all));
+  if (isContainer) throw new TextError(tooDeep);
+  for (const content of embedded.contents()) {
+    if (place.depth === limits.depth) throw new TextError(tooDeep);
+    await guarded([content], { ...inner, path: [...place.path, "(gzip in base64)"] });
   }
-  await place.reader.onFile(place.path, all);
-  if (isContainer) throw new TextError(`nested more than ${limits.depth} deep`);
-  if (unsupported.test(start)) throw new TextError("compressed; unpack it, or use --exclude");
+  requireSupported(start);
+}
+
+function requireSupported(start: string): void {
+  const [format] = unsupported.find(([, form]) => form.test(start)) ?? [];
+  if (format) throw new TextError(`compressed as ${format}; unpack it, or use --exclude`);
+}
+
+/** The oldest format has no `ustar`. Its checksum counts its own eight bytes as spaces. */
+function isTar(head: Buffer): boolean {
+  if (head.toString("latin1", 257, 262) === "ustar") return true;
+  const bytes = [...head.subarray(0, 148), ...head.subarray(156, headBytes)];
+  const sum = bytes.reduce((all, byte) => all + byte, 8 * 0x20);
+  return head[511] === 0 && Number.parseInt(head.toString("latin1", 148, 156), 8) === sum;
 }
 
 async function readGzip(chunks: AsyncIterable<Buffer>, place: Place): Promise<void> {
@@ -83,14 +115,16 @@ async function readGzip(chunks: AsyncIterable<Buffer>, place: Place): Promise<vo
     // A pipeline fails without waiting for its end, and the reader takes one file at a time.
     .finally(() => reading.catch(() => undefined))
     .catch((error: unknown) => {
-      if (!hasRest()) throw error;
+      if (hasRest()) return;
+      const isOfZlib = (error as NodeJS.ErrnoException).code?.startsWith("Z_");
+      throw isOfZlib ? new TextError(`damaged gzip stream: ${(error as Error).message}`) : error;
     });
   if (hasRest()) throw new TextError("has other bytes after the gzip stream");
 }
 
 async function readTar(chunks: AsyncIterable<Buffer>, place: Place): Promise<void> {
   const { reader } = place;
-  const archive = extract();
+  const archive = extract({ allowUnknownFormat: true });
   const source = Readable.from(chunks).on("error", (error) => {
     archive.destroy(error);
   });

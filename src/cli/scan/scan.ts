@@ -56,7 +56,8 @@ export async function scan(
   const accepted: Gap["kind"][] = options.readableOnly ? ["skipped", "denied"] : ["skipped"];
   const missed: Gap["kind"][] = options.readableOnly ? ["failed"] : ["denied", "failed"];
   const missing = describeGaps(gaps, missed);
-  if (coverage.gaps.some(({ kind }) => missed.includes(kind))) missing.push(scopeHint);
+  const isScoped = [options.prefix, options.secret].some(Boolean);
+  if (!isScoped && coverage.gaps.some(({ kind }) => missed.includes(kind))) missing.push(scopeHint);
   const count = findings.length + reused.length;
   const lines = [
     ...findings.map((each) => {
@@ -66,7 +67,7 @@ export async function scan(
     ...(scanner.isTruncated ? [`After ${maxFindings} findings, each value is listed once.`] : []),
     ...reused.map((group) => `Same value: ${group.map(nameOf).join(", ")}`),
     ...describeGaps(gaps, accepted),
-    ...[values.plainCount].filter(Boolean).map(leftOutNote),
+    ...[values.plainCount].filter(Boolean).map((count) => leftOutNote(count)),
     `Files read: ${files}. Secrets read: ${coverage.secrets}.`,
   ];
   const json = {

@@ -202,10 +202,10 @@ export class RegionDestination implements Destination {
 
 function storedState(
   current: Stored | undefined,
-): Pick<Comparison & { state: "present" }, "version" | "value" | "writtenAt"> {
+): Pick<Comparison & { state: "present" }, "version" | "value" | "writtenAt" | "mark"> {
   if (current === undefined) return {};
   const value = valueFrom(current.secretString, current.secretBinary);
-  return { version: current.versionId, value, writtenAt: current.createdDate };
+  return { version: current.versionId, value, writtenAt: current.createdDate, mark: current.plain };
 }
 
 function isValidTag(key: string, value: string): boolean {

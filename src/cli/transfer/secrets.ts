@@ -43,6 +43,8 @@ export type Comparison =
       /** Its current value, and when that was written. A plan does not keep the value. */
       readonly value?: Value | undefined;
       readonly writtenAt?: number | undefined;
+      /** The value of its tag `holdfast:plain`. */
+      readonly mark?: string | undefined;
     };
 
 export interface Write {

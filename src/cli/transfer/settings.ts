@@ -26,7 +26,7 @@ export function markSettings(contents: Contents, keys: readonly string[], prefix
     const texts = textsOf(secret, ownKey);
     const marked = keys.filter((key) => key === ownKey || texts.has(key));
     for (const key of marked) unmatched.delete(key);
-    const result = withMark(secret, marked.includes(ownKey) ? ["true"] : marked);
+    const result = withMark(secret, marked.includes(ownKey) ? "true" : markOf(marked, secret));
     contents.secrets[at] = result;
     for (const key of obviousKeys(texts, result)) suggested.add(key);
   }
@@ -52,15 +52,16 @@ function obviousKeys(texts: ReadonlyMap<string, string>, { tags }: Secret): read
     .map(([key]) => key);
 }
 
-function withMark(secret: Secret, keys: readonly string[]): Secret {
-  if (keys.length === 0) return secret;
+function markOf(keys: readonly string[], { name }: Secret): string {
   const mark = keys.join(" ");
-  if (mark.length > maxMarkLength || keys.some((key) => key.includes(" "))) {
-    throw new UsageError(
-      `The tag ${plainTag} of ${secret.name} holds ${maxMarkLength} characters, and no key with a space. Mark fewer keys, or import one secret a key with --prefix`,
-    );
-  }
-  return { ...secret, tags: { ...secret.tags, [plainTag]: mark } };
+  if (mark.length <= maxMarkLength && keys.every((key) => !/ |^true$/.test(key))) return mark;
+  throw new UsageError(
+    `The tag ${plainTag} of ${name} holds ${maxMarkLength} characters, and no key that has a space or is called "true". Mark fewer keys, or import one secret a key with --prefix`,
+  );
+}
+
+function withMark(secret: Secret, mark: string): Secret {
+  return mark === "" ? secret : { ...secret, tags: { ...secret.tags, [plainTag]: mark } };
 }
 
 /** The option can be pasted into a shell, and fits into a tag. */

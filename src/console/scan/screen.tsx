@@ -136,7 +136,7 @@ function Outcome({ findings, isTruncated, secrets, gaps, plainCount }: Result): 
         notes={[
           `Secrets read: ${secrets}.`,
           ...describeGaps(gaps, ["skipped"]),
-          ...[plainCount].filter(Boolean).map(leftOutNote),
+          ...[plainCount].filter(Boolean).map((count) => leftOutNote(count)),
         ]}
       />
       {findings.length > 0 && (

@@ -24,7 +24,7 @@ export const exposedStates = {
   partial: "a field of the current value",
   pending: "the pending value",
   previous: "the previous login, whose user may still work",
-  unknown: "a version that cannot be decrypted for comparison",
+  unknown: "a version that is lost or cannot be decrypted, and may be in use",
   denied: "a version that you may not check without DescribeSecret",
   plain: "a setting that is marked as plain",
 } as const;

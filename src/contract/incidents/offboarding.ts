@@ -209,15 +209,21 @@ async function exposures(
   };
   await inquiry.inEachRegion(async (region) => {
     for (const batch of batchesOf(all, 200)) {
-      const versions = batch.map(({ target = "", id = "" }) => ({ name: target, versionId: id }));
+      const versions = batch.map(({ target = "", id = "", lastDate }) => ({
+        name: target,
+        versionId: id,
+        seenDate: lastDate,
+      }));
       const compared = await inquiry.call(region, "CompareVersions", { versions });
       for (const [at, seen] of batch.entries()) add(seen, compared.versions[at]);
     }
   });
   const sorted = [...found.keys()].sort().flatMap((key) => found.get(key) ?? []);
-  const listed = sorted.filter(({ version }) => includePlain || version.state !== "plain");
-  if (listed.length < sorted.length) inquiry.notes.add(leftOutNote(sorted.length - listed.length));
-  return listed;
+  const isListed = ({ version }: Exposure): boolean => includePlain || version.state !== "plain";
+  // They are named, because the leaver may be the one who marked them.
+  const plain = sorted.filter((each) => !isListed(each)).map(({ seen }) => seen.target ?? "");
+  if (plain.length > 0) inquiry.notes.add(leftOutNote(plain.length, plain));
+  return sorted.filter(isListed);
 }
 
 function exposureRow({ seen, version }: Exposure, Rotation: string): Row {

@@ -71,8 +71,16 @@ export class ValueLoader {
       const limit = `${maxValues} values or ${maxValueMiB} MiB`;
       this.#gap("failed", "further secrets", `a scan holds ${limit}; use a longer prefix`);
     }
-    if (this.#read.size === 0) this.#gap("failed", "all values", "no secret was read");
+    this.#requireValues();
     return { secrets: this.#read.size, gaps: this.#gaps };
+  }
+
+  #requireValues(): void {
+    const values = [...this.#values.origins.keys()];
+    if (this.#read.size === 0) this.#gap("failed", "all values", "no secret was read");
+    else if (values.length > 0 && !values.some(isSearchable)) {
+      this.#gap("failed", "all values", "none is long enough to search for");
+    }
   }
 
   async #readNamed(secret: string): Promise<void> {

@@ -32,6 +32,7 @@ export class CredentialsError extends Error {
 }
 
 const timeoutMs = 5_000;
+const profileVariables = ["AWS_PROFILE", "AWS_DEFAULT_PROFILE"];
 
 export function variablesOf(
   environment: Readonly<Record<string, string | undefined>>,
@@ -97,7 +98,7 @@ function profileFiles({ variable, file }: ProfileSources) {
     file ?? variable("AWS_SHARED_CREDENTIALS_FILE") ?? join(folder, "credentials");
   const config = variable("AWS_CONFIG_FILE") ?? join(folder, "config");
   return {
-    profile: variable("AWS_PROFILE") ?? "default",
+    profile: variable(...profileVariables) ?? "default",
     named: credentials,
     filepath: regularOrNull(credentials),
     configFilepath: file === undefined ? regularOrNull(config) : devNull,
@@ -146,7 +147,7 @@ async function fromProfile(sources: CredentialSources): Promise<AwsCredentials |
     const { fromIni } = await import("@aws-sdk/credential-provider-ini");
     return fromIni({ ...files, clientConfig: clientConfig(sources) })();
   }
-  const isNamed = (file ?? (profile ? undefined : variable("AWS_PROFILE"))) !== undefined;
+  const isNamed = (file ?? (profile ? undefined : variable(...profileVariables))) !== undefined;
   if (!isNamed) return undefined;
   throw new CredentialsError(`${named} has no access key for the profile "${files.profile}"`);
 }

@@ -4,7 +4,7 @@ import { open, readFile } from "node:fs/promises";
 import { join, basename, dirname, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { AuditEvent } from "../../audit/audit-event.ts";
-import { recordLines } from "../../audit/chain.ts";
+import { firstLink, recordLines } from "../../audit/chain.ts";
 import { SupersededRecords } from "../../audit/superseded-records.ts";
 import { auditMatcher, eventLine, plainAction } from "../../contract/audit-search.ts";
 import type {
@@ -211,9 +211,12 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
   const trails = await findTrailsAndArchives(order);
   requireOneKey(trails, order);
   using progress = showProgress("Verifying logs", trails.length);
-  for (const trail of trails) {
+  const chains = await Promise.all(trails.map(chainOf));
+  for (const [at, trail] of trails.entries()) {
     progress.update(verified.length);
-    const own = heads?.filter(({ nodeId }) => nodeId === trail.nodeId);
+    // A restored node may have the ID of a former one, whose log is then among the others.
+    const isOwn = (chainId: string): boolean => chainId === chains[at] || !chains.includes(chainId);
+    const own = heads?.filter(({ nodeId, chainId }) => nodeId === trail.nodeId && isOwn(chainId));
     const result = await verifyTrail({ ...trail, isSigned, ...(own && { heads: own }) });
     verified.push([trail, await orUnderFormerKey(trail, result, order)]);
   }
@@ -221,7 +224,11 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
     if (problem === undefined) return [];
     const { file, line, sentence } = problem;
     const place = file === undefined ? "" : `${file}, line ${line ?? 0}: `;
-    return [`The trail of ${nodeId} failed verification: ${place}${sentence}`];
+    const isForeign = heads?.every((each) => each.nodeId !== nodeId);
+    const advice = isForeign
+      ? ". This region knows no such node: verify another region's log there"
+      : "";
+    return [`The trail of ${nodeId} failed verification: ${place}${sentence}${advice}`];
   });
   const verdict = { findings: problems.length, gaps: gapsOf(verified, order) };
   if (problems.length > 0) {
@@ -241,6 +248,10 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
     verdict,
     isFailure: verdict.gaps.length > 0,
   };
+}
+
+async function chainOf({ chainId, files: [first] }: FoundTrail): Promise<string | undefined> {
+  return chainId ?? (first && firstLink(Buffer.from(await first.read()))?.chainId);
 }
 
 /** The logs of nodes that the paths do not name are no gap, except in a whole region's archive. */

@@ -1,7 +1,8 @@
 // Which secrets a listing shows. A caller who may list only its own gets those that it may
 // describe, and nothing in a response depends on the others: not a page's length, nor its token.
 import { exceptionsOf, overlaps, secretOf } from "../../access/grant-scope.ts";
-import { allowedPrefixes, couldDeny } from "../../access/statement-prefixes.ts";
+import { allowedPrefixes, couldAllowAll, couldDeny } from "../../access/statement-prefixes.ts";
+import { unmintedArn } from "../../base/arn.ts";
 import { policyAction } from "../../contract/operations.ts";
 import type { Grant } from "../../generated/record-types.ts";
 import { ruleOrigin } from "../../secrets/placement.ts";
@@ -38,14 +39,19 @@ export function ownedBy(call: OperationCall): (secret: SecretRecord) => boolean 
     mayDescribe(call, { named: secret.name, arn: secret.arn, secret });
 }
 
-function policiesOf({ deps: { access }, caller }: OperationCall): EffectivePolicies["identity"] {
+type Policies = EffectivePolicies["identity"];
+
+/** Each must allow a call: the identity's policies, then its boundary and its session's, if any. */
+function layersOf({ deps: { access }, caller }: OperationCall): readonly [Policies, ...Policies[]] {
   const effective = effectivePolicies(caller.principal, access.known, access.clock.now());
-  return typeof effective === "string" ? [] : effective.identity;
+  if (typeof effective === "string") return [[]];
+  const { identity, boundary, session } = effective;
+  return [identity, ...(boundary ? [[boundary]] : []), ...(session?.length ? [session] : [])];
 }
 
 /** For a secret whose tags are no longer known: whether a Deny could have depended on them. */
 export function couldBeHidden(call: OperationCall, name: string): boolean {
-  return couldDeny(policiesOf(call), describe, name);
+  return couldDeny(layersOf(call).flat(), describe, name);
 }
 
 /** What tells a limited caller that it may not see all of a prefix. No secret is looked at. */
@@ -54,13 +60,18 @@ export function partialNotice(
   prefix: string,
 ): { readonly isPartial?: true; readonly requestablePrefix?: string | undefined } {
   if (!isLimited(call)) return {};
-  // No request lifts a Deny.
-  if (couldDeny(policiesOf(call), describe, prefix)) return { isPartial: true };
-  const isWhole = allowedPrefixes(
-    policiesOf(call).filter((each) => !("grant" in each && leavesOut(each.grant, prefix))),
-    describe,
-  ).some((each) => prefix.startsWith(each));
-  if (isWhole) return {};
+  const [identity, ...limits] = layersOf(call);
+  const isLimit = (policies: Policies): boolean => !couldAllowAll(policies, describe, prefix);
+  // No request lifts a Deny or a boundary.
+  if (couldDeny([identity, ...limits].flat(), describe, prefix) || limits.some(isLimit)) {
+    return { isPartial: true };
+  }
+  const whole = identity.filter((each) => !("grant" in each && leavesOut(each.grant, prefix)));
+  // Only a `*` matches both of these names, which no secret has.
+  const mayDescribeAny = [`${prefix}\0`, `${prefix}\0\0`].every((named) =>
+    mayDescribe(call, { named, arn: unmintedArn(call.deps.identity, named) }),
+  );
+  if (!isLimit(whole) && mayDescribeAny) return {};
   const { records } = call.deps.access.known;
   const wanted = { name: prefix, level: "read" };
   const requestablePrefix = requestableFolder(records, call.caller.principal, wanted);
@@ -82,7 +93,7 @@ export async function ownPrefixes(call: OperationCall): Promise<readonly string[
   const range = { index: "principal", direction: "ascending", after: undefined } as const;
   const prefix = session?.role.uniqueId ?? userId;
   const named = await view.indexed({ ...range, prefix, limit: maxPrefixes + 1 });
-  const all = [...allowedPrefixes(policiesOf(call), describe), ...named.map(({ name }) => name)];
+  const all = [...allowedPrefixes(layersOf(call)[0], describe), ...named.map(({ name }) => name)];
   const disjoint = outermost(all);
 
   const isTooMany = named.length > maxPrefixes || disjoint.length > maxPrefixes;

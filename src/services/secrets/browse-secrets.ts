@@ -14,6 +14,7 @@ import { listed } from "./list-secrets.ts";
 import {
   listableBy,
   isLimited,
+  mayDescribe,
   ownedBy,
   ownPrefixes,
   partialNotice,
@@ -112,10 +113,32 @@ function* notSkipped<Entry extends IndexPlace>(
   for (const entry of entries) if (entry.term >= (cursor.after?.term ?? "")) yield entry;
 }
 
+/**
+ * Whether a secret's own policy hides it from a caller whose policies cover the whole prefix. Such
+ * a caller learns that there is one, and not its name: else its list would pass for complete.
+ */
+async function hasDenyingSecret(call: OperationCall, prefix: string): Promise<boolean> {
+  if (!isLimited(call)) return false;
+  const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
+  const cursor: { after: IndexPlace | undefined } = { after: undefined };
+  for await (const { name, ...place } of entriesAfter(call, [{ index: "name", prefix }], cursor)) {
+    if (slices.isOver()) await slices.rest();
+    cursor.after = place;
+    const secret = name.startsWith(prefix) ? call.deps.group.view.secret(name, "once") : undefined;
+    if (!secret?.hasResourcePolicy) continue;
+    if (!mayDescribe(call, { named: name, arn: secret.arn, secret })) return true;
+  }
+  return false;
+}
+
 export const listFolder: Handler<"ListFolder"> = async (call, request) => {
   const { prefix = "", maxResults = defaultPageSize } = request;
   const notice = partialNotice(call, prefix);
-  if (maxResults === 0) return notice;
+  if (maxResults === 0) {
+    return !notice.isPartial && (await hasDenyingSecret(call, prefix))
+      ? { isPartial: true }
+      : notice;
+  }
   const room = new PageBudget("ListFolder");
   const folders: string[] = [];
   const secretList: ReturnType<typeof listed>[] = [];
