@@ -9,7 +9,7 @@ import type { AnswerNote } from "../client/client.ts";
 import { Identities, type Identity } from "./identities.ts";
 import { Listeners } from "./listeners.ts";
 import { prefetch } from "./prefetch.ts";
-import { isPipe, readToken, type ServiceSettings } from "./settings.ts";
+import type { ServiceSettings } from "./settings.ts";
 
 export interface ServiceDeps {
   readonly log: Logger;
@@ -56,7 +56,7 @@ export class Service implements AsyncDisposable {
   hasSettings(settings: ServiceSettings): boolean {
     const [own, other] = [this.#settings, settings].map(({ options, ...rest }) => {
       const token = rest.tokenFile ?? options.token;
-      return { ...rest, options: { ...options, token, onAnswer: undefined } };
+      return { ...rest, readToken: undefined, options: { ...options, token, onAnswer: undefined } };
     });
     return isDeepStrictEqual(own, other);
   }
@@ -68,7 +68,7 @@ export class Service implements AsyncDisposable {
   }
 
   async #start(): Promise<void> {
-    const { config, tokenFile, options } = this.#settings;
+    const { config } = this.#settings;
     const [identities, log, { signal }] = [this.identities, this.#log, this.#stopping];
     if (config.validate_credentials) await validateCredentials(this.#upstream, log);
     if (config.enabled) await this.listeners.listen();
@@ -78,7 +78,7 @@ export class Service implements AsyncDisposable {
         if (!signal.aborted) throw error;
       },
     );
-    void followToken(tokenFile, { first: options.token, identities, log }, signal);
+    void followToken(this.#settings, { identities, log }, signal);
   }
 }
 
@@ -144,17 +144,16 @@ class Upstream {
 
 /** Workload tokens are short-lived, and whatever renews them rewrites the file. */
 async function followToken(
-  file: string | undefined,
-  { first, identities, log }: { first: string; identities: Identities; log: Logger },
+  { tokenFile: file, readToken, options: { token: first } }: ServiceSettings,
+  { identities, log }: { identities: Identities; log: Logger },
   signal: AbortSignal,
 ): Promise<void> {
   const seen = new Set([first]);
-  while (file !== undefined && !signal.aborted) {
+  while (!signal.aborted) {
     try {
       await sleep(1_000, undefined, { signal });
-      if (isPipe(file)) return;
-      const token = readToken(file);
-      if (seen.has(token)) continue;
+      const token = readToken();
+      if (token === undefined || seen.has(token)) continue;
       seen.clear();
       seen.add(token);
       identities.useToken(token);

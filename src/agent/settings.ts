@@ -11,6 +11,8 @@ import { maxTemplateBytes, templateIn, type Rendering } from "../client/template
 import { readConfig, type AgentConfig, type ServiceConfig, type TemplateConfig } from "./config.ts";
 
 interface Connection {
+  /** Reads the token of a profile again. */
+  readonly readToken?: ClientOptions["readToken"];
   readonly options: ClientOptions;
   /** What a nested `holdfast` needs so as not to act as another principal. */
   readonly profile: NodeJS.ProcessEnv;
@@ -46,6 +48,8 @@ export interface ServiceSettings {
   readonly options: ClientOptions;
   /** Where the token is renewed. */
   readonly tokenFile: string | undefined;
+  /** Reads the token again, from that file or from a profile. */
+  readonly readToken: () => string | undefined;
 }
 
 export interface Settings {
@@ -74,7 +78,13 @@ export function readSettings(agent: AgentOptions, previous?: Settings): Settings
   if (new Set(files.map(realDestination)).size < files.length) {
     throw new SettingsError("Two templates have one destination, through a symbolic link");
   }
-  return { logging, connection, service: { config, ssrf, options, tokenFile }, files };
+  const service = { config, ssrf, options, tokenFile, readToken: renewal(tokenFile, connection) };
+  return { logging, connection, service, files };
+}
+
+function renewal(file: string | undefined, connection: Connection): ServiceSettings["readToken"] {
+  if (file === undefined) return () => connection.readToken?.();
+  return () => (isPipe(file) ? undefined : readToken(file));
 }
 
 function realDestination({ destination }: TemplateFile): string | number {
@@ -87,7 +97,7 @@ function realDestination({ destination }: TemplateFile): string | number {
 }
 
 /** Whether `file` exists and is not a regular file. A pipe can be read only once. */
-export function isPipe(file: string | undefined): boolean {
+function isPipe(file: string | undefined): boolean {
   return file !== undefined && statSync(file, { throwIfNoEntry: false })?.isFile() === false;
 }
 
@@ -142,7 +152,7 @@ function readSsrfToken({
 }
 
 /** The file holds a token alone, or the output of `holdfast access assume-role`. */
-export function readToken(file: string): string {
+function readToken(file: string): string {
   const text = readSetting("credentials_file_path", file, maxFileBytes.token);
   const token = /\bhf[tsc]_[\w-]+/.exec(text)?.[0] ?? /^\s*(eyJ[\w.-]+)\s*$/.exec(text)?.[1];
   if (token === undefined) throw new SettingsError(`The file "${file}" has no Holdfast token`);

@@ -157,6 +157,16 @@ describe("holdfast run in a project", () => {
     assert.equal((await run(`${flags} --set A=mine`)).stdout, "mine,b,db://mine\n");
   });
 
+  it("carries it there also if a later folder covers that secret", async () => {
+    await node.client.createSecret({ name: "top/A", secretString: "top" });
+    writeFileSync(
+      file,
+      "environments: { dev: { fromPrefix: [shop/dev/, top/], env: { C: url } } }",
+    );
+
+    assert.equal((await run("--no-mask --set A=mine")).stdout, "mine,b,db://mine\n");
+  });
+
   it("reads quotes, comments and trailing spaces in an overrides file", async () => {
     const overrides = join(root, "mine.env");
     writeFileSync(overrides, 'A="two words"\nB=mine  \nC=3 # the third\n');

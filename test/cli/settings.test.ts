@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { responseText } from "../../src/contract/codec.ts";
 import { sensitivityOf } from "../../src/contract/sensitive.ts";
+import { Background, holdfast as program } from "./background.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { runHoldfast, type Run } from "./run-holdfast.ts";
 
@@ -142,6 +143,20 @@ describe("settings", () => {
 
     assert.equal(stdout.match(/\*{5}/g)?.length, 11, stdout);
     assert.doesNotMatch(stdout, /\w{8}/);
+  });
+
+  it("are masked by run --watch once their mark is removed", async () => {
+    const words = [
+      ...program,
+      ..."run --watch --env V=each/NODE_ENV -- sh -c".split(" "),
+      "echo in $V; read -r line",
+    ];
+    await using run = new Background(words, node.environment, node.folder);
+    await run.prints(/^in production/);
+
+    await node.client.untagResource({ secretId: "each/NODE_ENV", tagKeys: ["holdfast:plain"] });
+
+    await run.prints(/^in \*{5}/m);
   });
 
   it("add no field to a response of AWS's API", () => {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../src/access/principal.ts";
+import { epochMs } from "../../src/base/ids.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { policyText } from "../access/example-policy.ts";
 import { assertRefused } from "../services/service-node.ts";
@@ -36,6 +37,19 @@ describe("a failback", () => {
     await regions.create("app/db");
     await createInEurope("app/europe");
     await regions.settle();
+  });
+
+  it("leaves a secret to change if its reader's version was lost, and the one before is current", async () => {
+    const seenDate = epochMs(regions.fleet.clock.now());
+    const versions = [{ name: "app/db", versionId: randomUUID(), seenDate }];
+    const state = async () =>
+      (await america.call("CompareVersions", { versions })).versions?.[0]?.state;
+    assert.equal(await state(), "unknown");
+
+    regions.fleet.clock.advance(1_000);
+    await writing(america, "app/db");
+
+    assert.equal(await state(), "replaced");
   });
 
   for (const move of ["failover", "switchover"]) {

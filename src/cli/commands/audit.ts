@@ -12,7 +12,7 @@ import { command, wholeNumber } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, isSettingsError, UsageError } from "../core/errors.ts";
 import { readText } from "../core/input.ts";
-import { printWarning, reply, showProgress, type Output } from "../core/output.ts";
+import { holdNotices, printWarning, reply, showProgress, type Output } from "../core/output.ts";
 import { time, timeExamples } from "../core/time.ts";
 import { runOffline } from "../local/subprocess.ts";
 
@@ -82,6 +82,7 @@ export const commands = [
           ...known,
           publicKey: key,
           formerKeys,
+          holdNotice: holdNotices.get(self),
         });
       },
     ),

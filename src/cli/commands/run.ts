@@ -118,7 +118,9 @@ export const commands = [
         tokenFile: self.optsWithGlobals<{ tokenFile?: string }>().tokenFile,
         connection: (token) => {
           const own = { ...process.env, ...(token !== undefined && { HOLDFAST_TOKEN: token }) };
-          return { options: clientOptionsOf(self, own), profile: profileOfChildren(self, own) };
+          const options = clientOptionsOf(self, own);
+          const readToken = token === undefined ? tokenReader(self, options.token) : undefined;
+          return { options, readToken, profile: profileOfChildren(self, own) };
         },
       });
     }),

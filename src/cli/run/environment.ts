@@ -103,7 +103,8 @@ export async function buildEnvironment(
     ].map((variable) => [variable.name, variable]),
   );
   const named = [...variablesIn(sources.files), ...sources.explicit.map(explicit)];
-  const imported = withoutCovered(await importedVariables(sources, lister, resolver), sources);
+  const layers = await importedVariables(sources, lister, resolver);
+  const imported = withoutCovered(layers, sources);
   const chosen = new Map<string, Variable>();
   for (const variable of named) choose(chosen, variable);
   for (const variable of imported) {
@@ -112,7 +113,7 @@ export async function buildEnvironment(
     // The same key may already be there with a filter.
     if (chosen.get(name)?.origin !== origin) choose(chosen, variable);
   }
-  applyOverrides(chosen, overrides, resolver);
+  applyOverrides(chosen, overrides, layers, resolver);
   for (const entry of Object.entries(withoutOwnCredentials(sources.inherited, sources.tokens))) {
     if (!chosen.has(entry[0])) choose(chosen, embedded(entry, "the environment"));
   }
@@ -127,12 +128,15 @@ export async function buildEnvironment(
 function applyOverrides(
   chosen: Map<string, Variable>,
   overrides: ReadonlyMap<string, Variable>,
+  layers: readonly Variable[],
   resolver: Resolver,
 ): void {
-  for (const [name, variable] of overrides) {
-    resolver.override(chosen.get(name)?.template ?? [], variable.template);
-    chosen.set(name, variable);
+  // Values may also refer to the secret of a shared folder that a later one covers.
+  for (const { name, template } of [...layers, ...chosen.values()]) {
+    const override = overrides.get(name);
+    if (override !== undefined) resolver.override(template, override.template);
   }
+  for (const [name, variable] of overrides) chosen.set(name, variable);
 }
 
 /** A project can put an application's folder over a shared one, and single variables over both. */
@@ -252,13 +256,14 @@ function referenceIn(text: string, place: string): Reference {
 }
 
 async function importedVariables(
-  { from, prefixes, upcase, warn }: Sources,
+  { from, prefixes, upcase, warn, project }: Sources,
   lister: Lister,
   resolver: Resolver,
 ): Promise<readonly Variable[]> {
   const secrets = from.map((text) => ({ reference: referenceIn(text, "--from"), prefix: "" }));
   for (const prefix of prefixes) {
-    const names = await namesWithPrefix({ ...lister, warn }, prefix, resolver);
+    const risk = riskOfPartial(prefix, project);
+    const names = await namesWithPrefix({ ...lister, warn, risk }, prefix, resolver);
 
     secrets.push(...names.map((secretId) => ({ reference: { secretId }, prefix })));
   }
@@ -292,6 +297,11 @@ async function importedVariables(
   return variables;
 }
 
+function riskOfPartial(prefix: string, project: Sources["project"]): string {
+  if (project?.prefixes.slice(1).includes(prefix) !== true) return "";
+  return " The program may get an earlier folder's value in place of one that you cannot see.";
+}
+
 /** `api-key` becomes `API-KEY`, but `TF_VAR_region` was written as a variable and stays. */
 function wordFor(name: string, prefix: string): string {
   const rest = prefix === "" ? "" : name.slice(prefix.length).replace(/^[/._-]/, "");
@@ -301,7 +311,7 @@ function wordFor(name: string, prefix: string): string {
 
 /** Another region lists only its replicas, so a name is dropped only if a read finds it gone. */
 async function namesWithPrefix(
-  { client, listed, warn }: Lister & Pick<Sources, "warn">,
+  { client, listed, warn, risk }: Lister & Pick<Sources, "warn"> & { readonly risk: string },
   prefix: string,
   resolver: Resolver,
 ): Promise<string[]> {
@@ -325,7 +335,7 @@ async function namesWithPrefix(
   if (names.length === 0) {
     throw new ResolveError(partial ?? `No secret with a value has the prefix "${prefix}"`);
   }
-  if (partial !== undefined) warn(partial);
+  if (partial !== undefined) warn(partial + risk);
   return names.sort();
 }
 

@@ -182,7 +182,11 @@ class Supervisor {
   }
 }
 
-function changedNames({ environment: before }: Launch, { environment: after }: Launch): string[] {
+function changedNames(one: Launch, other: Launch): string[] {
+  const [before, after] = [one.environment, other.environment];
   const names = new Set([...Object.keys(before), ...Object.keys(after)]);
-  return [...names].filter((name) => before[name] !== after[name]);
+  const changed = [...names].filter((name) => before[name] !== after[name]);
+  // A program's output is masked with the patterns that it was started with.
+  const isMoreMasked = other.patterns.length > one.patterns.length;
+  return changed.length === 0 && isMoreMasked ? ["what is marked as a setting"] : changed;
 }

@@ -8,8 +8,8 @@ const limits = { encodedMiB: 16, expandedMiB: 64 };
 /** A gzip header without flags, or with a file's name. Lines may be wrapped, also as `\n`. */
 const encodedGzip = /H4sI[AC][\w+/\s\\-]*/g;
 /** The starts of gzip, zip, xz, Zstandard and bzip2. */
-const payloads = ["1f8b08", "504b0304", "fd377a585a", "28b52ffd", "314159265359"].map((hex) =>
-  Buffer.from(hex, "hex").toString("latin1"),
+const payloads = ["1f8b08", "504b0304", "fd377a585a", "28b52ffd", "425a6839314159265359"].map(
+  (hex) => Buffer.from(hex, "hex").toString("latin1"),
 );
 
 export class Embedded {

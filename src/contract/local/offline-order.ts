@@ -172,6 +172,8 @@ export interface VerifyAuditOrder {
   readonly heads?: readonly AuditHeadDetail[] | undefined;
   /** Why the region was not queried, as a clause that ends a message. */
   readonly notAsked?: string | undefined;
+  /** Present if the heads come from a region on hold, and so may be out of date. */
+  readonly holdNotice?: string | undefined;
   /** The region's audit verification key, in hexadecimal. Without it, signatures prove nothing. */
   readonly publicKey?: string | undefined;
   /** The keys from before each restore with new keys, with the heads of their logs. */

@@ -211,12 +211,9 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
   const trails = await findTrailsAndArchives(order);
   requireOneKey(trails, order);
   using progress = showProgress("Verifying logs", trails.length);
-  const chains = await Promise.all(trails.map(chainOf));
-  for (const [at, trail] of trails.entries()) {
+  for (const trail of trails) {
     progress.update(verified.length);
-    // A restored node may have the ID of a former one, whose log is then among the others.
-    const isOwn = (chainId: string): boolean => chainId === chains[at] || !chains.includes(chainId);
-    const own = heads?.filter(({ nodeId, chainId }) => nodeId === trail.nodeId && isOwn(chainId));
+    const own = await headsOf(trail, heads);
     const result = await verifyTrail({ ...trail, isSigned, ...(own && { heads: own }) });
     verified.push([trail, await orUnderFormerKey(trail, result, order)]);
   }
@@ -250,31 +247,53 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
   };
 }
 
-async function chainOf({ chainId, files: [first] }: FoundTrail): Promise<string | undefined> {
-  return chainId ?? (first && firstLink(Buffer.from(await first.read()))?.chainId);
+/** A node that was restored under its former ID has several chains, of which a log is one. */
+async function headsOf(
+  { nodeId, chainId, files: [first] }: FoundTrail,
+  heads: VerifyAuditOrder["heads"],
+): Promise<VerifyAuditOrder["heads"]> {
+  const chain = chainId ?? (first && firstLink(Buffer.from(await first.read()))?.chainId);
+  const ofNode = heads?.filter((each) => each.nodeId === nodeId);
+  const ofChain = ofNode?.filter((each) => each.chainId === chain);
+  return ofChain?.length ? ofChain : ofNode;
 }
 
 /** The logs of nodes that the paths do not name are no gap, except in a whole region's archive. */
 function gapsOf(
   verified: readonly (readonly [FoundTrail, VerifiedTrail])[],
-  { heads, publicKey, paths }: VerifyAuditOrder,
+  { heads, publicKey, paths, holdNotice }: VerifyAuditOrder,
 ): readonly string[] {
-  const gaps: string[] = [];
   const hasEnd = verified.some(([{ extent }]) => extent === "whole" || extent === "part");
-  if (heads === undefined && (hasEnd || publicKey === undefined)) {
-    gaps.push(
-      "Without the region's heads, a log that was cut short or rewritten cannot be told from a whole one. Connect to the region, or use --heads.",
-    );
-  }
-  if (verified.every(([, { records }]) => records === 0)) gaps.push("No record was read.");
+  const isUnsigned = verified.some(([, { signedSeq }]) => signedSeq === 0);
   const isWholeArchive = verified.every(
     ([{ chainId, nodeId }]) =>
       chainId !== undefined &&
       !paths.some((path) => resolve(path).split("/").slice(-2).includes(nodeId)),
   );
-  const absent = isWholeArchive ? elsewhere(verified, heads) : [];
-  if (absent.length > 0) gaps.push(`The archive has no records of ${absent.join(", ")}.`);
-  return gaps;
+  const absent = absentHeads(verified, heads).filter(
+    ({ nodeId }) =>
+      isWholeArchive ||
+      verified.some(([each]) => each.nodeId === nodeId && each.extent === "whole"),
+  );
+  return [
+    heads === undefined &&
+      (hasEnd || publicKey === undefined || isUnsigned) &&
+      "Without the region's heads, a log that was cut short or rewritten cannot be told from a whole one. Ask the region with holdfast:ListAuditHeads, or use --heads.",
+    verified.every(([, { records }]) => records === 0) && "No record was read.",
+    ...absent.map(
+      ({ chainId, seq }) =>
+        `The region committed ${seq} records of the chain ${chainId}, which is not here. It was deleted, or lost with a disk: add its directory or the archive.`,
+    ),
+    holdNotice,
+  ].filter((gap) => typeof gap === "string");
+}
+
+function absentHeads(
+  verified: readonly (readonly [FoundTrail, VerifiedTrail])[],
+  heads: VerifyAuditOrder["heads"] = [],
+): NonNullable<VerifyAuditOrder["heads"]> {
+  const present = new Set(verified.map(([{ chainId }, { last }]) => chainId ?? last?.chainId));
+  return heads.filter(({ chainId }) => !present.has(chainId));
 }
 
 /** A replaced key counts only for a chain that the region had committed under it. */
