@@ -49,6 +49,21 @@ describe("a scan of compressed data inside a file", () => {
     }
   });
 
+  it("opens it inside more base64 and other escapes, and one after another", async () => {
+    const once = gzipSync("a value >>>???").toString("base64");
+    const twice = ["", "x", "xy"].map((lead) => btoa(`${lead}${once}`));
+    const escaped = [
+      encodeURIComponent(once),
+      once.replaceAll("+", "\\u002B"),
+      `${gzipSync("first").toString("base64url")}\n${once}`,
+    ];
+    const texts = [...twice, ...escaped].map((text) => Buffer.from(text));
+
+    for (const text of [...texts, Buffer.from(once, "utf16le")]) {
+      assert.equal((await contentOf([text])).at(-1), "(gzip in base64) a value >>>???");
+    }
+  });
+
   it("opens the oldest format of tar", async () => {
     assert.equal((await contentOf([await tarOf({ a: gzipSync("inner") }, "v7")]))[0], "a inner");
   });

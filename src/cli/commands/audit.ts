@@ -164,8 +164,14 @@ async function readHeads(file: string): Promise<KnownHeads> {
     const known = ({ Heads, PublicKey, FormerKeys }: HeadsJson): KnownHeads => ({
       formerKeys: FormerKeys?.map(known),
       publicKey: PublicKey,
-      heads: Heads.map(({ NodeId, ChainId, Seq, Hash }) =>
-        headDetail({ nodeId: NodeId, chainId: ChainId, seq: Seq, hash: Hash }),
+      heads: Heads.map(({ NodeId, ChainId, Seq, Hash, NotedAt = "" }) =>
+        headDetail({
+          nodeId: NodeId,
+          chainId: ChainId,
+          seq: Seq,
+          hash: Hash,
+          notedAt: Date.parse(NotedAt) || undefined,
+        }),
       ),
     });
     return known(JSON.parse(text) as HeadsJson);
@@ -186,11 +192,12 @@ interface HeadJson {
   readonly ChainId?: string;
   readonly Seq?: number;
   readonly Hash?: string;
+  readonly NotedAt?: string;
 }
 
 function headDetail(head: {
   readonly [Member in keyof AuditHeadDetail]?: AuditHeadDetail[Member] | undefined;
 }): AuditHeadDetail {
-  const { nodeId = "", chainId = "", seq = 0, hash = "" } = head;
-  return { nodeId, chainId, seq, hash };
+  const { nodeId = "", chainId = "", seq = 0, hash = "", notedAt } = head;
+  return { nodeId, chainId, seq, hash, notedAt };
 }

@@ -207,7 +207,15 @@ async function revoke(
   return {
     json: { Secrets: results, Complete },
     columns: ["Secrets", "Secret", "Revoked", "Pending", "Problem"],
-    verdict: { findings: open.length, gaps },
+    verdict: {
+      findings: open.filter(({ Pending }) => Pending > 0).length,
+      gaps: [
+        ...gaps,
+        ...open.flatMap(({ Secret, Pending, Problem }) =>
+          Pending > 0 ? [] : `${Secret}: ${Problem}`,
+        ),
+      ],
+    },
     isFailure: open.length > 0,
   };
 }

@@ -16,7 +16,9 @@ function inJson(text: string): readonly string[] {
     json.replace(characters, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, "0")}`);
   const ascii = escaped(/[^ -~]/g);
   // JavaScript, Python, PHP, Go and Gson.
-  return [json, ascii, ascii.replaceAll("/", "\\/"), escaped(/[<>&]/g), escaped(/[<>&=']/g)];
+  const once = [json, ascii, ascii.replaceAll("/", "\\/"), escaped(/[<>&]/g), escaped(/[<>&=']/g)];
+  // A structured log has JSON inside a JSON string.
+  return [...once, ...once.map((each) => JSON.stringify(each).slice(1, -1))];
 }
 
 function inUrls(text: string): readonly string[] {
@@ -57,9 +59,11 @@ function inBase64(text: string): readonly string[] {
     return encoded(" ".repeat(lead) + text).slice(lead === 0 ? 0 : lead + 1, end);
   });
   const [first = ""] = inside;
-  return [
-    encoded(text),
-    ...inside,
-    ...[/.{1,76}/g, /.{1,64}/g].flatMap((line) => first.match(line) ?? []),
-  ];
+  const lines = [/.{1,76}/g, /.{1,64}/g].flatMap((line) => first.match(line) ?? []);
+  // After other text a line may end anywhere. Then only the piece that it cuts shows.
+  const pieces =
+    text.length > 4_096
+      ? []
+      : inside.flatMap((each) => [...(each.match(/.{12}/g) ?? []), each.slice(-12)]);
+  return [encoded(text), ...inside, ...lines, ...pieces];
 }

@@ -5,8 +5,14 @@ import { TextError } from "../../base/text-file.ts";
 
 /** For one file. Listed in docs/limits.md. */
 const limits = { encodedMiB: 16, expandedMiB: 64 };
-/** A gzip header without flags, or with a file's name. Lines may be wrapped, also as `\n`. */
-const encodedGzip = /H4sI[AC][\w+/\s\\-]*/g;
+/**
+ * A gzip header in base64, and its `H4sI` in base64 again, as in a Helm release, at each of three
+ * offsets. Lines may be wrapped, and characters escaped.
+ */
+const encodedGzip = /(H4sI[AC]|SDRzSU[E-HM-P]|g0c0l[BD]|INHNJQ[U-Zw-z])[\w+/\s\\%-]*/g;
+/** By the first character of such a match: what completes its group of four. */
+const leads: Readonly<Record<string, string>> = { g: "AE", I: "AAB" };
+const escape = /(?:%|\\+u00)([\da-f]{2})/gi;
 /** The starts of gzip, zip, xz, Zstandard and bzip2. */
 const payloads = ["1f8b08", "504b0304", "fd377a585a", "28b52ffd", "425a6839314159265359"].map(
   (hex) => Buffer.from(hex, "hex").toString("latin1"),
@@ -46,26 +52,39 @@ export class Embedded {
   }
 
   /** Returns the end of the text that the next chunk may continue. */
-  #search(text: string): string {
-    this.#hasPayload ||= this.#isScript && payloads.some((start) => text.includes(start));
+  #search(raw: string): string {
+    this.#hasPayload ||= this.#isScript && payloads.some((start) => raw.includes(start));
+    const isUtf16 = raw.includes("H\x004\0s\0I");
+    const text = isUtf16 ? raw.replaceAll("\0", "") : raw;
     for (const { 0: run, index } of text.matchAll(encodedGzip)) {
-      if (index + run.length === text.length && run.length <= limits.encodedMiB * 2 ** 20) {
-        return run;
-      }
+      const isOpen = index + run.length === text.length;
+      if (isOpen && run.length <= limits.encodedMiB * 2 ** 20) return run;
       this.#encodedBytes += run.length;
-      this.#runs.push(Buffer.from(run.replace(/\s|\\+[nr]?/g, ""), "base64"));
+      for (const each of run.split(/\s(?=H4sI[AC])/)) this.#add(each);
     }
-    return text.slice(-5);
+    return text.slice(-8);
+  }
+
+  #add(run: string): void {
+    const text = run
+      .replace(escape, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
+      .replace(/\s|\\+[nr]?/g, "");
+    const bytes = Buffer.from((leads[run.charAt(0)] ?? "") + text, "base64");
+    if (run.startsWith("H")) this.#runs.push(bytes);
+    else this.#search(`${bytes.toString("latin1")}.`);
   }
 }
 
-/** Raw inflation ignores the text that follows the data. Empty for a chance match. */
+/** Raw inflation ignores the text that follows the data. */
 function expanded(bytes: Buffer): Buffer {
   const start = bytes[3] === 0 ? 10 : bytes.indexOf(0, 10) + 1;
   try {
     return inflateRawSync(bytes.subarray(start), { maxOutputLength: limits.expandedMiB * 2 ** 20 });
   } catch (error) {
-    if (!(error instanceof RangeError)) return Buffer.alloc(0);
-    throw new TextError(`gzip inside base64 expands to more than ${limits.expandedMiB} MiB`);
+    // A chance match has other extra flags, and an example in a manual is short.
+    if (bytes.length < 64 || ![0, 2, 4].includes(bytes[8] ?? 0)) return Buffer.alloc(0);
+    const problem =
+      error instanceof RangeError ? `expands to more than ${limits.expandedMiB} MiB` : "is damaged";
+    throw new TextError(`gzip inside base64 ${problem}`);
   }
 }

@@ -36,10 +36,21 @@ export function committedObjects(revision: string | undefined): (GitObject | Gap
   }
   const options = ["--stdin", "-r", "-m", "--root", "--always", ...rawDiff, "--", ":/"];
   const objects = objectsIn(git(["diff-tree", ...options], commits));
-  if (revision === undefined && git(["rev-parse", "--is-shallow-repository"]).includes("true")) {
-    objects.push({ kind: "failed", name: "older commits", reason: "shallow clone" });
+  if (isCutShort(revision)) {
+    objects.push({
+      kind: "failed",
+      name: "older commits",
+      reason: "shallow clone; run git fetch --unshallow",
+    });
   }
   return revision === undefined ? [...objects, ...annotatedTags()] : objects;
+}
+
+/** In a shallow clone, a commit whose parents were not fetched looks like the first one. */
+function isCutShort(revision: string | undefined): boolean {
+  if (!git(["rev-parse", "--is-shallow-repository"]).includes("true")) return false;
+  if (revision?.includes("..") !== true) return revision === undefined;
+  return git(["rev-list", "--max-parents=0", "--end-of-options", revision, "--"]).length > 0;
 }
 
 /** Only the newest has a reference. */

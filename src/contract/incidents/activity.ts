@@ -46,6 +46,8 @@ export interface ArchivedLog {
   readonly nodeId: string;
   /** The time of the first record that was read. */
   readonly from: number;
+  /** The last record that was read. */
+  readonly last: { readonly chainId: string; readonly seq: number };
   readonly activities: readonly Activity[];
   readonly gaps: readonly string[];
 }

@@ -2,6 +2,8 @@
 import type { MissingRecords, SummarizeAuditResponse } from "../../generated/public-contract.ts";
 import type { ArchivedLog } from "./activity.ts";
 
+type Gap = Required<Omit<MissingRecords, "last">> & Pick<MissingRecords, "last">;
+
 const causes: Readonly<Record<string, string>> = {
   retention: "has deleted its audit records",
   restore: "was restored, and lacks its former nodes' audit records",
@@ -19,7 +21,8 @@ export class Coverage {
   readonly #startedAt = Date.now();
   /** By region. One that was rebuilt has nothing older to report as missing. */
   readonly #oldest = new Map<string, number>();
-  #gaps: readonly Required<MissingRecords>[] = [];
+  #gaps: readonly Gap[] = [];
+  #hasArchive = false;
 
   addPage(region: string, { missingRecords, oldestDate }: SummarizeAuditResponse): void {
     const defaults = { region, nodeId: "", reason: "", untilDate: 0 };
@@ -28,11 +31,14 @@ export class Coverage {
   }
 
   /** An archived log stands in for what its node lacks. No node's own damage is read again. */
-  addArchived({ region, nodeId, from }: ArchivedLog): void {
+  addArchived({ region, nodeId, from, last }: ArchivedLog): void {
+    this.#hasArchive = true;
     this.#reach(region, from);
     this.#gaps = this.#gaps.filter((gap) => {
       const isOwn = gap.region === region && [nodeId, ""].includes(gap.nodeId);
-      return !isOwn || gap.reason === "damage" || from >= gap.untilDate;
+      const { chainId, seq = 0 } = gap.last ?? last;
+      const isReached = chainId === last.chainId && seq <= last.seq;
+      return !isOwn || !isReached || gap.reason === "damage" || from >= gap.untilDate;
     });
   }
 
@@ -43,9 +49,12 @@ export class Coverage {
   }
 
   get gaps(): readonly string[] {
+    const remedy = this.#hasArchive
+      ? "The archive lacks them too: add another copy"
+      : "Run the command with --archive";
     const lines = this.#gaps.map(({ region, nodeId, reason, untilDate }) => {
       const subject = nodeId === "" ? region : `Node ${nodeId} of ${region}`;
-      return `${subject} ${causes[reason] ?? "lacks audit records"} up to ${isoTime(untilDate)}. Run the command with --archive, or choose a later period.`;
+      return `${subject} ${causes[reason] ?? "lacks audit records"} up to ${isoTime(untilDate)}. ${remedy}, or choose a later period.`;
     });
     return [...new Set(lines)];
   }

@@ -186,6 +186,7 @@ export interface AuditHeadDetail {
   readonly chainId: string;
   readonly seq: number;
   readonly hash: string;
+  readonly notedAt?: number | undefined;
 }
 
 export interface SearchAuditOrder extends AuditFilter {

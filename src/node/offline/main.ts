@@ -7,7 +7,8 @@ import { offlineExitCodes, type OfflineOrder } from "../../contract/local/offlin
 import { printErr, printOut, printValue } from "../../base/terminal.ts";
 import { exitCodeFor } from "../exit.ts";
 import { inspectData, forceCluster } from "./force-new-cluster.ts";
-import { followAudit, searchAudit, verifyAudit } from "./audit-tools.ts";
+import { followAudit, searchAudit } from "./audit-tools.ts";
+import { verifyAudit } from "./verify-audit.ts";
 import { fetchCredentials } from "./fetch-credentials.ts";
 import { lintPolicies } from "./lint-policies.ts";
 import { makeAdministrator } from "./make-administrator.ts";

@@ -19,14 +19,22 @@ export async function summarizeArchive(order: SummarizeArchiveOrder): Promise<un
   for (const trail of trails) {
     const counter = new ActivityCounter(filter);
     let start: Pick<ArchivedLog, "region" | "from"> | undefined;
+    let last = { chainId: "", seq: 0 };
     for await (const content of counter.superseded.readAhead(trail.files, (file) => file.read())) {
       const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
       start ??= startOf(bytes);
-      if (count(counter, bytes, order) === "overtaken") break;
+      last = count(counter, bytes, order) ?? last;
+      if (last.seq + 1 >= (order.counted[last.chainId] ?? Infinity)) break;
       progress.advance();
     }
     if (start) {
-      logs.push({ ...start, nodeId: trail.nodeId, activities: counter.rows, gaps: gapsOf(trail) });
+      logs.push({
+        ...start,
+        last,
+        nodeId: trail.nodeId,
+        activities: counter.rows,
+        gaps: gapsOf(trail),
+      });
     }
   }
   await printValue(JSON.stringify(logs));
@@ -43,20 +51,21 @@ function startOf(bytes: Buffer): Pick<ArchivedLog, "region" | "from"> | undefine
   return region === undefined ? undefined : { region, from: Date.parse(time) };
 }
 
-/** Stops at the first record that a node has counted already. */
+/** Stops before the first record that a node has counted already. Returns the last one read. */
 function count(
   counter: ActivityCounter,
   bytes: Buffer,
   { counted }: SummarizeArchiveOrder,
-): "overtaken" | undefined {
-  const { chainId = "", seq: first = 0 } = firstLink(bytes) ?? {};
+): ArchivedLog["last"] | undefined {
+  const { chainId, seq: first = 0 } = firstLink(bytes) ?? {};
+  if (chainId === undefined) return undefined;
   let seq = first;
   for (const { text } of recordLines(bytes)) {
-    if (seq >= (counted[chainId] ?? Infinity)) return "overtaken";
+    if (seq >= (counted[chainId] ?? Infinity)) break;
     counter.add(text);
     seq += 1;
   }
-  if (counter.rows.length <= maxActivities) return undefined;
+  if (counter.rows.length <= maxActivities) return { chainId, seq: seq - 1 };
   throw new OfflineRefusal(
     `There are over ${maxActivities} distinct calls. Choose a shorter period`,
   );

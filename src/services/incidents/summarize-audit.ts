@@ -6,6 +6,7 @@ import type { AuditHead } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { allOf } from "../all-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
+import { keyReplacement } from "../exposure/exposures.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { memberIds, memberWaitMs, missingNode, queryMember } from "../reports/member-queries.ts";
 import { activityFilterOf, allRegions, parseWho } from "./who.ts";
@@ -35,7 +36,10 @@ export const summarizeAudit: Handler<"SummarizeAudit"> = async (call, request) =
   );
   const next = found.flatMap(({ nodeId, rest }) => (rest === undefined ? [] : [[nodeId, rest]]));
   const heads = (await allOf(call.deps.group.view, recordTables.auditHead)).map(([head]) => head);
-  const removed = heads.filter(({ nodeId }) => next.length === 0 && !members.includes(nodeId));
+  const removed = [
+    ...heads.filter(({ nodeId }) => !members.includes(nodeId)),
+    ...(keyReplacement(call.deps.group.view)?.formerAuditKeys.flatMap((key) => key.heads) ?? []),
+  ];
   const times = found.flatMap(({ oldest }) => oldest?.at ?? []);
   return {
     activities: found
@@ -51,7 +55,7 @@ export const summarizeAudit: Handler<"SummarizeAudit"> = async (call, request) =
         .slice(-1)
         .map(({ until }) => ({ reason: "restore", untilDate: until })),
       ...(await unlinkedRegions(call)),
-      ...removed.map(gone),
+      ...(next.length === 0 ? removed.map(gone) : []),
       ...found.flatMap((each) => missingIn(each, heads)),
     ].filter(({ untilDate = 0 }) => untilDate > since),
     scanned: found.reduce((sum, { scanned }) => sum + scanned, 0),
@@ -73,7 +77,8 @@ function missingIn(
     brokenAt === undefined ? [] : [{ nodeId, reason: "damage", untilDate: epochMs(brokenAt) }];
   if (rest !== undefined || oldest === undefined) return holes;
   const former = heads.filter((head) => head.nodeId === nodeId && head.chainId !== oldest.chainId);
-  const deleted = { nodeId, reason: "retention", untilDate: epochMs(oldest.at) };
+  const last = { chainId: oldest.chainId, seq: oldest.seq - 1 };
+  const deleted = { nodeId, reason: "retention", untilDate: epochMs(oldest.at), last };
   return [...holes, ...former.map(gone), ...(oldest.seq > 1 ? [deleted] : [])];
 }
 
@@ -85,6 +90,6 @@ async function unlinkedRegions(call: OperationCall): Promise<Missing> {
     .map(([{ heardAt }, region]) => ({ region, reason: "unlinked", untilDate: epochMs(heardAt) }));
 }
 
-function gone({ nodeId, notedAt }: AuditHead): Missing[number] {
-  return { nodeId, reason: "gone", untilDate: epochMs(notedAt) };
+function gone({ nodeId, notedAt, chainId, seq }: AuditHead): Missing[number] {
+  return { nodeId, reason: "gone", untilDate: epochMs(notedAt), last: { chainId, seq } };
 }

@@ -44,11 +44,16 @@ export function healthRoutes(
     async (_request, response) => {
       sendHealth(response, (await isReady()) ? 200 : 503, health());
     };
-  return new Map([
-    ["GET /healthz", route(() => Promise.resolve(true))],
-    ["GET /readyz", route(async () => (await readiness()) !== "unready")],
-    ["GET /readyz/voter", route(async () => (await readiness()) === "voter")],
-  ]);
+  const routes = Object.entries({
+    "/healthz": route(() => Promise.resolve(true)),
+    "/readyz": route(async () => (await readiness()) !== "unready"),
+    "/readyz/voter": route(async () => (await readiness()) === "voter"),
+  });
+  return new Map(
+    routes.flatMap(([path, handler]) =>
+      ["GET", "HEAD"].map((method) => [`${method} ${path}`, handler] as const),
+    ),
+  );
 }
 
 function sendHealth(response: ServerResponse, http: number, health: NodeHealth): void {

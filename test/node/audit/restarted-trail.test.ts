@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { readLink, type ChainHead } from "../../../src/audit/chain.ts";
 import { linkAfter } from "../../audit/link-after.ts";
 import { HoldfastClient } from "../../../src/client/client.ts";
-import { verifyAudit } from "../../../src/node/offline/audit-tools.ts";
+import { verifyAudit } from "../../../src/node/offline/verify-audit.ts";
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { startWholeNode, untilServing, type WholeNode } from "../../conformance/one-node-region.ts";
 

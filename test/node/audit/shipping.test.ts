@@ -11,7 +11,8 @@ import type { VerifyAuditOrder } from "../../../src/contract/local/offline-order
 import { archive } from "../../../src/node/audit-shipping/archive.ts";
 import { collector } from "../../../src/node/audit-shipping/collector.ts";
 import { Shipper, type Destination } from "../../../src/node/audit-shipping/shipper.ts";
-import { searchAudit, verifyAudit } from "../../../src/node/offline/audit-tools.ts";
+import { searchAudit } from "../../../src/node/offline/audit-tools.ts";
+import { verifyAudit } from "../../../src/node/offline/verify-audit.ts";
 import { reportText } from "../../../src/node/offline/report.ts";
 import { anEvent, home, openTrail, signer } from "../../audit/example-trail.ts";
 import { SetClock } from "../../support/set-clock.ts";
