@@ -159,6 +159,7 @@ describe("server restore --new-keys", () => {
     assert.deepEqual([old.values.map(open).length, fresh.values.length], [2, 2]);
     for (const row of fresh.values) assert.throws(() => open(row), OpenError);
 
+    await restored.output("holdfast cluster resume --yes");
     const audit = await restored.run(`holdfast audit verify ${first.dataDir}/audit holdfast/audit`);
     assert.equal(audit.code, 0, audit.stderr);
     assert.equal(audit.stderr.match(/signed by the replaced key/g)?.length, 1);
@@ -166,7 +167,6 @@ describe("server restore --new-keys", () => {
     assert.match(exposed.stdout, /access-key .*user\/admin .*token .*secret\W+kept/s);
     assert.equal(exposed.code, 1);
 
-    await restored.output("holdfast cluster resume --yes");
     await link(restored, other);
     await restored.output("printf third | holdfast secret put kept --value-stdin");
     await hasValue(other, "third");
@@ -195,7 +195,7 @@ describe("server restore --new-keys", () => {
     const oldKey = `--unseal-file ${first.dataDir}/unseal.key`;
     await restored.start(`holdfast server restore ${location} ${oldKey} --new-keys`).ready();
     restored.loadAdminEnv();
-    const exposed = () => restored.output("holdfast cluster exposed -o text");
+    const exposed = async () => (await restored.run("holdfast cluster exposed -o text")).stdout;
     assert.match(await exposed(), /^lease\told.*^lease\tnew/ms);
     assert.equal((await postgres.users()).length, 2);
 
