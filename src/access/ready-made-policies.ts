@@ -38,6 +38,7 @@ const readyMade: Readonly<Record<string, ReadyMade>> = {
       ...metadata,
       ...of("holdfast", "ListMembers PromoteMember ReplaceMember RemoveMember TransferLeadership"),
       ...of("holdfast", "ListJoinTokens RevokeJoinToken CreateBackup ResumeCluster GetUsage"),
+      ...of("holdfast", "DismissFollowUp"),
       ...of("holdfast", "RotateCa DescribeCa ListLeases"),
       ...of("holdfast", "ListRegions ListProtection CheckReadiness CompareRegion ListOrphans"),
       ...of("holdfast", "SwitchOver FailOver FailBack ListWebhooks DescribeWebhook TestWebhook"),

@@ -325,6 +325,7 @@ export const publicRows: {
   ListAuditHeads: { kind: "read", on: "*", audit: [] },
   ListExposures: { kind: "read", on: "*", audit: [], isPage: true, since: 14 },
   ResumeCluster: { kind: "write", on: "*", audit: ["dryRun"] },
+  DismissFollowUp: { kind: "write", on: "*", audit: ["id"] },
 
   // Reports
   SearchAudit: {
@@ -358,7 +359,7 @@ export const publicRows: {
   ListRegions: { kind: "lead", on: "*", audit: [] },
   InviteRegion: { kind: "write", on: "*", audit: ["lifetimeSeconds"] },
   JoinRegion: { kind: "write", on: "*", audit: [] },
-  ForgetRegion: { kind: "write", on: "*", audit: ["region", "dryRun"] },
+  ForgetRegion: { kind: "write", on: "*", audit: ["region", "dryRun", "stolen"] },
   CompareRegion: {
     kind: "write",
     on: "*",

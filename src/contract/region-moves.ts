@@ -1,5 +1,5 @@
 // How a caller drives SwitchOver, FailOver and FailBack, for the command line and the console.
-import type { FailBackRequest, TornBatch } from "../generated/public-contract.ts";
+import type { ConsultedRegion, FailBackRequest, TornBatch } from "../generated/public-contract.ts";
 
 /** Sends a name as the prefix too, or a release that ignores `name` would move everything. */
 export function moveScope({ prefix, name, dryRun }: FailBackRequest): FailBackRequest {
@@ -48,4 +48,20 @@ export function describeTornBatch({
     `The atomic batch ${token} of ${new Date(appliedAt ?? 0).toISOString()} arrived in part. ` +
     `Secrets that lack its change: ${missing}${names}. Apply it again.`
   );
+}
+
+export function describeConsulted(
+  { region = "", problem, newer = 0, hasNewerIdentities, others = 0 }: ConsultedRegion,
+  { from, were }: { readonly from: string; readonly were: "are" | "were" | "would be" },
+): readonly string[] {
+  const isAhead = newer > 0 || hasNewerIdentities === true;
+  return [
+    newer > 0 && `Secrets that are newer in ${region}, and ${were} taken from there: ${newer}.`,
+    hasNewerIdentities && `The identities are newer in ${region}, and ${were} taken from there.`,
+    problem === undefined && !isAhead && `${region} has nothing newer.`,
+    problem !== undefined &&
+      `${region} could not be asked, so what is newer there becomes orphans. ${problem}`,
+    others > 0 &&
+      `Secrets of ${from} that only ${region} can take over: ${others}. Run "holdfast region failover --to ${region} --from ${from}" after this one.`,
+  ].filter((line) => typeof line === "string");
 }

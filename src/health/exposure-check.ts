@@ -2,11 +2,11 @@
 // the next one continues after the full pages that had nothing.
 import { notChecked, warningOf, type Problem } from "../contract/health/finding.ts";
 import type { IndexPlace, QueryView } from "../machine/state-view.ts";
+import { revealedUntil } from "../services/exposure/key-replacement.ts";
 import type { ServiceDeps } from "../services/deps.ts";
 import {
   credentialSources,
   exposedSecrets,
-  keyReplacement,
   maxExamined,
   type ExposureSource,
 } from "../services/exposure/exposures.ts";
@@ -25,10 +25,10 @@ const cursorsOf = new WeakMap<QueryView, Map<ExposureSource, string>>();
 
 export async function exposureProblem(deps: ServiceDeps): Promise<Problem | undefined> {
   const { view } = deps.group;
-  const replaced = keyReplacement(view);
-  if (replaced === undefined) return undefined;
+  const at = revealedUntil(deps);
+  if (at === undefined) return undefined;
   if (!view.isIndexComplete()) return notChecked("the index is being rebuilt");
-  const { count, hasMore } = await examine(deps, replaced.at);
+  const { count, hasMore } = await examine(deps, at);
   if (count === 0) {
     return hasMore
       ? notChecked('the scan is incomplete; run "holdfast cluster exposed"')

@@ -23,6 +23,7 @@ import type { ServiceDeps } from "../services/deps.ts";
 import { troubledRotations } from "../rotation/operations/rotation-counts.ts";
 import { addressProblems } from "./address-check.ts";
 import { exposureProblem } from "./exposure-check.ts";
+import { followUpProblems } from "./follow-up-check.ts";
 import { summaryOf } from "../webhooks/handlers.ts";
 import { allWebhooks } from "../webhooks/registry.ts";
 import { durationOf } from "../base/time-text.ts";
@@ -78,6 +79,10 @@ export const leaderChecks: Readonly<
   exposure: async ({ deps }) => [
     [await exposureProblem(deps)],
     "No former key reveals a current value or credential.",
+  ],
+  "follow-ups": async ({ deps }) => [
+    await followUpProblems(deps.group.view, deps.identity.region),
+    "No recovery has left anything to do.",
   ],
   replication: ({ links: { regions = [] } }) => [regions.map(linkProblem), noLinks],
   orphans: ({ links }) => [retainedOrphans(links), "No region retains an unreplicated write."],

@@ -52,6 +52,8 @@ export const since = {
   leaseAccess: 15,
   /** Keeping the schedule of a key through a rotation on demand. */
   keySchedule: 15,
+  /** What a disaster has left to do, where a secret began, and narrowed access as revocations. */
+  followUps: 15,
 } as const;
 
 type MembersView = Pick<StateView, "configuration" | "member">;

@@ -1,20 +1,17 @@
 // Compares a primary region's secrets with their replicas: first a digest for each of 256 buckets,
 // then the entries of the buckets that differ.
 import { createHash } from "node:crypto";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { arnSuffix } from "../base/arn.ts";
 import { hasSameBytes, utf8 } from "../base/bytes.ts";
 import type { EndSignal } from "../base/call-end.ts";
-import { refuseCall } from "../contract/errors/errors.ts";
 import type { QueryView } from "../machine/state-view.ts";
 import { homeRegionOf, markOf } from "../secrets/placement.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
+import { sharedSecrets, type SecretWalk } from "../services/walk-secrets.ts";
 import type { Fields } from "../storage/codecs/internal-codec.ts";
 import { offerBytes, offerOf } from "./offered-secret.ts";
 
 export const bucketCount = 256;
-/** Secrets read between two turns of the event loop. */
-export const stride = 100;
 /** The size limit for the entries of one response; the whole response is limited to 4 MiB. */
 const maxResponseBytes = 3 * 1_048_576;
 
@@ -92,44 +89,6 @@ async function listBuckets(
 
 function emptyBucket(): ListedBucket {
   return { secrets: [], bytes: 0 };
-}
-
-export interface SecretWalk {
-  /** The walk starts after the secret with this `order`. */
-  readonly after?: number | undefined;
-  /** Filters by name before the secret is read. */
-  readonly isNamed?: (name: string) => boolean;
-  /** Aborts the scan. */
-  readonly signal?: EndSignal | undefined;
-}
-
-/** Yields the secrets that satisfy `isShared`. Throws `timed_out` once the signal aborts. */
-export async function* sharedSecrets(
-  view: QueryView,
-  isShared: (secret: SecretRecord) => boolean,
-  { isNamed = everyName, signal, after: start }: SecretWalk = {},
-): AsyncGenerator<SecretRecord> {
-  let after = start;
-  for (;;) {
-    const names = await view.namesByOrder({ direction: "ascending", after, limit: stride });
-    for (const { name } of names) {
-      const secret = isNamed(name) ? view.secret(name, "once") : undefined;
-      if (secret !== undefined && isShared(secret)) yield secret;
-    }
-    if (names.length < stride) return;
-    after = names.at(-1)?.order;
-    // Yield to the event loop: there may be a million secrets.
-    await nextTurn();
-    requireWaiting(signal);
-  }
-}
-
-function everyName(): boolean {
-  return true;
-}
-
-function requireWaiting(signal: EndSignal | undefined): void {
-  if (signal?.aborted === true) throw refuseCall("timed_out", {});
 }
 
 function documentDigest({ name, arn, placement }: SecretRecord): Uint8Array {

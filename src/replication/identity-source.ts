@@ -23,7 +23,7 @@ export function isSameTerm(one: SourceTerm, other: SourceTerm): boolean {
 
 /** The record under a new source, with the replication cursor reset. */
 export function underSource(
-  { regions, replaced = [] }: Pick<IdentityHome, "regions"> & Partial<IdentityHome>,
+  { regions, replaced = [], included = [] }: Pick<IdentityHome, "regions"> & Partial<IdentityHome>,
   term: SourceTerm,
 ): IdentityHome {
   const { region, epoch } = term;
@@ -35,6 +35,7 @@ export function underSource(
     revision: 0,
     digest: new Uint8Array(),
     replaced,
+    included,
   };
 }
 
@@ -54,7 +55,9 @@ export function takenOver(
   { region, from }: { readonly region: string; readonly from: string },
 ): IdentityHome {
   const epoch = home.epoch + (home.givenTo === undefined ? 1 : 2);
-  return { ...underSource(home, { region, epoch }), before: from };
+  // As for a secret: they are where they began, unless a switchover had moved them.
+  const before = home.before !== region ? (home.before ?? from) : home.lent ? from : undefined;
+  return { ...underSource(home, { region, epoch }), before };
 }
 
 /** The record without `region`; undefined if that region is the source or is about to be. */

@@ -11,6 +11,7 @@ import { isDisabledEverywhere, mayDo, withStateCount } from "../keys/key-states.
 import type { PlannedRecords } from "../services/change-records.ts";
 import { putKey } from "../services/keys/change-key.ts";
 import { isSameRecord, mergePerson } from "../services/people/merge-persons.ts";
+import { distrustStolen } from "../services/regions/distrust.ts";
 import { MalformedBytesError } from "../storage/codecs/internal-codec.ts";
 import { recordTables, type RecordTable } from "../storage/codecs/record-table.ts";
 import { sharedTableNames, type SharedTableName } from "../storage/stored-state.ts";
@@ -19,10 +20,13 @@ import { sharedTableNames, type SharedTableName } from "../storage/stored-state.
  * The version of the identity protocol. An increase makes followers receive every record again.
  * Increase it when a table is added. Format 2 exists because a format 1 sender could skip a change.
  */
-export const identityFormat = 5;
+export const identityFormat = 6;
 
 /** The first format with the records of people. */
 export const peopleFormat = 5;
+
+/** The first format that says where the identities began, and whose changes they include. */
+export const lineageFormat = 6;
 
 export interface RecordTarget {
   readonly view: QueryView;
@@ -220,6 +224,17 @@ function markSent({ records }: RecordTarget, id: string): void {
   if (records.get(recordTables.personUnsent, id)) records.remove(recordTables.personUnsent, id);
 }
 
+/** The source has applied each to the shared records. A theft also concerns this region's links. */
+const revocations: LinkedTable = {
+  ...identical(recordTables.revocation),
+  since: 1,
+  take: ({ records }, id, packed) => {
+    const received = recordTables.revocation.decode(packed);
+    records.put(recordTables.revocation, id, received);
+    if (received.kind === "region-stolen") distrustStolen(records, received);
+  },
+};
+
 /** Once the bootstrap administrator is retired in any region, it stays retired in all. */
 const firstStarts: LinkedTable = { ...identical(firstStart), isRemovable: () => false };
 
@@ -255,7 +270,7 @@ const replicated: Readonly<Record<SharedTableName, LinkedTable>> = {
   keyAlias: keyAliases,
   rotationFunction: rotationFunctions,
   managingService: { ...identical(recordTables.managingService), since: 1, isRetained: true },
-  revocation: { ...identical(recordTables.revocation), since: 1 },
+  revocation: revocations,
   sessionKey: sessionKeys,
   grants: {
     ...identical(recordTables.grants),

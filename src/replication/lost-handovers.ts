@@ -10,7 +10,7 @@ import type { Fields } from "../storage/codecs/internal-codec.ts";
 import { textOr } from "../storage/codecs/message-fields.ts";
 import { markFrom } from "../storage/codecs/placement-row.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
-import { sharedSecrets } from "./document-digests.ts";
+import { sharedSecrets } from "../services/walk-secrets.ts";
 import { offerOf } from "./offered-secret.ts";
 import type { RegionWire } from "./region-wire.ts";
 

@@ -3,12 +3,13 @@
 import { regionOf } from "../base/arn.ts";
 import { type EpochMs, epochMs } from "../base/ids.ts";
 import { supports } from "../machine/feature-level.ts";
-import { sharedSecrets } from "./document-digests.ts";
+import { sharedSecrets } from "../services/walk-secrets.ts";
 import type { PlacementChange } from "../secrets/commands/place-secret.ts";
 import {
   homeRegionOf,
   isOwed,
   isReplica,
+  originOf,
   owedByNewHome,
   owedCopy,
   withNewHome,
@@ -18,6 +19,7 @@ import {
 import { rotationDueAt, type SecretRotation } from "../secrets/rotation.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import type { OperationCall } from "../services/operation-call.ts";
+import { loginFollowUp } from "../services/cluster/follow-ups.ts";
 import { placeSecrets } from "../services/secrets/place-secrets.ts";
 
 /** How many secrets one command changes. */
@@ -81,7 +83,10 @@ export async function handOverPrimaries(
       if (next !== undefined) return includes(next) && wait(secret);
       const to = destination(secret);
       if (to === undefined || isReplica(secret)) return false;
-      return isInSyncAt(secret, to) || wait(secret);
+      // The other region would not know that its password may be dead.
+      const isInDoubt =
+        secret.rotation && loginFollowUp(call.deps.group.view, secret.name)?.isUnderWay;
+      return (isInSyncAt(secret, to) && isInDoubt !== true) || wait(secret);
     },
     requireReady: async (secret) => {
       const to = destination(secret);
@@ -99,11 +104,26 @@ export async function handOverPrimaries(
         copy.region === to ? owedCopy(copy, "lead", at) : copy,
       );
       const next = withNewHome(placement, { home: to, grantedBy: regionOf(arn), copies });
-      return { kind: "placed", placement: { ...next, ...mark } };
+      const origin = kind === "failback" ? mark : originAfter(call, placement, next);
+      return { kind: "placed", placement: { ...next, ...origin } };
     },
   });
   const isConfirmed = waiting.length === 0 && (moved.secrets === 0 || options.mode === "dry_run");
   return { ...moved, waiting, isComplete: moved.isComplete && isConfirmed };
+}
+
+/** Keeps track of where a secret began, through any number of failovers and switchovers. */
+function originAfter(
+  { deps }: Pick<OperationCall, "deps">,
+  before: Placement,
+  { home, grantedBy }: Placement,
+): Pick<Placement, "began" | "returned"> {
+  const began = before.supersededBy ? before.home : originOf(before);
+  if (began === undefined || !supports(deps.group.view, "followUps")) return {};
+  if (began !== home) return { began };
+  // A switchover may be meant to last, so a failback undoes only the move that followed it.
+  const wasTaken = before.grantedBy === before.home || before.began !== undefined;
+  return grantedBy === home && wasTaken ? { returned: true } : {};
 }
 
 /** The region that was made its primary and has not confirmed that yet. */
@@ -113,20 +133,29 @@ function nextPrimaryOf({ placement }: SecretRecord): string | undefined {
   return placement?.copies.find(isOnItsWay)?.region;
 }
 
+export interface Takeover {
+  readonly from: string;
+  /** Called once for each replica in the scope. A secret for which it returns false stays. */
+  readonly visit: (replica: SecretRecord) => boolean;
+  /** Whether to remove the replica instead, as its primary had asked for. */
+  readonly isDeleted: (replica: SecretRecord) => boolean;
+}
+
 /** Takes over the secrets whose primary is `from`, without its unreplicated writes. */
 export function takeOverPrimaries(
   call: OperationCall,
-  from: string,
+  { from, visit, isDeleted }: Takeover,
   options: MoveOptions,
 ): Promise<Omit<PrimariesMoved, "waiting">> {
-  const { region } = call.deps.identity;
   const includes = (secret: SecretRecord): boolean =>
     isReplica(secret) && homeRegionOf(secret) === from;
   return moveEach(call, options, {
-    includes,
+    includes: (secret) => isReplica(secret) && visit(secret) && includes(secret),
     plan: (secret) => {
       if (secret.placement === undefined || !includes(secret)) return undefined;
-      const placement = takenOver(secret.placement, { from, region, at: call.deps.clock.now() });
+      if (isDeleted(secret)) return { kind: "removed" };
+      const next = takenOver(call, secret.placement, from);
+      const placement = { ...next, ...originAfter(call, secret.placement, next) };
       const rotation = pausedRotation(secret, call.deps.group.stateTime());
       if (rotation === undefined) return { kind: "placed", placement };
       const policy = call.deps.group.view.resourcePolicy(secret.name);
@@ -137,9 +166,11 @@ export function takeOverPrimaries(
 
 /** This region becomes the primary and notifies every holder, including the old primary. */
 export function takenOver(
+  call: Pick<OperationCall, "deps">,
   placement: Placement,
-  { from, region, at }: { readonly from: string; readonly region: string; readonly at: EpochMs },
+  from: string,
 ): Placement {
+  const [{ region }, at] = [call.deps.identity, call.deps.clock.now()];
   const copies = owedByNewHome(placement.copies, at);
   // A forgotten old primary is not listed but may still run. Add it, so that it is notified.
   const isListed = copies.some((copy) => copy.region === from);
@@ -155,13 +186,18 @@ interface Move {
   readonly plan: (secret: SecretRecord) => PlacementChange | undefined;
 }
 
+/** When a call must return what it has done so far, on the monotonic clock. */
+export function workEnd({ deps, caller }: OperationCall): number {
+  return Math.min(deps.clock.monotonicMs() + workMs, caller.deadlineMs - 1_000);
+}
+
 async function moveEach(
   call: OperationCall,
   options: MoveOptions,
   { includes, requireReady, plan }: Move,
 ): Promise<Omit<PrimariesMoved, "waiting">> {
   const { clock, group } = call.deps;
-  const end = Math.min(clock.monotonicMs() + workMs, call.caller.deadlineMs - 1_000);
+  const end = workEnd(call);
   let secrets = 0;
   let batch: string[] = [];
   let weight = 0;
@@ -204,7 +240,7 @@ function isInSyncAt({ placement }: SecretRecord, region: string): boolean {
 // The old primary may still be running a rotation. The new one pauses rotations for a while, so
 // that the two do not set different values at one target.
 
-const pauseMs = 600_000;
+export const rotationPauseMs = 600_000;
 
 /**
  * Postpones the rotation of a secret taken over at `now` to the end of the pause. Undefined if it
@@ -212,7 +248,7 @@ const pauseMs = 600_000;
  */
 function pausedRotation(secret: SecretRecord, now: EpochMs): SecretRotation | undefined {
   const { rotation, versions } = secret;
-  const delayMs = now + pauseMs - (rotationDueAt(secret) ?? Infinity);
+  const delayMs = now + rotationPauseMs - (rotationDueAt(secret) ?? Infinity);
   if (rotation === undefined || delayMs <= 0) return undefined;
   const later = (at: EpochMs): EpochMs => epochMs(at + delayMs);
   const { run, window } = rotation;

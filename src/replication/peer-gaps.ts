@@ -15,20 +15,20 @@ const { region: regions, identityHome: homes } = recordTables;
 
 const maxFormerKeys = 8;
 
-type Gaps = Pick<KnownRegion, "rebuilt" | "lacksTables">;
+type Gaps = Pick<KnownRegion, "rebuilt" | "lacksTables" | "wasForgotten">;
 
 /**
  * Stores a region's card. A backup includes the link keys, so a known name with other keys is a
  * cluster that started empty.
  */
 export function putLinked(records: PlannedRecords, card: KnownRegion): void {
-  const { signingKey, formerKeys, rebuilt, lacksTables } =
+  const { signingKey, formerKeys, rebuilt, lacksTables, wasForgotten } =
     records.get(regions, card.region) ?? card;
   const trusted = rebuilt === true ? formerKeys : [...formerKeys, signingKey];
   const others = trusted.filter((key) => !hasSameBytes(key, card.signingKey));
   const isShared = records.get(homes, identityHomeId)?.regions.includes(card.region) === true;
   const isEmpty = others.length === trusted.length;
-  const past = { formerKeys: others.slice(-maxFormerKeys), lacksTables };
+  const past = { formerKeys: others.slice(-maxFormerKeys), lacksTables, wasForgotten };
   records.put(regions, card.region, { ...card, ...past, rebuilt: isShared && isEmpty });
 }
 

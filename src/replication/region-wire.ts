@@ -67,6 +67,8 @@ const calls = {
   reads: [internal.RegionReads, internal.RegionReadsAnswer],
   readiness: [internal.RegionReadiness, internal.RegionReadinessAnswer],
   rules: [internal.RegionRules, internal.RegionRulesAnswer],
+  survey: [internal.RegionSurvey, internal.RegionSurveyAnswer],
+  fetch: [internal.RegionFetch, internal.RegionFetchAnswer],
 } as const;
 
 export type LinkCall = keyof typeof calls;
@@ -81,6 +83,8 @@ export interface LinkMessages {
   readonly reads: [Fields<"RegionReads">, Fields<"RegionReadsAnswer">];
   readonly readiness: [Fields<"RegionReadiness">, Fields<"RegionReadinessAnswer">];
   readonly rules: [Fields<"RegionRules">, Fields<"RegionRulesAnswer">];
+  readonly survey: [Fields<"RegionSurvey">, Fields<"RegionSurveyAnswer">];
+  readonly fetch: [Fields<"RegionFetch">, Fields<"RegionFetchAnswer">];
 }
 
 export type LinkRequest<Call extends LinkCall> = LinkMessages[Call][0];

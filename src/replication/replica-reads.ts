@@ -11,7 +11,7 @@ import type { ServiceDeps } from "../services/deps.ts";
 import { placeSecrets } from "../services/secrets/place-secrets.ts";
 import { counterOf } from "../storage/codecs/internal-codec.ts";
 import { textOr } from "../storage/codecs/message-fields.ts";
-import { sharedSecrets } from "./document-digests.ts";
+import { sharedSecrets } from "../services/walk-secrets.ts";
 import type { LinkResponse, LinkRequest, RegionWire } from "./region-wire.ts";
 
 /** Entries in one response, and so in one Raft entry of the primary. */

@@ -6,6 +6,7 @@ import type { IndexPlace } from "../machine/state-view.ts";
 import type { SecretTarget } from "../secrets/secret.ts";
 import { countRotations, type RotationCounts } from "./operations/rotation-counts.ts";
 import { ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
+import { isPostponed, LoginChecks } from "./login-checks.ts";
 import { targetPlace, Turns, maxTurns, type TargetPlace } from "./turns.ts";
 import { BackgroundJob, type JobDeps } from "../services/background-job.ts";
 import { isOnHold } from "../storage/recovery-hold.ts";
@@ -40,17 +41,20 @@ export class RotationScheduler {
   #goOnAfter: IndexPlace | undefined;
   #counted: { readonly atMs: number; readonly counts: RotationCounts } | undefined;
   readonly #job: BackgroundJob;
+  readonly #logins: LoginChecks;
 
   constructor(deps: RotationSchedulerDeps & Pick<JobDeps, "jobs">) {
     this.#deps = deps;
     // `poll` wakes the job. It counts rotations even while it may not start any.
     const pace = { firstMs: 0, retryMs: restMs, maxRetryMs: restMs };
     this.#job = new BackgroundJob(deps, { name: "rotation", round: () => this.#round(), ...pace });
+    this.#logins = new LoginChecks(deps);
   }
 
   /** Called whenever an entry was applied or leadership may have changed. Cheap. */
   poll(): void {
     const { group } = this.#deps.services;
+    this.#logins.poll();
     const isLeading = group.leadership().kind === "leader";
     if (!isLeading) {
       this.#office?.abort();
@@ -74,7 +78,7 @@ export class RotationScheduler {
 
   /** Resolves when no attempt is in progress any more. */
   async close(): Promise<void> {
-    const closing = this.#job.close();
+    const closing = Promise.all([this.#job.close(), this.#logins.close()]);
     this.#office?.abort();
     await closing;
     await this.#turns.allEnded();
@@ -132,7 +136,7 @@ export class RotationScheduler {
 
   #beginInTurn(name: string, signal: AbortSignal): void {
     const secret = this.#deps.services.group.view.secret(name);
-    if (secret === undefined) return;
+    if (secret === undefined || isPostponed(this.#deps.services.group.view, secret)) return;
     const place = this.#places.get(name) ?? targetPlace(ownCall(this.#deps), secret);
     if (place === undefined || this.#turns.hasOneFor(place)) this.#begin(secret, place, signal);
     else this.#places.set(name, place);

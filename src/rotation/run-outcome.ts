@@ -13,7 +13,8 @@ import {
 import type { VersionId } from "../secrets/secret.ts";
 import type { PlannedRotation } from "./operations/change-rotation.ts";
 import { fittingReason } from "./operations/rotation-history.ts";
-import { isTransient, RotationError, type RotationFailure } from "./functions/rotation-function.ts";
+import { RotationError, type RotationFailure } from "./functions/rotation-function.ts";
+import { isTransient } from "../services/transient.ts";
 
 /** Attempts per rotation: as many as fit into a window of one day, with backoff. */
 const maxAttempts = 24;

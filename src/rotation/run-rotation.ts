@@ -32,6 +32,7 @@ import {
 import { HostedSecrets, inNameOf, OvertakenError, requireUnderWay } from "./hosted-secrets.ts";
 import { afterFailure, isLate, nextAttempt, stepFailure } from "./run-outcome.ts";
 import { waitForCopies } from "./strict-arrival.ts";
+import { isAccountProven } from "../services/cluster/follow-ups.ts";
 import { jobCall } from "../services/background-job.ts";
 
 export interface RotationHost {
@@ -83,6 +84,7 @@ export async function runRotation(
       secrets,
       confirm: (change) => secrets.confirmTelling(change),
       isTargetUntouched: attempt.toldAt === undefined,
+      isAccountProven: isAccountProven(host.services.group.view, target.name),
       metadata: rotation.partner?.metadata,
       rotationToken: attempt.rotationToken,
     });
@@ -168,7 +170,8 @@ function dueRotation(
   return begun(rotation, { versionId, purpose: "rotation", now });
 }
 
-function functionOf(
+/** Throws `RotationError`. */
+export function functionOf(
   { services, functionAt }: RotationHost,
   { functionArn }: SecretRotation,
 ): RotationFunction {
@@ -261,13 +264,17 @@ function hostedSecrets(
     attempt,
     isLate,
     ownCall: () => ownCall(host),
-    callInName: () => inNameOf(callOf(host, host.services), rotation),
+    callInName: () => inNameOf(authorizedCall(host), rotation),
   });
 }
 
 /** Creates a call that bypasses authorization, for access to the secret being rotated. */
 export function ownCall(host: RotationHost): OperationCall {
   return callOf(host, { ...host.services, authorize: () => undefined });
+}
+
+export function authorizedCall(host: RotationHost): OperationCall {
+  return callOf(host, host.services);
 }
 
 /** Throws `node_locked`. */

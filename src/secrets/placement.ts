@@ -37,6 +37,8 @@ export interface Placement extends DocumentMark {
   readonly protection?: Protection;
   /** The primary got the secret by a failback, so another failback leaves it there. */
   readonly returned?: true;
+  /** Where a failback returns it, if that is not its previous primary. From feature level 15. */
+  readonly began?: string;
 }
 
 /**
@@ -222,9 +224,25 @@ export function withNewHome(
     family,
     lineage: [...lineage, markOf(placement)].slice(-lineageMax),
     ...(home === placement.home && placement.returned && { returned: true }),
+    ...(home === placement.home && placement.began !== undefined && { began: placement.began }),
     copies,
     ...(protection && { protection }),
   };
+}
+
+/** The region to which a failback returns the secret; undefined if it is where it began. */
+export function originOf(placement: Placement | undefined): string | undefined {
+  if (placement === undefined || placement.returned === true) return undefined;
+  const { began, home, lineage, copies } = placement;
+  // It may have been forgotten. In a replica, `copies` lacks that replica's own region.
+  if (
+    began !== undefined &&
+    (copies.some(({ region }) => region === began) || copies.some(({ region }) => region === home))
+  ) {
+    return began;
+  }
+  // A restored primary appears in its own lineage, so skip it.
+  return lineage.findLast((mark) => mark.home !== home)?.home;
 }
 
 /** Older primaries leave the lineage, and their writes then count as unknown. */

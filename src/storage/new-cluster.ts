@@ -27,6 +27,8 @@ export const changingKinds: readonly RowKind[] = [...membershipKinds, "keyring",
 
 /** The record that keeps a new cluster on hold until an operator resumes it. */
 export const holdPlace: RecordPlace = { table: recordTables.recoveryHold.name, id: "hold" };
+/** Present from the resume until each linked region has brought this one up to date. */
+export const relinkPlace: RecordPlace = { table: recordTables.followUp.name, id: "relink" };
 export const holdRowKey: Uint8Array = keyBytes(recordRowKey(holdPlace));
 
 export function holdRecord(step: Omit<LineageStep, "position">): StoredRecord {

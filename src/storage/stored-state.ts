@@ -26,7 +26,8 @@ export interface StateRow {
 
 const withIdentities = {
   scope: "identities",
-  failover: "The survivor manages them. Unreplicated changes are undone and listed",
+  failover:
+    "The survivor manages them. Access that was taken away stays so; other unreplicated changes are undone and listed",
   failback: "Management returns",
   restore: "A follower with later records returns them",
   emptyRegion: "Received from the survivor",
@@ -103,7 +104,7 @@ export const storedState = {
     title: "Break-glass access",
     ...regional,
     failover: "People break the glass in the survivor",
-    restore: "As in the backup, and it expires on time",
+    restore: "Ended",
   },
   sessions: {
     title: "Role sessions and revocations",
@@ -144,6 +145,12 @@ export const storedState = {
     olderRelease: "0.2.0 or earlier creates none, and returns the settings as the value",
   },
   orphans: { title: "Orphans", ...regional, failover: "Retained when the lost region returns" },
+  followUps: {
+    title: "What a disaster has left to do",
+    ...regional,
+    failover: "`holdfast doctor` lists it, in the region where it arose",
+    restore: "As in the backup, with what the restore adds",
+  },
   webhooks: {
     title: "Webhooks and their cursors",
     ...regional,
@@ -238,6 +245,9 @@ export const kindOfTable = {
   closedKeyVersion: "keyMaterial",
   keyReplacement: "keyMaterial",
   keyRewrap: "keyMaterial",
+  exposedValue: "keyMaterial",
+  followUp: "followUps",
+  accessChange: "followUps",
   authority: "cluster",
   enrollment: "cluster",
   expiringCertificates: "cluster",

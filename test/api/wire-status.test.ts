@@ -183,6 +183,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   region_parcel_refused: "InvalidRequestException",
   identities_decided_here: "InvalidRequestException",
   region_rebuilt: "InvalidRequestException",
+  credential_stolen: "InvalidRequestException",
   region_keys_replaced: "InvalidRequestException",
   orphan_without_secret: "ResourceNotFoundException",
   orphan_not_adopted: "InvalidRequestException",

@@ -2,11 +2,9 @@
 // network that a test writes. Everything that travels is bytes, as between real regions.
 import assert from "node:assert/strict";
 import type { Principal } from "../../src/access/principal.ts";
-import type { Clock } from "../../src/base/clock.ts";
 import type { Entropy } from "../../src/base/entropy.ts";
 import { RefusedError } from "../../src/contract/errors/errors.ts";
-import { clusterId, epochMs, nodeId } from "../../src/base/ids.ts";
-import { RegionClock } from "../../src/consensus/runtime/region-clock.ts";
+import { clusterId, nodeId } from "../../src/base/ids.ts";
 import type { KnownRegion } from "../../src/generated/record-types.ts";
 import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
 import { MemoryState } from "../support/memory-state.ts";
@@ -61,6 +59,7 @@ import { webhookHandlers } from "../../src/webhooks/handlers.ts";
 import { leaseHandlers } from "../../src/leases/handlers.ts";
 import { Leases } from "../../src/leases/leases.ts";
 import { memoryEngine } from "./memory-database.ts";
+import { RegionTime } from "./region-time.ts";
 import { RegionMachine } from "./region-machine.ts";
 import { requireNotOnHold } from "../../src/storage/recovery-hold.ts";
 import { rotationHandlers } from "../../src/rotation/operations/handlers.ts";
@@ -91,31 +90,6 @@ export type Network = (
 class QuietLinks extends RegionLinks {
   override poll(): void {
     return undefined;
-  }
-}
-
-/** The clocks of a region's three voters, of which the test runs the leader. */
-class RegionTime {
-  /** How far all three are off. */
-  skewMs = 0;
-  /** How far the leader is off besides. */
-  leaderSkewMs = 0;
-  /** The time that the leader goes by. */
-  readonly clock: Clock;
-  readonly isConfirmed: () => boolean;
-
-  constructor(real: Clock) {
-    const [self, peers] = [nodeId("leader"), [nodeId("second"), nodeId("third")]];
-    const monotonicMs = (): number => real.monotonicMs();
-    const own = { now: () => epochMs(real.now() + this.skewMs + this.leaderSkewMs), monotonicMs };
-    const voters = new Set([self, ...peers]);
-    const region = new RegionClock({ self, clock: own, voters: () => voters });
-    const reported = (): RegionClock => {
-      for (const peer of peers) region.record(peer, real.now() + this.skewMs);
-      return region;
-    };
-    this.clock = { now: () => reported().now(), monotonicMs };
-    this.isConfirmed = () => reported().isConfirmed();
   }
 }
 
@@ -397,11 +371,22 @@ export class FleetInProcess {
     return found;
   }
 
+  /** Repeats the call as the command line does, while another region hands over its identities. */
+  async failOver(name: string, request: DraftOf<"FailOver">): Promise<ResponseOf<"FailOver">> {
+    for (let calls = 1; ; calls += 1) {
+      const response = await this.region(name).call("FailOver", request);
+      if (response.complete === true || calls === 5) return response;
+      for (const other of this.regions) {
+        if (other.name !== request.from && other.known(name)) await orRefused(other.push(name));
+      }
+    }
+  }
+
   /** Lets every region tell every other one until nobody has anything to tell. */
-  async settle(): Promise<void> {
-    const ways = this.regions.flatMap((from) =>
-      this.regions
-        .filter((to) => to !== from && from.known(to.name) !== undefined)
+  async settle(among = this.regions): Promise<void> {
+    const ways = among.flatMap((from) =>
+      among
+        .filter((to) => to !== from && Boolean(from.known(to.name)?.clusterId))
         .map((to) => [from, to.name] as const),
     );
     for (let round = 0; round < 200; round += 1) {

@@ -183,7 +183,9 @@ export class FleetPlay {
   }
 
   /** Operators repeat commands: the second moves nothing. */
-  async #move(command: () => Promise<{ readonly secrets?: number | undefined }>): Promise<void> {
+  async #move(
+    command: () => Promise<{ readonly secrets?: number | undefined } | undefined>,
+  ): Promise<void> {
     if ((await orRefused(command())) === undefined || this.#chance.happens(0.5)) return;
     assert.equal((await orRefused(command()))?.secrets ?? 0, 0, "a repeated command moved secrets");
   }
@@ -191,7 +193,12 @@ export class FleetPlay {
   async #failOver(region: RegionInProcess, { name: from }: RegionInProcess): Promise<void> {
     if (!this.#has.failovers) return;
     this.#rotation.noteFailover();
-    await this.#move(() => region.call("FailOver", { from }));
+    await this.#move(async () => {
+      const response = await this.#fleet.failOver(region.name, { from });
+      // A region that could not be asked may yet have more.
+      const isWhole = response.complete && response.consulted?.every(({ problem }) => !problem);
+      return isWhole ? response : undefined;
+    });
   }
 
   /** There and back, and then the failback once more, in the wrong region. */

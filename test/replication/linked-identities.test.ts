@@ -302,8 +302,9 @@ describe("who decides about identities", () => {
     await america.call("ShareIdentities", { region: elsewhere });
     await asia.call("FollowIdentities", { region: here });
     await america.push(elsewhere);
-    cutOff(here);
+    cutOff(there);
     await europe.call("FailOver", { from: here });
+    cutOff(here);
     await europe.push(elsewhere);
     assert.deepEqual(await homesOf(europe, asia), [there, here]);
 

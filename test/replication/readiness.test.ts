@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { namesOnly } from "../../src/replication/protection/readiness.ts";
+import { namesOnly } from "../../src/replication/protection/regional-policies.ts";
 import { RegionUnreachable } from "../../src/replication/region-wire.ts";
 import { assertRefused } from "../services/service-node.ts";
 import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";

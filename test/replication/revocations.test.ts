@@ -108,8 +108,9 @@ describe("a revocation that the region which took over had not received", () => 
   it("holds where only a third region knows it", async () => {
     await america.call("DeletePrincipal", { principal });
     await america.push(elsewhere);
-    cutOff(here);
+    cutOff(there);
     await europe.call("FailOver", { from: here });
+    cutOff(here);
 
     await europe.push(elsewhere);
 
@@ -156,9 +157,9 @@ describe("any other change that a failover undoes", () => {
     await fleet.settle();
     await europe.call("FailBack", {});
     await fleet.settle();
-    await america.call("DetachPolicy", { holder: principal, policyName: "all" });
+    await america.call("UpdatePrincipal", { principal, description: "Changed" });
     await america.call("DeletePolicy", { policyName: "spare" });
-    await europe.call("FailOver", { from: here });
+    await fleet.failOver(there, { from: here });
 
     await europe.push(here);
     await europe.call("FailBack", {});
@@ -166,11 +167,7 @@ describe("any other change that a failover undoes", () => {
 
     const { replacedIdentities = [], identityHome } = await america.call("ListRegions", {});
     assert.equal(identityHome, here);
-    assert.deepEqual([...replacedIdentities].sort(), [
-      "policy all",
-      "policy spare",
-      "principal user/alice",
-    ]);
+    assert.deepEqual([...replacedIdentities].sort(), ["policy spare", "principal user/alice"]);
   });
 });
 

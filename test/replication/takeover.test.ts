@@ -264,7 +264,10 @@ describe("a copy that the next home has not heard of", () => {
     const toAsia = { secretId, addReplicaRegions: [{ region: "ap-south-1" }] };
     await america.call("ReplicateSecretToRegions", toAsia);
     await america.push("ap-south-1");
+    const { network } = fleet;
+    fleet.network = () => Promise.reject(new RegionUnreachable("it is away"));
     await europe.call("FailOver", { from: "us-east-1" });
+    fleet.network = network;
     await write(europe, 2, "second");
     await fleet.settle();
 

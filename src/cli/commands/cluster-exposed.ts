@@ -12,11 +12,11 @@ interface Options {
 }
 
 const neverReplaced =
-  'This region\'s keys were never replaced, so nothing was examined. Only "holdfast server restore --new-keys" replaces them.';
+  'This region\'s keys were never replaced, so nothing was examined. The list begins with "holdfast server restore --new-keys" or "holdfast region forget --stolen".';
 
 export const exposedCommand = command(
   "cluster exposed",
-  "list what the keys from before a restore with --new-keys still reveal",
+  "list what stolen or replaced keys still reveal",
   "--fail-if-any",
 )
   .option("--limit <count>", "show this many; all are counted", wholeNumber, 10_000)

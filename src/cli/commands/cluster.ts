@@ -301,7 +301,19 @@ async function resume(client: HoldfastClient, options: PlanOptions): Promise<Out
   const text = planText(plan.hold, plan, (await client.clusterStatus()).backup);
   if (options.dryRun === true) return output(plan, text);
   await confirmPlan(text, options);
-  return output(await onceIndexed(client, {}), "The cluster is no longer on hold.\n");
+  const resumed = await onceIndexed(client, {});
+  const left = await followUpsText(client);
+  return output(resumed, `The cluster is no longer on hold.\n${left}`);
+}
+
+async function followUpsText(client: HoldfastClient): Promise<string> {
+  const { findings = [] } = (await client.checkHealth({}).catch(() => undefined)) ?? {};
+  const lines = findings
+    .filter(({ check, remedy }) => check === "follow-ups" && remedy !== undefined)
+    .map(({ message = "", remedy = "" }) => `${oneLine(`- ${message} ${remedy}`)}\n`);
+  return lines.length === 0
+    ? ""
+    : `\n"holdfast doctor" lists these until they are done:\n${lines.join("")}`;
 }
 
 async function onceIndexed(

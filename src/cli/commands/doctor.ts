@@ -13,13 +13,14 @@ import {
 } from "../../contract/health/finding.ts";
 import { variablesIn } from "../../base/env-file.ts";
 import { compiledProgram } from "../../base/package-folder.ts";
+import { oneLine } from "../../base/terminal.ts";
 import { isOutage } from "../../client/call-errors.ts";
 import { readSetting } from "../../client/environment.ts";
 import type { ClientOptions } from "../../client/client.ts";
 import { command } from "../core/command.ts";
-import { clientOptionsOf } from "../core/connection.ts";
+import { clientOptionsOf, connect } from "../core/connection.ts";
 import { exitCodes, isCallError, isSettingsError, SilentExit } from "../core/errors.ts";
-import { print } from "../core/output.ts";
+import { print, reply, type Output } from "../core/output.ts";
 import { namedProfile } from "../core/profiles.ts";
 import { callNode, NodeUnreachable, requireNode } from "../local/operator-socket.ts";
 import { checkRegion, findingLines, findingsJson, surveyRegion } from "./doctor-region.ts";
@@ -28,6 +29,7 @@ interface DoctorOptions {
   readonly config?: string;
   readonly dataDir?: string;
   readonly strict?: true;
+  readonly dismiss?: string;
 }
 
 export const commands = [
@@ -44,7 +46,9 @@ export const commands = [
       ),
     )
     .option("--strict", "also exit with 1 on a warning")
-    .run(async ({ config, dataDir, strict }: DoctorOptions, self: Command) => {
+    .option("--dismiss <id>", "close a follow-up that you have dealt with, and check nothing")
+    .run(async ({ config, dataDir, strict, dismiss }: DoctorOptions, self: Command) => {
+      if (dismiss !== undefined) return dismissFollowUp(dismiss, self);
       const file = config ?? (dataDir === undefined ? undefined : join(dataDir, "config.json"));
       const findings = await (file === undefined
         ? diagnoseRegion(clientOptionsOf(self))
@@ -53,11 +57,20 @@ export const commands = [
       const failed = findings.filter(({ status }) => failing.includes(status));
       const json = { Healthy: failed.length === 0, Findings: findingsJson(findings) };
       await print({ json, text: textOf(findings) }, self);
-      if (failed.length === 0) return;
+      if (failed.length === 0) return undefined;
       const isUnreachable = failed.every(({ check }) => check === "connection");
       throw new SilentExit(isUnreachable ? exitCodes.unreachable : exitCodes.failure);
     }),
 ];
+
+async function dismissFollowUp(id: string, self: Command): Promise<Output> {
+  using client = await connect({ ...clientOptionsOf(self), otherRegions: [] });
+  const message = await client.dismissFollowUp({ id });
+  const { dismissed = 0 } = message;
+  const said =
+    dismissed === 0 ? `No follow-up is named ${oneLine(id)}.` : `Follow-ups closed: ${dismissed}`;
+  return reply("DismissFollowUpResponse", message, { text: said, isFailure: dismissed === 0 });
+}
 
 async function diagnoseNode(file: string, self: Command): Promise<Finding[]> {
   const child = spawn(process.execPath, [compiledProgram("node/doctor/main"), file], {

@@ -6,6 +6,7 @@ import {
   defaultMoveWaitSeconds,
   moveScope,
   untilComplete,
+  describeConsulted,
   describeTornBatch,
 } from "../../contract/region-moves.ts";
 import type {
@@ -89,7 +90,11 @@ export const failoverCommands = [
       throw unreachable ?? new UsageError(`Cannot fail over to ${flags.to}: ${cause}`);
     }),
 
-  command("region failback", "return secrets to their former primary region, without data loss", "")
+  command(
+    "region failback",
+    "return each secret to the region where it began, without data loss",
+    "",
+  )
     .addOptions(moveOptions)
     .option("--take-new", "also move the secrets that were created here since the failover")
     .option("--keep-new", "accept that such secrets stay here")
@@ -98,8 +103,9 @@ export const failoverCommands = [
       const back = to.join(", ");
       if (to.length > 0) await confirm(flags, back, `Secrets will fail back to ${back}.`);
       const moved = await move(flags, (scope) => client.failBack({ ...scope, keepNew, takeNew }));
-      const problems = moved.problems.map((each) => `Problem: ${oneLine(each)}\n`).join("");
-      const text = movedText(flags, moved, back) + problems;
+      const isBack = moved.complete === true && flags.dryRun !== true && to.length > 0;
+      const next = isBack ? `Run "holdfast doctor" in ${back}: it lists what is left to do.\n` : "";
+      const text = movedText(flags, moved, back) + problemsText(moved) + next;
       return moveOutput("FailBackResponse", flags, { ...moved, to }, text);
     }, regionTimeout),
 ];
@@ -129,15 +135,38 @@ async function reportReadiness(
 async function failOver(client: HoldfastClient, flags: FailoverFlags): Promise<Output> {
   const { to, from } = flags;
   const preview = await client.failOver({ from, ...scopeOf(flags), dryRun: true });
-  printErr(`${reportText(preview)}${riskText(preview)}`);
+  const consulted = consultedText(preview, "would be");
+  printErr(`${reportText(preview)}${riskText(preview)}${flags.dryRun ? "" : consulted}`);
   await confirm(flags, to, `${to} would take over. Secrets: ${preview.secrets ?? 0}.`);
   const moved = await move(flags, (scope) => client.failOver({ from, ...scope }));
-  return moveOutput(
-    "FailOverResponse",
-    flags,
-    moved,
-    movedText(flags, moved, to) + lossText(moved) + standInText(moved),
-  );
+  const after = consultedText(moved, flags.dryRun ? "would be" : "were") + problemsText(moved);
+  const text = movedText(flags, moved, to) + after + lossText(moved) + standInText(moved);
+  return moveOutput("FailOverResponse", flags, moved, text);
+}
+
+/** Fails over without a prompt, if that region is the primary of anything. */
+export async function failOverAll(
+  client: HoldfastClient,
+  from: string,
+): Promise<Output | undefined> {
+  const { identityHome, region: to = "" } = await client.listRegions({});
+  const { secrets = 0 } = await client.failOver({ from, dryRun: true });
+  if (secrets === 0 && identityHome !== from) return undefined;
+  return failOver(client, { to, from, yes: true, wait: defaultMoveWaitSeconds });
+}
+
+function consultedText(
+  { consulted, from = "" }: FailOverResponse,
+  were: "were" | "would be",
+): string {
+  return consulted
+    .flatMap((each) => describeConsulted(each, { from, were }))
+    .map((line) => `${oneLine(line)}\n`)
+    .join("");
+}
+
+function problemsText({ problems }: { readonly problems: readonly string[] }): string {
+  return problems.map((each) => `Problem: ${oneLine(each)}\n`).join("");
 }
 
 function scopeOf({ prefix, secret: name, dryRun }: MoveFlags): FailBackRequest {

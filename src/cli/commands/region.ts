@@ -6,16 +6,11 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { command, group } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
-import {
-  confirm,
-  confirmPlan,
-  dryRunOption,
-  planOptions,
-  type PlanOptions,
-} from "../core/input.ts";
+import { confirmPlan, dryRunOption, planOptions, type PlanOptions } from "../core/input.ts";
 import { isStructured, reply } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { failoverCommands, regionTimeout } from "./region-failover.ts";
+import { forgetCommand } from "./region-forget.ts";
 import { protectionCommands } from "./region-protection.ts";
 
 const orphanArgument = ["<id>", 'the ID from "region orphans list", quoted'] as const;
@@ -39,13 +34,13 @@ export const commands = [
 
   command("region join", "link this region to the one that issued a peering token", "hfr_…")
     .argument("<token>", 'the output of "holdfast region invite" in the other region')
-    .call(async (client, ticket: string) => {
+    .option("--follow", "also replace this region's identities with that region's")
+    .call(async (client, ticket: string, { follow }: { follow?: true }) => {
       const message = await client.joinRegion({ ticket });
-      return reply(
-        "JoinRegionResponse",
-        message,
-        `This region and ${message.region ?? ""} are linked.`,
-      );
+      const { region = "" } = message;
+      if (follow) await client.followIdentities({ region });
+      const text = `This region and ${region} are linked.${follow ? ` ${followedText(region)}` : ""}`;
+      return reply("JoinRegionResponse", message, text);
     }, regionTimeout),
 
   ...protectionCommands,
@@ -74,21 +69,7 @@ export const commands = [
       });
     }, regionTimeout),
 
-  command(
-    "region forget",
-    "unlink a permanently lost region and drop its replicas",
-    "eu-west-1 --dry-run",
-  )
-    .argument("<region>", "the lost region")
-    .addOptions(planOptions)
-    .call(async (client, region: string, options: PlanOptions) => {
-      await confirm(options, region, `${region} will be forgotten, with all its replicas.`);
-      const message = await client.forgetRegion({ region, dryRun: options.dryRun });
-      const [is, had] = options.dryRun === true ? ["would be", "have"] : ["is", "had"];
-      const text = `${region} ${is} forgotten. Secrets that ${had} a replica there: ${message.secrets ?? 0}`;
-      const note = `Forgetting ${region} also ends the stand-in and the protection rules for it.`;
-      return reply("ForgetRegionResponse", message, `${text}\n${note}`);
-    }, regionTimeout),
+  forgetCommand,
 
   group("region identities", "share principals, policies and credentials between regions"),
 
@@ -102,6 +83,9 @@ export const commands = [
     const lines = [
       `${identityHome ?? region} manages identities.`,
       ...(identityRegions.length === 0 ? [] : [`Shared with: ${identityRegions.join(", ")}`]),
+      ...message.undoneChanges.map((each) =>
+        oneLine(`Undone. To repeat it in ${identityHome ?? region}: ${each}`),
+      ),
       ...replacedIdentities.map((each) => `Replaced: ${each}`),
     ];
     return reply("ListRegionsResponse", message, lines.join("\n"));
@@ -140,10 +124,7 @@ export const commands = [
           await confirmPlan((await followPlan(client, region)).join("\n"), options);
         }
         const message = await client.followIdentities({ region, force: options.force });
-        const text =
-          `${region} manages identities from now on. If that is another region, only its ` +
-          "credentials work here: use them with this region's endpoint and CA.";
-        return reply("FollowIdentitiesResponse", message, text);
+        return reply("FollowIdentitiesResponse", message, followedText(region));
       },
     ),
 
@@ -186,6 +167,13 @@ export const commands = [
       return reply("DiscardOrphanResponse", await client.discardOrphan({ id, dryRun }), text);
     }),
 ];
+
+function followedText(region: string): string {
+  return (
+    `${region} manages identities from now on. If that is another region, only its ` +
+    "credentials work here: use them with this region's endpoint and CA."
+  );
+}
 
 async function followPlan(client: HoldfastClient, source: string): Promise<string[]> {
   const { region = "" } = await client.listRegions({});

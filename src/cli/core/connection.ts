@@ -12,7 +12,17 @@ import { namedProfile, noProfile, readProfiles, requireProfile, type Profile } f
 /** Connection settings by the names of their variables. */
 export type Settings = Readonly<Record<string, string | undefined>>;
 
-const unaffectedByHold = ["Status", "CheckHealth", "ListMembers", "InviteMember", "ResumeCluster"];
+const unaffectedByHold = [
+  "Status",
+  "CheckHealth",
+  "ListMembers",
+  "InviteMember",
+  "ResumeCluster",
+  "InviteRegion",
+  "JoinRegion",
+  "FollowIdentities",
+  "DismissFollowUp",
+];
 
 export async function connect(options: ClientOptions): Promise<HoldfastClient> {
   const client = await import("../../client/client.ts");
@@ -39,7 +49,7 @@ function holdWarning(command: Command): (response: AnswerNote) => void {
       );
     }
     if (onHold !== true || holdNotices.has(command) || unaffectedByHold.includes(method)) return;
-    const notice = `The region at ${endpoint} is on hold after a recovery. What it returns may be out of date, and changes reach no other region before "holdfast cluster resume".`;
+    const notice = `The region at ${endpoint} is on hold after a recovery. What it returns may be out of date, and changes reach no other region, until "holdfast cluster resume" has run and its regions are linked again.`;
     holdNotices.set(command, notice);
     printWarning(notice, command);
   };

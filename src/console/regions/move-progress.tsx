@@ -8,6 +8,7 @@ import { useRef, useState, type ReactNode } from "react";
 import {
   defaultMoveWaitSeconds,
   untilComplete,
+  describeConsulted,
   describeTornBatch,
 } from "../../contract/region-moves.ts";
 import type { FailOverResponse } from "../../generated/public-contract.ts";
@@ -170,6 +171,7 @@ export function Missing({
   heardAt,
   announced,
   tornBatches,
+  consulted,
 }: FailOverResponse): ReactNode {
   return (
     <Panel
@@ -190,6 +192,11 @@ export function Missing({
           "Changes announced but not received": announced.join(", ") || "None",
           "Atomic batches that arrived in part":
             tornBatches.map(describeTornBatch).join(" ") || "None",
+          ...(consulted.length > 0 && {
+            "Other regions": consulted
+              .flatMap((each) => describeConsulted(each, { from, were: "are" }))
+              .join(" "),
+          }),
         }}
       />
     </Panel>

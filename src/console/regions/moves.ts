@@ -39,7 +39,7 @@ export const moves: readonly Move[] = [
     id: "failback",
     operation: "FailBack",
     title: "Fail back",
-    purpose: "Return secrets to their former primary region, without loss.",
+    purpose: "Return each secret to the region where it began, without loss.",
     send: (_, scope) => call("FailBack", scope),
   },
   {

@@ -113,6 +113,12 @@ export const regionErrors = {
       `The other region has new keys, so sharing identities disables the older access keys and admin.env tokens of ${region}. ` +
       `First give an administrator a new token in ${region}: "holdfast access token create user/NAME".`,
   ),
+  credential_stolen: error<{ region: string }>(
+    invalidState,
+    ({ region }) =>
+      `Your credential is from an admin.env file, which the nodes of ${region} may have, so it is about to be disabled. ` +
+      'Run "holdfast access token create user/NAME", and repeat the request with that token.',
+  ),
   region_rebuilt: error<{ region: string; here: string; source: string }>(
     invalidState,
     ({ region, here, source }) =>

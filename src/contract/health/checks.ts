@@ -297,6 +297,18 @@ const leader = {
       runbook: "Change or delete each one that `holdfast cluster exposed` lists.",
     },
   },
+  "follow-ups": {
+    title: "Follow-ups",
+    finds: "Something that a restore, a failover or a theft has left to do",
+    needs: "ListRegions",
+    alert: {
+      name: "HoldfastFollowUpOpen",
+      severity: "warning",
+      after: "15m",
+      summary: "A restore, a failover or a theft has left something to do.",
+      runbook: "Run `holdfast doctor`, which names each follow-up with its remedy.",
+    },
+  },
   replication: {
     title: "Replication",
     finds: "A link with an `Error` in `region status`, or over 5 s behind",

@@ -48,11 +48,24 @@ export const readiness = {
       ["to", "upgrade every node"],
     ],
   },
+  release_too_old: {
+    names: ["ListSecrets", "ListPrincipals", "ListIdentityProviders"],
+    summary: "Grants, leased secrets and sign-ins that the release of TO cannot serve",
+    fixes: [["to", "upgrade every node"]],
+  },
   identities_not_shared: {
     summary: "Regions that lack the principals, policies and keys of FROM",
     fixes: [
       ["from", "holdfast region identities share TO"],
       ["to", "holdfast region identities follow FROM"],
+    ],
+  },
+  link_missing: {
+    summary:
+      "Regions with replicas that TO is not linked with, and could neither ask nor update after a failover",
+    fixes: [
+      ["to", "holdfast region invite"],
+      ["to", "give the token to holdfast region join in each of them"],
     ],
   },
   target_failing: {

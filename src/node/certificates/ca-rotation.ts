@@ -151,7 +151,8 @@ export class CaRotation {
   async #unconfirmed(record: RegionAuthority): Promise<readonly KnownRegion[]> {
     const regions = await knownRegions(this.#deps.services.group.view);
     return regions.filter(
-      ({ confirmedGeneration = 0 }) => confirmedGeneration < generationOf(record),
+      ({ clusterId, confirmedGeneration = 0 }) =>
+        clusterId !== "" && confirmedGeneration < generationOf(record),
     );
   }
 

@@ -39,6 +39,8 @@ const names = {
   joinTokens: "join-tokens",
   /** Names the backup that the data was restored from. */
   restoredFrom: "restored-from",
+  /** What the restore could not apply, until the region has it as a follow-up. */
+  missingSettings: "missing-settings",
 } as const;
 
 export function nodeDirectory(root: string): Readonly<Record<keyof typeof names | "root", string>> {

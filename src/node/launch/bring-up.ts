@@ -1,6 +1,6 @@
 // What `holdfast server` does once its node runs: waits until it serves, finishes a bootstrap, and
 // reports each stage to the command line.
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { RefusedError } from "../../contract/errors/errors.ts";
@@ -9,6 +9,10 @@ import { writeDurableFile } from "../../base/whole-file.ts";
 import { members } from "../../raft/configuration.ts";
 import { ownAddresses } from "../../replication/known-regions.ts";
 import { invite } from "../../services/cluster/change-members.ts";
+import { supports } from "../../machine/feature-level.ts";
+import { changeRecords } from "../../services/change-records.ts";
+import { putFollowUp } from "../../services/cluster/follow-ups.ts";
+import type { ProposingCall } from "../../services/operation-call.ts";
 import type { ServiceDeps } from "../../services/deps.ts";
 import { nodeCaller } from "../../services/node-caller.ts";
 import type { RunningNode } from "../assembly.ts";
@@ -81,6 +85,7 @@ async function finishBootstrap(launch: Launch): Promise<ReadyEvent["bootstrap"]>
     return { deps: services, caller: nodeCaller(services, configuration.nodeId, { deadlineMs }) };
   };
   const user = await retried(() => createFirstUser(call(), directory, configuration));
+  await retried(() => keepMissingSettings(call(), directory));
   // A join token names the region port, which the node announces once it leads.
   const { region: address = "" } = configuration.advertise ?? configuration.listen;
   await until(async () => (await ownAddresses(services.group.view)).includes(address));
@@ -92,6 +97,18 @@ async function finishBootstrap(launch: Launch): Promise<ReadyEvent["bootstrap"]>
   }
   writeDurableFile(directory.joinTokens, `${joinTokens.join("\n")}\n`, "owner");
   return { user, joinTokens };
+}
+
+async function keepMissingSettings(
+  call: ProposingCall,
+  { missingSettings: file }: NodeDirectory,
+): Promise<void> {
+  if (!existsSync(file)) return;
+  const followUp = { message: readFileSync(file, "utf8"), remedy: "Restart each node with them." };
+  await changeRecords(call, (records) => {
+    if (supports(call.deps.group.view, "followUps")) putFollowUp(records, "settings", followUp);
+  });
+  rmSync(file);
 }
 
 function hasLeader({ group }: ServiceDeps): boolean {

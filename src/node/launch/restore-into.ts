@@ -74,7 +74,9 @@ export async function restoreInto(
         writeDurableFile(directory.restoredFrom, sourceOf(order), "owner");
         storeConfiguration(directory, file);
         const missing = missingSettings(backup.settings, configurationSchema.parse(file));
-        if (missing !== undefined) onNotice(missing);
+        if (missing === undefined) return identity;
+        onNotice(missing);
+        writeDurableFile(directory.missingSettings, missing, "owner");
         return identity;
       },
       keys.openConverter,

@@ -56,6 +56,7 @@ const tables: {
   authority: "drop",
   "region-identity": "drop",
   sessionKey: "drop",
+  exposedValue: "drop",
 
   region: ({ region }, { linkedRegions }) => void linkedRegions.add(region),
   // It outlives `region forget`, so it also names a region that was unlinked before the backup.
@@ -105,6 +106,8 @@ const tables: {
   webhookConditions: "keep",
   backupSchedule: "keep",
   recoveryHold: "keep",
+  followUp: "keep",
+  accessChange: "keep",
   usageCalls: "keep",
   usageSecrets: "keep",
   timeGaps: "keep",

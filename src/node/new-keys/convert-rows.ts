@@ -3,7 +3,9 @@ import { hex } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
 import { OpenError } from "../../crypto/open-error.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
-import { keyReplacementId } from "../../services/exposure/exposures.ts";
+import { keyReplacementId } from "../../services/exposure/key-replacement.ts";
+import { labelledVersions } from "../../secrets/labels.ts";
+import { exposedValueIds, valueDigests } from "../../services/exposure/exposed-values.ts";
 import { revocationId } from "../../services/regions/revocation-records.ts";
 import { BackupError } from "../../storage/backups/backup-format.ts";
 import {
@@ -113,7 +115,8 @@ async function convertSecret({ key, payload }: SnapshotRow, run: Run): Promise<S
   const versions = new Map(secret.versions);
   const byRowKey = new Map([...versions].map((entry) => [valueRowKey(name, entry[0]), entry]));
   const rows: SnapshotRow[] = [];
-  while (rows.length < versions.size) {
+  const labelled = labelledVersions(secret.labels);
+  for (let left = versions.size; left > 0; left -= 1) {
     const next = await run.values.next();
     if (next.done === true) throw mismatch();
     const [versionId, version] = byRowKey.get(keyText(next.value.key)) ?? [];
@@ -121,6 +124,14 @@ async function convertSecret({ key, payload }: SnapshotRow, run: Run): Promise<S
     const { fingerprint, value } = run.keys.value(
       { name, arn, versionId },
       decodeValue(next.value.payload),
+      (plaintext) => {
+        const digests = valueDigests(run.keys.to, secret, plaintext).slice(
+          0,
+          labelled.has(versionId) ? undefined : 1,
+        );
+        const ids = exposedValueIds(digests, name, versionId);
+        rows.push(...ids.map((id) => recordRow(recordTables.exposedValue, id, {})));
+      },
     );
     versions.set(versionId, { ...version, fingerprint });
     // A replica's versions are dated by another region's clock.

@@ -32,7 +32,11 @@ export class ReEncryption {
   }
 
   /** Encrypts under a new data key, even if the KMS key is disabled. Throws `OpenError`. */
-  value({ name, arn, versionId }: Omit<VersionHome, "under">, sealed: SealedValue): NewVersion {
+  value(
+    { name, arn, versionId }: Omit<VersionHome, "under">,
+    sealed: SealedValue,
+    inspect?: (value: Plaintext) => void,
+  ): NewVersion {
     const { kind } = sealed;
     const keyRef = keyRefOf(sealed.sealedDataKey);
     const keyId = keyIdOf(keyRef);
@@ -44,6 +48,7 @@ export class ReEncryption {
     }
     const material = this.#materials.get(keyRef);
     using plaintext = this.from.openValueOnce({ arn, versionId, kind }, sealed, material?.from);
+    inspect?.(plaintext);
     return sealVersion(this.to, { name, arn, versionId, under: material?.to }, { kind, plaintext });
   }
 }

@@ -2,21 +2,28 @@
 // and which secrets have not been returned or will not work in their original region.
 import { arnIn, regionOf } from "../../base/arn.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
-import type { Takeover } from "../../generated/record-types.ts";
+import type { IdentityHome, Takeover } from "../../generated/record-types.ts";
 import { isEmptied } from "../../secrets/commands/delete-secret.ts";
-import { homeRegionOf, isReplica, replicaKeyId, type RegionCopy } from "../../secrets/placement.ts";
+import {
+  homeRegionOf,
+  isReplica,
+  originOf,
+  replicaKeyId,
+  type RegionCopy,
+} from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { takenFrom } from "../../services/regions/stand-in.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { borrowerOf } from "../takeover.ts";
 import { identityHome } from "../identity-source.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
 import type { MoveOptions } from "../move-primaries.ts";
 import { fetchTargetStatus, isDisabledKey } from "../protection/target-status.ts";
 import { reached, type RegionWire } from "../region-wire.ts";
 import type { RequestOf } from "../../contract/operations.ts";
-import { namesOnly } from "../protection/readiness.ts";
+import { namesOnly } from "../protection/regional-policies.ts";
 import { isMet, required } from "../../services/requirements.ts";
 import { secretRequirements } from "../../services/secrets/requirements.ts";
 import { nameVisibleTo } from "../../services/listing/visible-secrets.ts";
@@ -25,16 +32,6 @@ import { nameVisibleTo } from "../../services/listing/visible-secrets.ts";
 const maxNamed = 20;
 /** Secrets in one Raft entry. */
 const batchSize = 200;
-
-/** The region from which `primary` took the secret over; undefined if none, or after a failback. */
-export function formerPrimary(
-  { arn, placement }: SecretRecord,
-  primary: string = regionOf(arn),
-): string | undefined {
-  if (placement?.returned === true) return undefined;
-  // A restored primary appears in its own lineage, so skip it.
-  return placement?.lineage.findLast(({ home }) => home !== primary)?.home;
-}
 
 function mayBeNew(secret: SecretRecord): boolean {
   return !isEmptied(secret) && secret.placement?.returned !== true;
@@ -55,7 +52,7 @@ export class FailbackReview {
   readonly #call: OperationCall;
   readonly #lenders: readonly Lender[];
   readonly #newSecrets: NewSecrets;
-  readonly #hasLentIdentities: boolean;
+  readonly #home: IdentityHome | undefined;
   readonly #isVisible: (name: string) => boolean;
   /** New secrets, with the region that each goes to. */
   readonly #added = new Map<string, string>();
@@ -72,7 +69,7 @@ export class FailbackReview {
     this.#lenders = lenders;
     this.#newSecrets = newSecrets;
     this.#isVisible = nameVisibleTo(call);
-    this.#hasLentIdentities = identityHome(call.deps.group.view)?.lent === true;
+    this.#home = identityHome(call.deps.group.view);
   }
 
   static async begin(call: OperationCall, newSecrets: NewSecrets): Promise<FailbackReview> {
@@ -89,8 +86,13 @@ export class FailbackReview {
     return this.#lenders.map(({ region }) => region);
   }
 
+  /** Whether a forced deletion has yet to reach the region that may have its secret. */
+  get hasDeletions(): boolean {
+    return this.#lenders.some(({ deletions }) => deletions.length > 0);
+  }
+
   visit(secret: SecretRecord): void {
-    const before = isReplica(secret) ? homeRegionOf(secret) : formerPrimary(secret);
+    const before = isReplica(secret) ? homeRegionOf(secret) : originOf(secret.placement);
     const copy = secret.placement?.copies.find(({ region }) => region === before);
     if (copy !== undefined) this.#noteFailure(secret, copy);
     else this.#noteIfRelinked(secret, before);
@@ -175,7 +177,8 @@ export class FailbackReview {
     const usable = [...keys].filter(
       (id) => !isDisabledKey(deps, arnIn(id, region, deps.identity.region)),
     );
-    const request = { functions: [...functions], keys: usable, wantsHealth: true };
+    const wantsBorrowers = (await knownRegions(deps.group.view)).length > 1;
+    const request = { functions: [...functions], keys: usable, wantsHealth: true, wantsBorrowers };
     const status = await reached(() =>
       fetchTargetStatus(wire, requireKnown(this.#call, region), request),
     ).catch((error: unknown) => {
@@ -184,8 +187,14 @@ export class FailbackReview {
         throw error;
       }
     });
-    const { missingFunctions = [], unusableKeys = [], health } = status ?? {};
+    const { missingFunctions = [], unusableKeys = [], borrowers = [], health } = status ?? {};
     return [
+      ...borrowers
+        .filter((each) => each !== deps.identity.region)
+        .map(
+          (each) =>
+            `${each} has taken over secrets of ${region}. Run "holdfast region failback" there.`,
+        ),
       ...(health?.failing ?? []).map((finding) => `In ${region}, ${finding}`),
       ...missingFunctions
         .slice(0, maxNamed)
@@ -216,10 +225,8 @@ export class FailbackReview {
   }
 
   #noteReplica(secret: SecretRecord, copy: RegionCopy | undefined): void {
-    const home = homeRegionOf(secret);
-    // A switchover of individual secrets may be permanent, so it does not call for a failback.
-    const isOnLoan = secret.placement?.grantedBy === home || this.#hasLentIdentities;
-    if (isOnLoan && formerPrimary(secret, home) === regionOf(secret.arn)) this.#borrowers.add(home);
+    const borrower = borrowerOf(secret, this.#home);
+    if (borrower !== undefined) this.#borrowers.add(borrower);
     this.#noteNeeds(secret, copy);
   }
 

@@ -1,4 +1,4 @@
-// FailBack returns each secret to the region from which this one took it, together with the
+// FailBack returns each secret to the region where it began, together with the
 // secrets that were created for that region meanwhile. It then checks the result.
 import type { Handler, OperationCall } from "../../services/operation-call.ts";
 import {
@@ -9,10 +9,10 @@ import {
 } from "../move-primaries.ts";
 import type { RegionWire } from "../region-wire.ts";
 import { closeTakeover, endTakeover } from "../takeover.ts";
-import { FailbackReview, formerPrimary } from "./failback-review.ts";
+import { FailbackReview } from "./failback-review.ts";
 import { handOverIdentities } from "./identity-handlers.ts";
 import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
-import { isReplica } from "../../secrets/placement.ts";
+import { isReplica, originOf } from "../../secrets/placement.ts";
 import { identityHome } from "../identity-source.ts";
 import { requireNotRebuilt } from "../peer-gaps.ts";
 import { nameVisibleTo } from "../../services/listing/visible-secrets.ts";
@@ -29,7 +29,7 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
     const moved = await returnSecrets(call, options, { review, isFollower });
     const isConfirmed =
       !movesAll(options) || (await handOverIdentities(call, undefined, isFollower));
-    const complete = moved.isComplete && isConfirmed;
+    const complete = moved.isComplete && isConfirmed && !(movesAll(options) && review.hasDeletions);
     const unmet = complete && isFull ? await review.checkRegions(wire, isFollower) : [];
     const problems = [...review.problems(moved.to), ...unmet];
     if (complete && movesAll(options)) await finish(call, lenders, problems);
@@ -64,7 +64,7 @@ async function returnSecrets(
   const handover: Handover = {
     kind: "failback",
     destination: (secret) => {
-      const before = isReplica(secret) ? undefined : formerPrimary(secret);
+      const before = isReplica(secret) ? undefined : originOf(secret.placement);
       if (before === undefined || !isSentTo(secret, before)) return undefined;
       to.add(before);
       return before;

@@ -9,10 +9,15 @@ import {
 } from "../../services/regions/identity-home.ts";
 import { sessionKeyId } from "../../services/authorization/session-key.ts";
 import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
-import type { Handler, OperationCall, Handlers } from "../../services/operation-call.ts";
+import type {
+  Handler,
+  OperationCall,
+  Handlers,
+  ProposingCall,
+} from "../../services/operation-call.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { identityHome, takenOver, underSource, withoutRegion } from "../identity-source.ts";
-import { putGaps, requireNotRebuilt } from "../peer-gaps.ts";
+import { isSharedWith, putGaps, requireNotRebuilt } from "../peer-gaps.ts";
 
 const { identityHome: table, region: regions } = recordTables;
 
@@ -36,18 +41,20 @@ const followIdentities: Handler<"FollowIdentities"> = async (call, { region: oth
   const { region } = call.deps.identity;
   await changeRecords(call, (records) => {
     if (other !== region) requireKnown(records, other);
-    if (force !== true) {
+    // After a theft, the operator chooses which of the two regions to believe.
+    const isForgotten = records.get(regions, other)?.wasForgotten === true;
+    if (force !== true && !isForgotten) {
       // Following a rebuilt region would overwrite the only copy of the shared identities.
       requireNotRebuilt(call, other);
       requireNotFollowed(records, { region, other });
-    } else putGaps(records, other, { rebuilt: false });
+    } else putGaps(records, other, { rebuilt: false, wasForgotten: undefined });
     // A region that is told to follow itself stops sharing and keeps its records.
     if (other === region) {
       records.remove(table, identityHomeId);
       records.remove(recordTables.sessionKey, sessionKeyId);
       return;
     }
-    if (records.get(table, identityHomeId)?.region === other) return;
+    if (!isForgotten && records.get(table, identityHomeId)?.region === other) return;
     const followed = underSource({ regions: [other, region] }, { region: other, epoch: 0 });
     records.put(table, identityHomeId, followed);
   });
@@ -78,11 +85,31 @@ function requireKnown(records: PlannedRecords, region: string): void {
   if (records.get(regions, region) === undefined) throw refuseCall("region_unknown", { region });
 }
 
-/** A full failover also makes this region the source of identities. */
-export function takeOverIdentities(call: OperationCall, from: string): Promise<void> {
-  return changeIdentityHome(call, (home, region) =>
-    decidingRegion(home) === from ? takenOver(home, { region, from }) : undefined,
-  );
+/**
+ * A full failover also makes this region the source of identities. `relay` was asked to hand them
+ * over and has not, so this region's epoch must be later than any that `relay` may have begun.
+ */
+export function takeOverIdentities(
+  call: OperationCall,
+  from: string,
+  relay?: string,
+): Promise<void> {
+  return changeIdentityHome(call, (home, region) => {
+    if (![from, relay].includes(decidingRegion(home))) return undefined;
+    const taken = takenOver(home, { region, from });
+    return relay === undefined ? taken : { ...taken, epoch: taken.epoch + 3 };
+  });
+}
+
+/** Takes over the identities of a lost region, only to hand them to `to`, whose copy is older. */
+export function relayIdentities(
+  call: ProposingCall,
+  { lost, to }: Readonly<Record<"lost" | "to", string>>,
+): Promise<void> {
+  return changeIdentityHome(call, (home, region) => {
+    if (decidingRegion(home) !== lost || !isSharedWith(call.deps.group.view, to)) return undefined;
+    return { ...takenOver(home, { region, from: lost }), before: home.before ?? lost, givenTo: to };
+  });
 }
 
 /**
@@ -124,7 +151,7 @@ export function forgetIdentities(records: PlannedRecords, region: string, here: 
 }
 
 function changeIdentityHome(
-  call: OperationCall,
+  call: ProposingCall,
   change: (home: IdentityHome, region: string) => IdentityHome | undefined,
 ): Promise<void> {
   return changeRecords(call, (records) => {

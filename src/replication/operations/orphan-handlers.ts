@@ -24,6 +24,8 @@ import {
   type Handlers,
   type AuthorizedCall,
 } from "../../services/operation-call.ts";
+import { storedOrphanId } from "../../services/cluster/orphan-requirements.ts";
+import { keepExposed } from "../../services/exposure/exposed-values.ts";
 import { sealFor } from "../../services/secrets/request-value.ts";
 import { internal } from "../../storage/codecs/internal-codec.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
@@ -50,7 +52,14 @@ const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after })
   return {
     orphans: found.map(({ id, content }) => {
       const { name, versionId, home, writtenAt, labels } = table.decode(content);
-      return { id, name, versionId, writtenIn: home, writtenAt: epochMs(writtenAt), labels };
+      return {
+        id: id.trimEnd(),
+        name,
+        versionId,
+        writtenIn: home,
+        writtenAt: epochMs(writtenAt),
+        labels,
+      };
     }),
     next: found.length < pageSize ? undefined : found.at(-1)?.id,
   };
@@ -98,7 +107,9 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
     const versionId = isFree ? orphan.versionId : call.deps.entropy.uuid();
     using plaintext = decryptOrphan(call, orphan);
     if (dryRun === true) return { name, versionId };
-    const adopted = { secret, versionId, label, value: { kind: kindOf(orphan), plaintext } };
+    const value = { kind: kindOf(orphan), plaintext, writtenAt: orphan.writtenAt };
+    const adopted = { secret, versionId, label, value };
+    await keepExposed(call, { name, versionId }, value);
     await (isReplica(secret) ? adoptInPrimary(deps, call, adopted) : adoptHere(call, adopted));
     await discard(call, id);
     return { name, versionId };
@@ -109,7 +120,11 @@ interface Adopted {
   readonly secret: SecretRecord;
   readonly versionId: string;
   readonly label: string | undefined;
-  readonly value: { readonly kind: ValueKind; readonly plaintext: Plaintext };
+  readonly value: {
+    readonly kind: ValueKind;
+    readonly plaintext: Plaintext;
+    readonly writtenAt: number;
+  };
 }
 
 async function adoptHere(
@@ -153,6 +168,7 @@ async function adoptInPrimary(
         suffix: arnSuffix(arn),
         family: placement?.family,
         label,
+        writtenAtMs: value.writtenAt,
         value: { versionId, kind, value: value.plaintext.reveal() },
       },
     }),
@@ -180,13 +196,13 @@ export function orphanHandlers(deps: AdoptionDeps): Handlers {
 
 function discard(call: OperationCall, id: string): Promise<void> {
   return changeRecords(call, (records) => {
-    records.remove(table, id);
+    records.remove(table, storedOrphanId(id));
   });
 }
 
 /** Throws `orphan_not_found`. */
 function needOrphan({ deps }: OperationCall, id: string): Orphan {
-  const orphan = readRecord(deps.group.view, table, id);
+  const orphan = readRecord(deps.group.view, table, storedOrphanId(id));
   if (orphan === undefined) throw refuseCall("orphan_not_found", {});
   return orphan;
 }

@@ -4,36 +4,31 @@ import { epochMs, optionalTime } from "../../base/ids.ts";
 import { describeRefusal, refuseCall } from "../../contract/errors/errors.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { QueryView, StateView } from "../../machine/state-view.ts";
-import { sharedSecrets } from "../document-digests.ts";
 import { identityHome } from "../identity-source.ts";
 import {
   knownRegions,
   maxKnownRegions,
   ownAddresses,
-  requireEverLinked,
   requireKnown,
   cardFrom,
   ownCard,
   type RegionServiceDeps,
 } from "../known-regions.ts";
-import { forgetIdentities } from "./identity-handlers.ts";
+import { forgetRegion } from "./forget-region.ts";
+import { undoneChanges } from "../../services/access/access-changes.ts";
 import { movingHandlers } from "./moving-handlers.ts";
 import { countOrphans, orphanHandlers } from "./orphan-handlers.ts";
-import { forgetProtection } from "./protection-handlers.ts";
 import { peeringTokenId } from "../receiving/link-handlers.ts";
 import { type LinkResponse, type LinkRequest, reached, type RegionWire } from "../region-wire.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
 import type { LinkState, RegionLinks } from "../sending/region-links.ts";
 import { repairReplicas } from "../sending/repair-replicas.ts";
-import { withoutOrigin } from "../../secrets/placement.ts";
-import type { SecretRecord } from "../../secrets/secret.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { decidingRegion } from "../../services/regions/identity-home.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { nameVisibleTo } from "../../services/listing/visible-secrets.ts";
 import type { Handler, Handlers, OperationCall } from "../../services/operation-call.ts";
-import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { recordCreator } from "../../services/cluster/join-tokens.ts";
 import { putLinked, rebuiltDetails } from "../peer-gaps.ts";
@@ -80,6 +75,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
         heardAt: optionalTime(heardAt),
         trouble:
           holdTrouble(view) ??
+          forgottenTrouble(known) ??
           rebuiltTrouble(call, known.region) ??
           trouble ??
           replicationTrouble(view, known.region, lag) ??
@@ -98,6 +94,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
       orphans: await countOrphans(view),
       identityHome: home && decidingRegion(home),
       replacedIdentities: (home?.replaced ?? []).map((place) => readable(view, place)),
+      undoneChanges: await undoneChanges(view),
       identityRegions: home?.regions ?? [],
     };
   };
@@ -105,6 +102,14 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
 
 function holdTrouble(view: QueryView): string | undefined {
   return isOnHold(view) ? describeRefusal({ code: "cluster_on_hold", facts: {} }) : undefined;
+}
+
+function forgottenTrouble({ region, clusterId }: KnownRegion): string | undefined {
+  if (clusterId !== "") return undefined;
+  return (
+    `${region} is no longer trusted. Once it runs as a new cluster, run "holdfast region invite" here, and "holdfast region join TOKEN --follow" there. ` +
+    `If it will never return, end any stand-in with "holdfast region stand-in disable ${region}", and run "holdfast region forget ${region}".`
+  );
 }
 
 function rebuiltTrouble(call: Pick<OperationCall, "deps">, region: string): string | undefined {
@@ -189,40 +194,6 @@ function joinRegion({ service, join, links }: RegionHandlerDeps): Handler<"JoinR
     return { region: known.region, clusterId: known.clusterId };
   };
 }
-
-/** Drops the region's backlog, which lets deletions that waited for it complete. */
-const forgetRegion: Handler<"ForgetRegion"> = async (call, { region, dryRun }) => {
-  const { group } = call.deps;
-  const hasReplica = ({ placement }: SecretRecord): boolean =>
-    placement?.copies.some((copy) => copy.region === region) === true;
-  let secrets = 0;
-  let batch: string[] = [];
-  const forget = async (): Promise<void> => {
-    const placed = await placeSecrets(call, batch, ({ placement }) => {
-      if (placement === undefined) return undefined;
-      const copies = placement.copies.filter((copy) => copy.region !== region);
-      return { kind: "placed", placement: { ...withoutOrigin(placement, region), copies } };
-    });
-    secrets += placed.length;
-    batch = [];
-  };
-  for await (const { name } of sharedSecrets(group.view, hasReplica)) {
-    if (dryRun === true) secrets += 1;
-    else batch.push(name);
-    if (batch.length === 100) await forget();
-  }
-  await forget();
-  if (secrets === 0) requireEverLinked(call, region);
-  if (dryRun === true) return { secrets };
-  await changeRecords(call, (records) => {
-    records.remove(recordTables.region, region);
-    forgetIdentities(records, region, call.deps.identity.region);
-    records.remove(recordTables.takeover, region);
-
-    forgetProtection(records, region);
-  });
-  return { secrets };
-};
 
 function compareRegion({
   links,

@@ -11,7 +11,7 @@ import { changeRecords } from "../../services/change-records.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
 import { placeSecrets } from "../../services/secrets/place-secrets.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { sharedSecrets } from "../document-digests.ts";
+import { sharedSecrets } from "../../services/walk-secrets.ts";
 import type { RegionWire } from "../region-wire.ts";
 import { withoutRuleReplica, withRuleReplica, dependenciesOf } from "./rules.ts";
 import { fetchTargetStatus } from "./target-status.ts";

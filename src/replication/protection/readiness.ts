@@ -1,7 +1,6 @@
 // Assesses what would break if this region were lost now and another had to take over. It takes one
 // pass over the secrets, one over the policies, and one call to the other region.
 import { isLeased } from "../../secrets/owning-service.ts";
-import { isCovered, patternOf } from "../../access/policy-pattern.ts";
 import { arnIn } from "../../base/arn.ts";
 import type { RegionPair } from "../../contract/health/readiness-checks.ts";
 import type {
@@ -9,12 +8,13 @@ import type {
   KnownRegion,
   ReportedFinding,
   StoredRule,
-  NamedPolicy,
 } from "../../generated/record-types.ts";
-import type { QueryView } from "../../machine/state-view.ts";
-import { sharedSecrets } from "../document-digests.ts";
+import { since } from "../../machine/feature-level.ts";
+import { sharedSecrets } from "../../services/walk-secrets.ts";
 import type { RegionSetup } from "../known-regions.ts";
 import { Findings } from "./findings.ts";
+import { namesOnly, regionalPolicies } from "./regional-policies.ts";
+import { unservedBy } from "./older-release.ts";
 import { addSetupFindings, mayFetchKeys } from "./regional-setup.ts";
 
 import { isLivePrimary, dependenciesOf, superuserOf, superuserReader } from "./rules.ts";
@@ -77,6 +77,9 @@ export async function assessReadiness(
     survey.addProvider(each);
   }
   const status = trouble ?? (await orTrouble(fetchTargetStatus(wire, to, survey.question())));
+  if (typeof status !== "string" && status.sharesIdentities) {
+    for await (const each of unservedBy(view, status.featureLevel)) survey.addUnserved(each);
+  }
   return { ...survey.result(status, setup), replicas };
 }
 
@@ -129,6 +132,9 @@ class Survey {
   readonly #keys = new Set<string>();
   /** By name, for the providers whose keys a node fetches. */
   readonly #providerHosts = new Map<string, string>();
+  /** The other regions that have replicas. */
+  readonly #holders = new Set<string>();
+  readonly #leased: string[] = [];
   #hasRegionalPolicy = false;
 
   constructor(call: OperationCall, to: string, maxLagSeconds: number) {
@@ -159,6 +165,7 @@ class Survey {
     if (state === "pending" && pendingSince(secret, copy) <= this.#lateBefore) {
       this.#findings.add("lagging_replica", name);
     }
+    for (const { region } of copyRegions(secret)) this.#holders.add(region);
     this.#visitAccess(secret, copy);
     this.#visitRotation(secret);
   }
@@ -166,6 +173,10 @@ class Survey {
   addPolicy(name: string): void {
     this.#hasRegionalPolicy = true;
     this.#conditional.add("regional_policy", name);
+  }
+
+  addUnserved(what: string): void {
+    this.#findings.add("release_too_old", what);
   }
 
   addProvider({ name, kind, keys, keysUrl, issuer }: IdentityProvider): void {
@@ -193,6 +204,7 @@ class Survey {
     if (typeof status === "string") this.#findings.add("unreachable", status);
     else {
       this.#addFindingsOf(status);
+      this.#addGapsOf(status);
       this.#addHealthOf(status, setup);
     }
     return { ...this.#counts, findings: this.#findings.list() };
@@ -211,6 +223,17 @@ class Survey {
     }
     if (!this.#hasRegionalPolicy) return;
     findings.adopt(this.#conditional, status.standsIn ? "replica_key_differs" : "regional_policy");
+  }
+
+  #addGapsOf({ featureLevel, linked }: TargetStatus): void {
+    if (featureLevel < since.leases) {
+      for (const name of this.#leased) this.addUnserved(`leased secret ${name}`);
+    }
+    for (const region of linked.length > 0 ? this.#holders : []) {
+      if (region !== this.regions.to && !linked.includes(region)) {
+        this.#findings.add("link_missing", region);
+      }
+    }
   }
 
   #addHealthOf({ health, standsIn, sharesIdentities }: TargetStatus, setup: RegionSetup): void {
@@ -257,7 +280,10 @@ class Survey {
 
   #visitRotation(secret: SecretRecord): void {
     const { name, rotation } = secret;
-    if (isLeased(secret)) this.#visitSuperuser(secret);
+    if (isLeased(secret)) {
+      this.#leased.push(name);
+      this.#visitSuperuser(secret);
+    }
     if (rotation?.isEnabled !== true) return;
     const functionName = rotation.functionArn.split(":")[6] ?? "";
     const rotated = this.#functions.get(functionName) ?? [];
@@ -299,46 +325,4 @@ function pendingSince({ createdAt }: SecretRecord, { answered, behindSince }: Re
 function isSharedPrincipal(encoded: Uint8Array | undefined): boolean {
   const kind = encoded && principalIn(encoded)?.kind;
   return kind === "user" || kind === "session";
-}
-
-// Finds policies that would decide differently after a failover, because they name this region but
-// not the target.
-
-/** Captures the region in an ARN or `kms:ViaService` value, or any string that could be one. */
-const regionMention =
-  /arn:[^:"]*:[^:"]*:([^:"]+):|"secretsmanager\.([^."]+)\.amazonaws\.com"|"([a-z0-9*?-]+)"(?!\s*:)/g;
-
-/** Whether the policy names `from` but not `to`. A statement for each counts as naming both. */
-export function namesOnly(policy: string, { from, to }: RegionPair): boolean {
-  const patterns = [...policy.matchAll(regionMention)]
-    .map(([, inArn, inService, alone]) => inArn ?? inService ?? alone ?? "")
-    .map((text) => patternOf([{ text, wildcards: "live" }]));
-  const covered = patterns.map((pattern) => {
-    const covers = (region: string): boolean => isCovered(region, pattern, { left: 10_000 });
-    return { isFrom: covers(from), isTo: covers(to) };
-  });
-  return (
-    covered.some(({ isFrom, isTo }) => isFrom && !isTo) &&
-    !covered.some(({ isFrom, isTo }) => isTo && !isFrom)
-  );
-}
-
-/** Yields a display name for each identity, trust or key policy that names only `from`. */
-async function* regionalPolicies(view: QueryView, regions: RegionPair): AsyncGenerator<string> {
-  const { policy, group, principal, key } = recordTables;
-  const regional = (owner: string, policies: readonly NamedPolicy[]): readonly string[] =>
-    policies
-      .filter(({ document }) => namesOnly(document, regions))
-      .map(({ name }) => `${owner} ${name}`);
-  for await (const [each] of contentsOf(view, policy)) yield* regional("policy", [each]);
-  for await (const [{ name, policies }] of contentsOf(view, group)) {
-    yield* regional(`group/${name} policy`, policies);
-  }
-  for await (const [{ kind, name, policies, trustPolicy = "" }] of contentsOf(view, principal)) {
-    yield* regional(`${kind}/${name} policy`, policies);
-    if (namesOnly(trustPolicy, regions)) yield `${kind}/${name} trust policy`;
-  }
-  for await (const [{ id, policy: document }] of contentsOf(view, key)) {
-    if (namesOnly(document, regions)) yield `key/${id} policy`;
-  }
 }

@@ -5,8 +5,8 @@ import { without } from "../../base/objects.ts";
 import type { KnownRegion, ReadinessReport } from "../../generated/record-types.ts";
 import { mayDo } from "../../keys/key-states.ts";
 import { since, supports, featureLevel } from "../../machine/feature-level.ts";
-import type { StateView } from "../../machine/state-view.ts";
-import { ruleOrigin, type Placement } from "../../secrets/placement.ts";
+import type { QueryView, StateView } from "../../machine/state-view.ts";
+import { isReplica, ruleOrigin, type Placement } from "../../secrets/placement.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { findKey, keySearch } from "../../services/keys/find-key.ts";
 import type { OperationCall } from "../../services/operation-call.ts";
@@ -18,7 +18,15 @@ import {
 } from "../../services/rotation/rotation-functions.ts";
 import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import type { HealthSource, TargetHealth } from "../known-regions.ts";
+import { sharedSecrets } from "../../services/walk-secrets.ts";
+import { identityHome } from "../identity-source.ts";
+import {
+  knownRegions,
+  maxKnownRegions,
+  type HealthSource,
+  type TargetHealth,
+} from "../known-regions.ts";
+import { borrowerOf } from "../takeover.ts";
 import type { LinkResponse, LinkRequest, RegionWire } from "../region-wire.ts";
 import { boundedFindings } from "./findings.ts";
 import { isSharedWith } from "../peer-gaps.ts";
@@ -28,11 +36,15 @@ const maxNames = 10_000;
 
 export interface TargetStatus {
   readonly sharesIdentities: boolean;
+  readonly featureLevel: number;
   readonly isUpgraded: boolean;
   readonly acceptsRules: boolean;
   readonly standsIn: boolean;
   readonly missingFunctions: readonly string[];
   readonly unusableKeys: readonly string[];
+  readonly borrowers: readonly string[];
+  /** The regions that it is linked with. Empty if it does not say. */
+  readonly linked: readonly string[];
   /** Undefined unless it was requested, and the region shares identities and supports it. */
   readonly health: TargetHealth | undefined;
 }
@@ -48,7 +60,10 @@ export async function fetchTargetStatus(
   const isUpgraded = (response.featureLevel ?? 0) >= since.protection;
   return {
     sharesIdentities,
+    featureLevel: response.featureLevel ?? 0,
     isUpgraded,
+    borrowers: (response.borrowers ?? []).slice(0, maxKnownRegions),
+    linked: response.linked ?? [],
     acceptsRules: sharesIdentities && isUpgraded,
     standsIn: response.standsIn === true,
     missingFunctions: response.missingFunctions ?? [],
@@ -79,7 +94,7 @@ export async function serveReadiness(
   call: Pick<OperationCall, "deps" | "caller">,
   health: HealthSource,
   from: string,
-  { functions, keys, report, wantsHealth }: LinkRequest<"readiness">,
+  { functions, keys, report, wantsHealth, wantsBorrowers }: LinkRequest<"readiness">,
 ): Promise<LinkResponse<"readiness">> {
   const { deps } = call;
   const { view } = deps.group;
@@ -91,6 +106,8 @@ export async function serveReadiness(
   const own = sharesIdentities && wantsHealth === true ? await health.asTarget(call) : null;
   return {
     featureLevel: featureLevel(view),
+    borrowers: sharesIdentities && wantsBorrowers === true ? await borrowersOf(view) : [],
+    linked: sharesIdentities ? (await knownRegions(view)).map(({ region }) => region) : [],
     sharesIdentities,
     standsIn: deps.access.known.standsInFor().includes(from),
     missingFunctions: requested(functions).filter((name) => !isCallable(deps, name)),
@@ -107,6 +124,13 @@ export async function serveReadiness(
       limits: Object.entries(own.limits).map(([key, value]) => ({ key, value })),
     },
   };
+}
+
+async function borrowersOf(view: QueryView): Promise<string[]> {
+  const home = identityHome(view);
+  const borrowers = new Set<string | undefined>();
+  for await (const each of sharedSecrets(view, isReplica)) borrowers.add(borrowerOf(each, home));
+  return [...borrowers].filter((region) => region !== undefined);
 }
 
 /** Whether the key exists in this region but is in a state that does not allow its use. */

@@ -9,7 +9,10 @@ import { owningServiceOf } from "../../secrets/owning-service.ts";
 import {
   compareMarks,
   firstPlacement,
+  isLinkedByRule,
   isOpenFamily,
+  ruleOrigin,
+  type RegionCopy,
   isSameHomeEpoch,
   isReplica,
   markOf,
@@ -109,28 +112,34 @@ function standsAlone(secret: SecretRecord, from: string): boolean {
 }
 
 /**
- * Whether the local secret was never replicated before a failover, and was then created again in
- * the region that took over. Applications use the new one, so the local one becomes an orphan.
+ * Whether the local secret had not reached the region that took over, and was then created again
+ * there. Applications use the new one, so the local one becomes an orphan.
  */
 export function isCreatedAgain(
   { view, from, region }: ReceiveContext,
   local: SecretRecord | undefined,
-  { placement, message }: IncomingDocument,
+  { secret, placement, message }: IncomingDocument,
 ): boolean {
-  if (local === undefined || message.takenOver !== true) return false;
-  if (placement.protection?.origin !== region || local.placement?.family === placement.family) {
-    return false;
+  const origin = placement.protection?.origin;
+  if (local === undefined || origin === undefined || !isParticipant(view, from)) return false;
+  if (local.placement?.family === placement.family) return false;
+  if (origin === region) {
+    const isLost = message.takenOver === true && wasNeverStored(local, from);
+    return isLost && isMatched(rulesFor(view, from), local);
   }
+  // A third region that the failover could not ask. Generation 0 was never written in the origin.
+  const isStandIns = placement.lineage[0]?.generation === 0 && secret.createdAt > local.createdAt;
   return (
-    wasNeverStored(local, from) &&
-    isParticipant(view, from) &&
-    isMatched(rulesFor(view, from), local)
+    isStandIns && local.placement?.home === origin && ruleOrigin(local.placement, region) === origin
   );
 }
 
 function wasNeverStored(secret: SecretRecord, from: string): boolean {
-  const [copy] = secret.placement?.copies ?? [];
-  return standsAlone(secret, from) && (copy?.answered === undefined || copy.failure !== undefined);
+  const isLeft = ({ region, answered, failure }: RegionCopy): boolean =>
+    region === from
+      ? answered === undefined || failure !== undefined
+      : isLinkedByRule(secret, region);
+  return !isReplica(secret) && (secret.placement?.copies ?? []).every(isLeft);
 }
 
 // A primary region restored from a backup normally wins, and its replicas keep what they lose as

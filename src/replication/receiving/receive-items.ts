@@ -1,11 +1,9 @@
 // Converts each item from another region into a change to propose, a response, and the orphans to
 // store before the change.
-import type { Principal } from "../../access/principal.ts";
 import { arnSuffix } from "../../base/arn.ts";
-import { utf8 } from "../../base/bytes.ts";
 import { describeRefusal, RefusedError } from "../../contract/errors/errors.ts";
 import type { RecordWrite } from "../../machine/change-records.ts";
-import type { ForgottenTime, StateView } from "../../machine/state-view.ts";
+import type { ForgottenTime } from "../../machine/state-view.ts";
 import { isOfForgottenTime } from "../forgotten-times.ts";
 import { missingVersions, offeredVersions, offerOf } from "../offered-secret.ts";
 import {
@@ -40,14 +38,10 @@ import {
   type Placement,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { decodeOrigin, principalIn } from "../../services/principal-codec.ts";
 import { MalformedBytesError, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
 import { markFrom, markTo } from "../../storage/codecs/placement-row.ts";
-import { isMet, required } from "../../services/requirements.ts";
-import { secretRequirements } from "../../services/secrets/requirements.ts";
-import type { ServiceDeps } from "../../services/deps.ts";
-import { isParticipant } from "../peer-gaps.ts";
+import { mayReplace, type OverwriteDeps } from "./may-replace.ts";
 
 export interface ReceivedItem {
   readonly name: string;
@@ -67,6 +61,8 @@ export interface ReceiveContext extends Receiver, Pick<OverwriteDeps, "services"
   readonly restoredAt: number | undefined;
   /** Whether the item comes from the sender's backup and this region has recorded its deletion. */
   readonly isDeleted: boolean;
+  /** Whether this region asked for it, and so accepts a third region's document. */
+  readonly isFetched: boolean;
 }
 const done: ItemAnswer = { outcome: outcomes.ITEM_OUTCOME_DONE };
 
@@ -304,7 +300,7 @@ function incomingSecret(
  * judged, and names the sender or this region as its primary.
  */
 function requireAnnounced(
-  { from, region }: ReceiveContext,
+  { from, region, isFetched }: ReceiveContext,
   item: Fields<"ParcelItem">,
   { secret, placement }: IncomingDocument,
 ): void {
@@ -313,7 +309,7 @@ function requireAnnounced(
     arnSuffix(secret.arn) === item.suffix &&
     placement.family === item.family &&
     compareMarks(placement, markFrom(item.mark)) === 0 &&
-    [from, region].includes(placement.home);
+    (isFetched || [from, region].includes(placement.home));
   if (isAnnounced) return;
   throw new MalformedBytesError(
     "Invalid replicated secret: its name or primary region does not match",
@@ -357,46 +353,4 @@ function orphansLeftBehind(
     successor: { ...successor, maxVersions, isForgotten: isForgotten || isOverwritten },
     now,
   });
-}
-
-// A principal of another region may overwrite a local secret with a replica only if it could do the
-// same directly: delete the secret without recovery, and create another with that name.
-
-export interface OverwriteDeps {
-  readonly view: StateView;
-  readonly services: ServiceDeps;
-  readonly region: string;
-  readonly account: string;
-  /** The region that sent the replica. */
-  readonly from: string;
-}
-
-/** `requester` is the encoded principal. Older releases omit it; the administrator is assumed. */
-function mayReplace(
-  deps: OverwriteDeps,
-  secret: SecretRecord,
-  requester: string | undefined,
-): boolean {
-  const { services, account } = deps;
-  const encoded = utf8(requester ?? "");
-  const principal = requester === undefined ? administratorOf(account) : principalIn(encoded);
-  if (principal === undefined || !isKnownHere(deps, principal)) return false;
-  const call = { deps: services, caller: { principal, ...decodeOrigin(encoded) } };
-  const deletion = { secretId: secret.arn, forceDeleteWithoutRecovery: true };
-  return (
-    isMet(call, required(secretRequirements, call, "DeleteSecret", deletion)) &&
-    isMet(call, required(secretRequirements, call, "CreateSecret", { name: secret.name }))
-  );
-}
-
-/**
- * Users and roles are the same principals only where identities are shared. The administrator of a
- * peered region is trusted with replication, and the secret's policy still applies to it.
- */
-function isKnownHere({ view, from }: OverwriteDeps, { kind }: Principal): boolean {
-  return kind === "administrator" || isParticipant(view, from);
-}
-
-function administratorOf(account: string): Principal {
-  return { arn: `arn:aws:iam::${account}:user/administrator`, account, kind: "administrator" };
 }

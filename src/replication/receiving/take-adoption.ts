@@ -10,7 +10,8 @@ import { materialThatSeals } from "../../services/keys/key-material-of.ts";
 import { propose, type OperationCall } from "../../services/operation-call.ts";
 import { requireKeyring } from "../../services/deps.ts";
 import { sealVersion } from "../../services/secrets/request-value.ts";
-import { present, type Fields } from "../../storage/codecs/internal-codec.ts";
+import { keepExposed } from "../../services/exposure/exposed-values.ts";
+import { counterOf, present, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { outcomes, type ItemAnswer } from "../region-wire.ts";
 import { kindFrom } from "./take-document.ts";
@@ -19,12 +20,12 @@ import { kindFrom } from "./take-document.ts";
 export async function takeAdoption(
   call: Pick<OperationCall, "deps" | "caller">,
   from: string,
-  { name, suffix, family, label, value: received }: Fields<"Adoption">,
+  { name, suffix, family, label, value: received, writtenAtMs }: Fields<"Adoption">,
 ): Promise<ItemAnswer> {
   const { group, keys, limits, trail } = call.deps;
   const { versionId, kind, value } = present(received, "the value of an orphan");
   using plaintext = Plaintext.take(bytesOr(value));
-  const adopt = () => {
+  const adopt = async () => {
     const secret = group.view.secret(textOr(name));
     const isShared = secret?.placement?.family === family && secret && isHolder(secret, from);
     if (!isShared || arnSuffix(secret.arn) !== suffix) throw refuseCall("secret_not_found", {});
@@ -32,6 +33,9 @@ export async function takeAdoption(
     const target = { name: secret.name, arn: secret.arn };
     const under = materialThatSeals(keySearch(call.deps), keyring, secret.kmsKeyId);
     const home = { ...target, versionId: textOr(versionId), under };
+    // An earlier release does not say when it was written.
+    const writtenAt = counterOf(writtenAtMs, "the time of an orphan");
+    await keepExposed(call, home, { plaintext, writtenAt });
     return propose(call, {
       kind: "put_secret_value",
       ...target,

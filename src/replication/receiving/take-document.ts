@@ -204,7 +204,8 @@ function principalHere(
 
 /** A new primary must send the document to every other holder. */
 function placementHere(received: Placement, { view, region, now }: Receiver): Placement {
-  const placement = !supports(view, "return") ? without(received, "returned") : received;
+  const known = supports(view, "followUps") ? received : without(received, "began");
+  const placement = supports(view, "return") ? known : without(known, "returned");
   if (placement.home !== region) return placement;
   return { ...placement, copies: owedByNewHome(placement.copies, now) };
 }

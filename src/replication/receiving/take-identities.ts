@@ -22,12 +22,17 @@ import {
 } from "../identity-source.ts";
 import {
   identityFormat,
+  lineageFormat,
   linkedTables,
   type RecordTarget,
   type LinkedTable,
 } from "../linked-tables.ts";
 import { maxRevocations, placeOf } from "../sending/send-identities.ts";
 import { isParticipant, putGaps } from "../peer-gaps.ts";
+import { noteUndone } from "../../services/access/access-changes.ts";
+import { narrowablePlace } from "../../services/access/narrowings.ts";
+import { maxKnownRegions } from "../known-regions.ts";
+import { narrowingBatch } from "../sending/merge-revocations.ts";
 import { beginTakeover } from "../takeover.ts";
 import { recordsOf } from "../../services/all-records.ts";
 
@@ -67,6 +72,19 @@ export async function cursorFor(
   for await (const { content } of recordsOf(view, revocation.name)) revocations.push(content);
   const retained = from.lacksTables === true ? await retainedRecords(view, keyring) : [];
   return { ...standing, fence, retained, revocations: revocations.slice(0, 2 * maxRevocations) };
+}
+
+/** The response to an offer's `narrowed`. */
+export function narrowedRecords(
+  view: QueryView,
+  from: string,
+  { narrowed }: Fields<"RegionOffer">,
+): Fields<"LinkedRecord">[] {
+  const places = isParticipant(view, from) ? (narrowed ?? []).slice(0, narrowingBatch) : [];
+  return places.flatMap((text) => {
+    const place = narrowablePlace(text);
+    return place ? [{ ...place, content: view.record(place)?.content ?? new Uint8Array() }] : [];
+  });
 }
 
 async function retainedRecords(view: QueryView, keyring: Keyring) {
@@ -126,7 +144,7 @@ export async function takeIdentities(
   }
   if (isSameTerm(home, term) && isAheadOf(from, home, context.forgotten)) {
     const own = underSource(home, { region, epoch: home.epoch + 1 });
-    records.put(homes, identityHomeId, { ...own, givenTo: from.region });
+    records.put(homes, identityHomeId, { ...own, before: home.before, givenTo: from.region });
     return records;
   }
   // A former source stops accepting changes at the first batch. Otherwise a local change to a
@@ -134,12 +152,47 @@ export async function takeIdentities(
   const isNewReign = term.region === from.region && home.region === region;
   const before = isNewReign ? afterLearningOf(term, home, region) : home;
   const replaced = await takePiece({ ...context, records }, { home: before, from }, piece);
+  const after = homeAfter(before, { here: region, from, term }, piece);
+  const included = piece.isWhole === true ? includedIn(piece, from, context) : home.included;
   records.put(homes, identityHomeId, {
-    ...homeAfter(before, { here: region, from, term }, piece),
+    ...after,
+    included,
     replaced: [...new Set([...home.replaced, ...replaced])].slice(-maxListed),
   });
   afterLastBatch({ view, records }, { from, here: region }, piece);
+  // While this region follows one cluster, it makes no changes and loses none.
+  if (piece.isWhole === true && isUnsettled(home, from, format)) {
+    await noteUndone(
+      { view, records },
+      {
+        region,
+        known: home.included,
+        included: format >= lineageFormat ? included : undefined,
+        replaced,
+      },
+    );
+  }
   return records;
+}
+
+/** Whose changes the sender's records include, and how far. */
+function includedIn(
+  piece: Piece,
+  { region }: Sender,
+  { forgotten }: IdentityContext,
+): IdentityHome["included"] {
+  const others = (piece.included ?? [])
+    .filter((each) => each.region !== region)
+    .map((each) => ({
+      region: textOr(each.region),
+      restoredAt: counterOf(each.restoredAt, "the time of a restore"),
+      revision: counterOf(each.revision, "a revision"),
+    }));
+  const revision = counterOf(piece.revision, "a revision");
+  return [
+    ...others.slice(-maxKnownRegions),
+    { region, restoredAt: forgotten.at(-1)?.until ?? 0, revision },
+  ];
 }
 
 function afterLastBatch(
@@ -148,7 +201,10 @@ function afterLastBatch(
   piece: Piece,
 ): void {
   if (piece.isWhole !== true) return;
-  if (piece.region === here && piece.returnable === true) beginTakeover(records, view, from.region);
+  const lender = records.get(homes, identityHomeId)?.before;
+  if (piece.region === here && piece.returnable === true) {
+    beginTakeover(records, view, lender ?? from.region);
+  }
   if (from.lacksTables === true && !lacksTables(from, piece)) {
     putGaps(records, from.region, { lacksTables: false });
   }
@@ -220,10 +276,14 @@ function homeAfter(
   }
   const next = underSource({ regions: piece.regions ?? [] }, term);
   // This region is now the source. Reset the cursor, so that a later source sends every record.
-  if (term.region === here) return { ...next, ...(piece.returnable && { before: from.region }) };
+  const began = piece.before ?? undefined;
+  if (term.region === here) {
+    const lender = piece.returnable === true ? from.region : undefined;
+    return { ...next, before: began === undefined || began === here ? lender : began };
+  }
   const sentAt = counterOf(piece.atMs, "the time of a state");
   const lent = isSameTerm(home, term) && home.lent === true;
-  return { ...next, ...cursor, digest: bytesOr(piece.digest), sentAt, lent };
+  return { ...next, ...cursor, digest: bytesOr(piece.digest), sentAt, lent, before: began };
 }
 
 function isFollowed(view: QueryView, home: IdentityHome, from: string, term: SourceTerm): boolean {

@@ -90,7 +90,7 @@ function replicaState(view: StateView, secret: SecretRecord, region: string) {
   const copy = copyIn(secret, region);
   if (isReplica(secret)) return "settled";
   if (copy === undefined || secret.placement === undefined) {
-    const isWanted = secret.deletion === undefined && isMatched(rulesFor(view, region), secret);
+    const isWanted = !isEmptied(secret) && isMatched(rulesFor(view, region), secret);
     return isWanted ? "awaits_rule" : "settled";
   }
   if (isOwed(copy, secret.placement)) return "pending";

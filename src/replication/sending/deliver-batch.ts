@@ -63,7 +63,7 @@ export function nextPosition({ sequence, previous }: LinkResponse<"offer">): Bat
 }
 
 function encryptContent(
-  { call, clusterId, keys }: PushDeps,
+  { call, clusterId, keys }: Omit<PushDeps, "wire">,
   to: KnownRegion,
   position: BatchPosition,
   message: Fields<"ParcelContent">,
@@ -104,12 +104,13 @@ export async function deliverAlone(
   }
 }
 
-export async function deliver(
-  deps: PushDeps,
+/** Encrypts a batch, and audits that its content leaves. Throws `audit_unavailable`. */
+export async function sealBatch(
+  deps: Omit<PushDeps, "wire">,
   to: KnownRegion,
   { position, items, batches = [], identities }: Delivery,
-): Promise<Delivered> {
-  const { call, wire } = deps;
+): Promise<ReturnType<typeof encryptContent>> {
+  const { call } = deps;
   const { trail } = call.deps;
   const sent = items.flatMap(({ item }) => item ?? []);
   const parts = batchParts(
@@ -121,6 +122,16 @@ export async function deliver(
   for (const record of identities?.records ?? []) record.content?.fill(0);
   if (identities !== undefined) await trail.recordFirst("SendIdentities", [{ region: to.region }]);
   await auditSending(call.deps, to.region, items);
+  return { place, sealed };
+}
+
+export async function deliver(
+  deps: PushDeps,
+  to: KnownRegion,
+  delivery: Delivery,
+): Promise<Delivered> {
+  const [{ call, wire }, { position, items }] = [deps, delivery];
+  const { place, sealed } = await sealBatch(deps, to, delivery);
   const { answers } = await wire.ask(to, "deliver", { ...position, ...sealed });
   const remaining = [...(answers ?? [])];
   const responses = items.map(({ item, lacksUnreadable, isInquiry }) => {

@@ -26,6 +26,8 @@ import { withdrawSessionKey } from "./session-key.ts";
 import { identitiesFor } from "./send-identities.ts";
 import { isRebuilt } from "../peer-gaps.ts";
 import { sendCopy } from "../rules-copy.ts";
+import { noteContact } from "../../services/cluster/follow-ups.ts";
+import { sendForcedDeletion } from "../forced-deletions.ts";
 import { groupOf, stillPending } from "./batch-groups.ts";
 
 export interface PushDeps {
@@ -80,18 +82,31 @@ export async function pushRound(
 ): Promise<PushRound> {
   const offer = await offerSecrets(deps, to, after);
   const { position, remote } = offer;
+  const unfinished = {
+    answered: 0,
+    hasFailed: false,
+    hasMore: true,
+    resumeAfter: after,
+    ...remote,
+  };
   if (!offer.identities) await withdrawSessionKey(deps, to);
 
   await sendCopy(deps, to, offer.protectionDigest);
   const identities = await identitiesFor(deps, to, offer.identities);
-  if (identities === undefined) return deliverSecrets(deps, to, offer);
+  if (identities === undefined) {
+    if (await sendForcedDeletion(deps, to)) return unfinished;
+    if (offer.end === undefined && after === undefined) {
+      await noteContact(deps.call, to.region, "current");
+    }
+    return deliverSecrets(deps, to, offer);
+  }
   // Identities go first, because secrets refer to them. A rebuilt region gets no secrets until the
   // next round has confirmed that it has the identities.
   const isWhole = identities.isWhole === true && !isRebuilt(deps.call.deps.group.view, to.region);
   await deliver(deps, to, { position, items: [], identities });
   // Do not wait for further identity changes: a stream of them would starve the secrets.
   if (isWhole) return deliverSecrets(deps, to, await offerSecrets(deps, to, after));
-  return { answered: 0, hasFailed: false, hasMore: true, resumeAfter: after, ...remote };
+  return unfinished;
 }
 
 interface AcceptedOffer extends OfferedSecrets {

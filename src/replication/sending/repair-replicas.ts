@@ -18,13 +18,8 @@ import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import { textOr } from "../../storage/codecs/message-fields.ts";
 import { markFrom } from "../../storage/codecs/placement-row.ts";
 import { fetchReads } from "../replica-reads.ts";
-import {
-  bucketCount,
-  bucketOf,
-  documentDigests,
-  sharedSecrets,
-  stride,
-} from "../document-digests.ts";
+import { bucketCount, bucketOf, documentDigests } from "../document-digests.ts";
+import { sharedSecrets, stride } from "../../services/walk-secrets.ts";
 import { findLostHandovers } from "../lost-handovers.ts";
 import { takenOver } from "../move-primaries.ts";
 import { pendingAgain } from "./failed-replicas.ts";
@@ -33,6 +28,7 @@ import { deletedFamily } from "../deleted-secrets.ts";
 import { deliverAlone } from "./deliver-batch.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
 import { outcomes } from "../region-wire.ts";
+import { noteContact } from "../../services/cluster/follow-ups.ts";
 import { requireKeyring } from "../../services/deps.ts";
 
 /** Secrets in one Raft entry. */
@@ -91,6 +87,7 @@ export async function repairReplicas(
       pendingAgain(secret, to.region),
     );
   }
+  await noteContact(deps.call, to.region, "compared");
   if (remote.tellsReads) await fetchReads(deps.call, deps.wire, to);
   const repaired = different.length + taken + remote.stranded.length - stranded.length;
   return { repaired, stranded, undecided: isDeciding ? [] : undecided };
@@ -265,14 +262,12 @@ async function takeOver(
   to: KnownRegion,
   names: readonly string[],
 ): Promise<number> {
-  const { clock, identity } = call.deps;
   let taken = 0;
   for (let at = 0; at < names.length; at += batchSize) {
     const placed = await placeSecrets(call, names.slice(at, at + batchSize), (secret) => {
       const from = awaitedRegion(secret, to.region);
       if (secret.placement === undefined || from === undefined) return undefined;
-      const successor = { from, region: identity.region, at: clock.now() };
-      return { kind: "placed", placement: takenOver(secret.placement, successor) };
+      return { kind: "placed", placement: takenOver(call, secret.placement, from) };
     });
     taken += placed.length;
   }

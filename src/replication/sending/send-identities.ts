@@ -3,14 +3,11 @@
 import { createHash } from "node:crypto";
 import { hasSameBytes } from "../../base/bytes.ts";
 import type { IdentityHome, KnownRegion } from "../../generated/record-types.ts";
-import { featureLevel } from "../../machine/feature-level.ts";
 import type { FoundRecord } from "../../machine/record-place.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { changeRecords } from "../../services/change-records.ts";
 import { requireKeyring } from "../../services/deps.ts";
 import { identityHomeId } from "../../services/regions/identity-home.ts";
-import { mergeRevocation } from "../../services/access/revocations.ts";
-import { impliedRevocations } from "../../services/exposure/shared-credentials.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
@@ -25,6 +22,8 @@ import { identityFormat, linkedTables, type LinkedTable } from "../linked-tables
 import type { Keyring } from "../../crypto/keyring.ts";
 import type { PushDeps } from "./push-documents.ts";
 import { shareSessionKey } from "./session-key.ts";
+import { pruneAccessChanges } from "../../services/access/access-changes.ts";
+import { mergeRevocations, revocationBatch } from "./merge-revocations.ts";
 import { isRebuilt, putGaps } from "../peer-gaps.ts";
 import { mergePeople } from "../unsent-people.ts";
 import { recordsOf } from "../../services/all-records.ts";
@@ -34,7 +33,6 @@ const maxPieceBytes = 524_288;
 
 /** The most revocation records that are kept, so that they fit into the response to an offer. */
 export const maxRevocations = 10_000;
-const revocationBatch = 200;
 const { revocation: revocations } = recordTables;
 
 /**
@@ -53,7 +51,7 @@ export async function identitiesFor(
   const theirs = { region: textOr(standing.region), epoch: counterOf(standing.epoch, "an epoch") };
   if (!(await isSourceFor(call, to, { theirs, home }))) return undefined;
   const term = termFor(home, to);
-  await mergeRevocations(call, standing);
+  await mergeRevocations(deps, follower, standing);
   await mergePeople(call, standing.people ?? []);
   await shareSessionKey(deps, follower);
   await mergeRetained(call, to, standing);
@@ -66,32 +64,12 @@ export async function identitiesFor(
   const since = known > (group.view.counters().recordRevision ?? 0) ? 0 : known;
   const gone = deletedSince(listing, standing);
   const changes = changesSince(since, { listing, gone, keyring: requireKeyring(keys) });
-  const state = { format: identityFormat, fence: standing.fence, atMs: listing.at };
+  const { before, included } = identityHome(group.view) ?? home;
+  const lineage = { before, included: [...included] };
+  const state = { format: identityFormat, fence: standing.fence, atMs: listing.at, ...lineage };
   await pruneRevocations(call, listing);
+  await pruneAccessChanges(call);
   return { ...term, regions: [...home.regions], ...state, ...changes };
-}
-
-/**
- * Applies the follower's revocations before this region's records replace its own. Throws
- * `MalformedBytesError`.
- */
-async function mergeRevocations(
-  call: PushDeps["call"],
-  standing: Fields<"IdentityStanding">,
-): Promise<void> {
-  const received = (standing.revocations ?? []).map((bytes) => revocations.decode(bytes));
-  const reported = [...(await impliedRevocations(call.deps, received)), ...received];
-  const level = featureLevel(call.deps.group.view);
-  for (let at = 0; at < reported.length; at += revocationBatch) {
-    const batch = reported.slice(at, at + revocationBatch);
-    await changeRecords(call, (records) => {
-      for (const revocation of batch) mergeRevocation(records, revocation, level);
-      const home = records.get(recordTables.identityHome, identityHomeId);
-      // Rewrite `identity-home` to advance the fence, as a local revocation does.
-      if (home === undefined || records.writes.length === 0) return;
-      records.put(recordTables.identityHome, identityHomeId, home);
-    });
-  }
 }
 
 /**
@@ -122,7 +100,7 @@ async function mayReceive(
   if (theirs.region === to && theirs.epoch <= home.epoch) return false;
   if (theirs.epoch === 0) return true;
   await changeRecords(call, (records) => {
-    putGaps(records, to, { rebuilt: false });
+    putGaps(records, to, { rebuilt: false, wasForgotten: undefined });
   });
   return true;
 }
@@ -202,7 +180,10 @@ function changesSince(
 }
 
 /** Follows a region that took over as the source. This region then rejects identity changes. */
-async function followLater({ call }: Pick<PushDeps, "call">, term: SourceTerm): Promise<void> {
+export async function followLater(
+  { call }: Pick<PushDeps, "call">,
+  term: SourceTerm,
+): Promise<void> {
   const { identityHome: table } = recordTables;
   await changeRecords(call, (records) => {
     const home = records.get(table, identityHomeId);

@@ -57,7 +57,7 @@ function names(
   return holder?.clusterId === clusterId && hasSameBytes(holder.signingKey, signingKey);
 }
 
-function newSessionKey({ entropy, keys }: ServiceDeps): Omit<SessionKey, "recoveries"> {
+export function newSessionKey({ entropy, keys }: ServiceDeps): Omit<SessionKey, "recoveries"> {
   const id = entropy.uuid();
   using key = SecretKey.take(entropy.bytes(keyBytes));
   return { id, sealedKey: requireKeyring(keys).sealSessionKey(id, key), holders: [] };

@@ -8,13 +8,13 @@ import { findingsOf, inFourSteps, storePending, withinLimit } from "../functions
 import { withStrings } from "../../base/json-object.ts";
 import { membersIfAny, requireText, textAt, type SecretMembers } from "../functions/login.ts";
 import {
-  isTransient,
   misconfigured,
   RotationError,
   type CheckCall,
   type RotationCall,
   type RotationFunction,
 } from "../functions/rotation-function.ts";
+import { isTransient } from "../../services/transient.ts";
 import { displayText } from "../functions/target-failure.ts";
 import type { OutboundResponse } from "../../base/outbound-http.ts";
 

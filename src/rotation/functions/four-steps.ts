@@ -6,6 +6,7 @@ import {
   RotationError,
   type CheckCall,
   type Finding,
+  type LoginState,
   type RotationCall,
   type RotationFunction,
 } from "./rotation-function.ts";
@@ -19,13 +20,14 @@ export interface CredentialKind {
   set(call: RotationCall, pending: string): Promise<void>;
   test(call: RotationCall, pending: string): Promise<void>;
   check?(call: CheckCall, current: string): Promise<readonly Finding[]>;
+  tryCurrent?(call: CheckCall, current: string): Promise<LoginState>;
 }
 
 const stepLimitMs = 30_000;
 
 /** Builds the rotation function for one kind of credential. */
 export function inFourSteps(name: string, kind: CredentialKind): RotationFunction {
-  const check = kind.check?.bind(kind);
+  const [check, tryCurrent] = [kind.check?.bind(kind), kind.tryCurrent?.bind(kind)];
   return {
     name,
     createSecret: (call) =>
@@ -39,6 +41,10 @@ export function inFourSteps(name: string, kind: CredentialKind): RotationFunctio
     testSecret: (call) =>
       unlessFinished(call, async (step) => kind.test(step, await requirePendingValue(step))),
     finishSecret: (call) => unlessFinished(call, moveCurrentLabel),
+    ...(tryCurrent && {
+      tryCurrent: (call) =>
+        inTime(call, async (step) => tryCurrent(step, await currentValue(step))),
+    }),
     ...(check && {
       check: (call) => inTime(call, async (step) => check(step, await currentValue(step))),
     }),

@@ -120,6 +120,7 @@ export const randomValue = inFourSteps("random-value", {
       ? withStrings(current, new Map([["password", password]]))
       : password;
   },
+  tryCurrent: () => Promise.resolve({ verdict: "works" }),
   async set() {
     // Only the readers of the secret use this value.
   },

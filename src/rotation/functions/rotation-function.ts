@@ -1,6 +1,5 @@
 // The contract between the leader and a function that changes one kind of credential, in the four
 // steps of AWS Secrets Manager. Any step may be repeated after a crash, a timeout or an election.
-import { RefusedError, type RefusalCode } from "../../contract/errors/errors.ts";
 
 /** Rotates one kind of credential. */
 export interface RotationFunction {
@@ -23,6 +22,15 @@ export interface RotationFunction {
    * unchanged. Reports problems as findings, and throws only if `signal` aborts.
    */
   check?(call: CheckCall): Promise<readonly Finding[]>;
+
+  /** Tries the current value at the target, and changes nothing. Throws `RotationError`. */
+  tryCurrent?(call: CheckCall): Promise<LoginState>;
+}
+
+export interface LoginState {
+  /** `repairable`: it is rejected, and the secret names a superuser. */
+  readonly verdict: "works" | "rejected" | "repairable" | "unreachable" | "untried";
+  readonly reason?: string | undefined;
 }
 
 export interface CheckCall {
@@ -49,6 +57,11 @@ export interface RotationCall extends CheckCall {
    * pending password first: that failed login would count toward the account's lockout.
    */
   readonly isTargetUntouched?: boolean | undefined;
+  /**
+   * The current value was the account's before a restore or a failover, so the superuser may set a
+   * new password although no version logs in.
+   */
+  readonly isAccountProven?: boolean | undefined;
   /** AWS: RotationToken. External functions pass it to PutSecretValue. */
   readonly rotationToken?: string | undefined;
 }
@@ -156,24 +169,6 @@ export interface PasswordWish {
   readonly excludeUppercase?: boolean;
   readonly excludeNumbers?: boolean;
   readonly excludePunctuation?: boolean;
-}
-
-const transientCodes: ReadonlySet<RefusalCode> = new Set([
-  "no_leader",
-  "outcome_unknown",
-  "timed_out",
-  "low_space",
-  "upgrade_under_way",
-  "records_changed",
-  "overloaded",
-  "rate_exceeded",
-  "node_locked",
-  "audit_unavailable",
-]);
-
-/** Whether the region rejected a request for a temporary reason, so that a retry may succeed. */
-export function isTransient(error: unknown): boolean {
-  return error instanceof RefusedError && transientCodes.has(error.refusal.code);
 }
 
 export function misconfigured(message: string): RotationError {

@@ -1,4 +1,5 @@
 // Registers, lists and removes a region's rotation functions. A listing includes the built-in ones.
+import { changeNoted } from "../../services/access/access-changes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import {
@@ -7,7 +8,7 @@ import {
   identityHomeId,
   requireDecidesHere,
 } from "../../services/regions/identity-home.ts";
-import { changeRecords, type PlannedRecords } from "../../services/change-records.ts";
+import { type PlannedRecords } from "../../services/change-records.ts";
 import { functionAddress, type FunctionRules } from "../../services/outbound-hosts.ts";
 import { isMet, own } from "../../services/requirements.ts";
 import type { Handler } from "../../services/operation-call.ts";
@@ -25,7 +26,7 @@ export const registerRotationFunction: Handler<"RegisterRotationFunction"> = asy
   const { deps } = call;
   const problem = placeProblem(request, deps.functionRules);
   if (problem !== undefined) throw refuseCall("rotation_function_place_invalid", { problem });
-  await changeRecords(call, (records) => {
+  await changeNoted(call, (records) => {
     const scope = scopeHere(records, deps.identity.region);
     records.put(table, request.name, { ...request, scope, createdAt: deps.group.stateTime() });
   });
@@ -58,7 +59,7 @@ function scopeHere(records: PlannedRecords, region: string): "local" | "shared" 
 
 /** Throws `rotation_function_unknown`, and `identities_elsewhere` for another region's function. */
 export const removeRotationFunction: Handler<"RemoveRotationFunction"> = async (call, { name }) => {
-  await changeRecords(call, (records) => {
+  await changeNoted(call, (records) => {
     const { region } = call.deps.identity;
     const found = records.get(table, name);
     if (found === undefined) throw refuseCall("rotation_function_unknown", { name });

@@ -12,6 +12,7 @@ import {
   notAccepted,
   openSuperuser,
   proveSession,
+  tryLogin,
   type Confirm,
   type Target,
 } from "./log-in.ts";
@@ -27,6 +28,7 @@ import { databasePassword } from "../functions/new-password.ts";
 import {
   misconfigured,
   RotationError,
+  type RotationCall,
   type RotationFunction,
 } from "../functions/rotation-function.ts";
 
@@ -43,7 +45,7 @@ export function alternatingUsers(name: string, engine: DatabaseEngine): Rotation
     async set(call, pending) {
       const [wanted, members] = [read(pending), parseMembers(pending)];
       const change = async (confirm: Confirm): Promise<void> => {
-        const twin = await provenTwin({ call, engine, members }, wanted);
+        const twin = await provenTwin({ call, engine, members }, wanted, call);
         await using superuser = await openSuperuser(call, engine, members);
         await superuser.setTwin({ ...twinChange(wanted, twin, engine), ...(await confirm()) });
       };
@@ -54,6 +56,8 @@ export function alternatingUsers(name: string, engine: DatabaseEngine): Rotation
     },
 
     test: (call, pending) => testTwin({ call, engine, members: parseMembers(pending) }),
+
+    tryCurrent: (call, current) => tryLogin(call, engine, current),
 
     check: (call, current) =>
       findingsOf([
@@ -135,7 +139,11 @@ function twinChange(
  * Returns the current user, after verifying its password. Otherwise a principal who may write the
  * secret could make the superuser copy the privileges of any user.
  */
-async function provenTwin(target: Target, wanted: Login): Promise<string> {
+async function provenTwin(
+  target: Target,
+  wanted: Login,
+  { isAccountProven }: RotationCall,
+): Promise<string> {
   const current = await currentLogin(target);
   const isOther = otherUser(current.username, target.engine) === wanted.username;
   if (!isOther || !isSameServer(current, wanted)) {
@@ -143,6 +151,7 @@ async function provenTwin(target: Target, wanted: Login): Promise<string> {
       `The pending value is not for the alternate user of ${quoted(current.username)} on the same server. Abandon the rotation, then rotate again.`,
     );
   }
+  if (isAccountProven === true) return current.username;
   await using access = await authenticate(target, current);
   if (access.problem === undefined || access.isProven) return current.username;
   throw misconfigured(

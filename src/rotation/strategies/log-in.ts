@@ -21,6 +21,7 @@ import {
   misconfigured,
   RotationError,
   type CheckCall,
+  type LoginState,
   type RotationCall,
 } from "../functions/rotation-function.ts";
 
@@ -70,6 +71,19 @@ export async function authenticate(
         );
   const isProven = held === "all" || held === "some";
   return { isProven, problem: opened, [Symbol.asyncDispose]: async () => undefined };
+}
+
+export async function tryLogin(
+  call: CheckCall,
+  engine: DatabaseEngine,
+  value: string,
+): Promise<LoginState> {
+  const members = parseMembers(value);
+  await using access = await authenticate({ call, engine, members }, loginFrom(members, engine));
+  if (access.problem === undefined || access.isProven) return { verdict: "works" };
+  // The server did not get as far as the password.
+  if (access.problem.obstacle === "barred") throw access.problem;
+  return { verdict: hasSuperuser(members) ? "repairable" : "rejected" };
 }
 
 /** Runs a trivial read. An expired password or an exhausted quota does not disprove a login. */

@@ -13,6 +13,7 @@ import {
   notAccepted,
   openSuperuser,
   proveSession,
+  tryLogin,
   type Access,
   type Confirm,
   type Target,
@@ -49,6 +50,8 @@ export function singleUser(name: string, engine: DatabaseEngine): RotationFuncti
 
     test: (call, pending) => testPassword({ call, engine, members: parseMembers(pending) }),
 
+    tryCurrent: (call, current) => tryLogin(call, engine, current),
+
     check: (call, current) =>
       findingsOf([
         ...inspectLogin(call, engine, current),
@@ -72,7 +75,9 @@ async function setPassword(call: RotationCall, target: Target): Promise<void> {
   const wanted = loginFrom(target.members, target.engine);
   const { username, password } = wanted;
   const problems: string[] = [];
+  let current: string | undefined;
   for await (const { from, login, former } of candidates(call, target.engine, wanted)) {
+    current ??= former;
     await using access = await authenticate(target, login);
     if (access.problem !== undefined && !access.isProven) {
       if (login !== wanted) problems.push(`${from}: ${access.problem.message}`);
@@ -89,6 +94,16 @@ async function setPassword(call: RotationCall, target: Target): Promise<void> {
     // A login alone is no proof: some accounts accept any password, without having this one.
     if (access.session !== undefined) await proveSession(access.session);
     await completeChange(call, target.engine, change);
+    return;
+  }
+  if (call.isAccountProven === true && current !== undefined && hasSuperuser(target.members)) {
+    await using superuser = await openSuperuser(call, target.engine, target.members);
+    await superuser.setPassword({
+      username,
+      password,
+      former: current,
+      ...(await confirmOf(call)()),
+    });
     return;
   }
   throw misconfigured(

@@ -1,9 +1,10 @@
 // Commits an authorized change to principals, groups, policies, credentials or providers.
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { administratorReplaced } from "../authorization/known-principals.ts";
-import { changeRecords, type PlannedRecords } from "../change-records.ts";
+import { type PlannedRecords } from "../change-records.ts";
 import { requireDecidesHere } from "../regions/identity-home.ts";
 import type { AuthorizedCall } from "../operation-call.ts";
+import { changeNoted } from "./access-changes.ts";
 import { boundaryOfCaller, callerId } from "./delegation.ts";
 import type { ChangeSetting } from "./plan-entities.ts";
 import { recordRevocations } from "./revocations.ts";
@@ -22,7 +23,7 @@ export function changeAccess<Reply>(call: AuthorizedCall, plan: Plan<Reply>): Pr
 export function changeShared<Reply>(call: AuthorizedCall, plan: Plan<Reply>): Promise<Reply> {
   const { clock, entropy, identity, group } = call.deps;
   const setting = { account: identity.account, now: clock.now(), entropy };
-  return changeRecords(call, (records) => {
+  return changeNoted(call, (records) => {
     requireDecidesHere(records, identity.region);
     const reply = plan(records, setting);
     recordRevocations(records, group.view, setting.now);

@@ -10,7 +10,12 @@ import type {
 import { withStateCount } from "../../keys/key-states.ts";
 import { since, supports } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { recordTables, type RecordTable, readRecord } from "../../storage/codecs/record-table.ts";
+import {
+  recordTables,
+  type RecordTable,
+  readRecord,
+  recordsIn,
+} from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { identityHomeId } from "../regions/identity-home.ts";
 import { sessionKeyId } from "../authorization/session-key.ts";
@@ -22,6 +27,8 @@ import {
   removeProvider,
   removeGrants,
 } from "./plan-entities.ts";
+import { distrustStolen } from "../regions/distrust.ts";
+import { narrowingsIn } from "./narrowings.ts";
 import { personRevocation } from "../authorization/known-principals.ts";
 
 const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
@@ -77,6 +84,8 @@ const kinds = {
   "keys-replaced": (records) => {
     records.remove(recordTables.sessionKey, sessionKeyId);
   },
+  // `holder` is the cluster whose keys were stolen.
+  "region-stolen": distrustStolen,
   "kms-key-disabled": (records, { subject, count, at }, level) => {
     const found = records.get(kmsKey, subject);
     if (found === undefined || !isInForce(count) || level < since.sharedSessions) return;
@@ -120,6 +129,10 @@ export function recordRevocations(records: PlannedRecords, view: RevokingView, a
   for (const { count: next, ...change } of changes) {
     putRevocation(records, { ...change, count: next(revocationCount(records, change)), at });
   }
+  const states = { records, before: recordsIn(view), at };
+  for (const write of supports(view, "followUps") ? records.writes : []) {
+    for (const each of narrowingsIn(write, states)) putRevocation(records, each);
+  }
 }
 
 /** Recorded even if identities are not shared: a person has no other record to hold the count. */
@@ -155,7 +168,7 @@ export function mergeRevocation(
 ): void {
   if (revocation.count <= revocationCount(records, revocation)) return;
   records.put(table, revocationId(revocation), revocation);
-  // A newer release may have more kinds.
+  // A newer release may have more kinds, and narrowings.ts applies its own.
   if (!Object.hasOwn(kinds, revocation.kind)) return;
   kinds[revocation.kind as Change["kind"]](records, revocation, level);
 }

@@ -26,7 +26,7 @@ import {
   recordsIn,
   type RecordReader,
 } from "../../storage/codecs/record-table.ts";
-import { holdPlace } from "../../storage/new-cluster.ts";
+import { holdPlace, relinkPlace } from "../../storage/new-cluster.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
 import { RecordCache, type Cached, type TrackedView } from "./record-cache.ts";
 import { trustedSessionKey } from "./session-key.ts";
@@ -251,9 +251,15 @@ export class KnownPrincipals {
     return this.#sessionKey("", (view) => trustedSessionKey(recordsIn(view)));
   }
 
-  /** Checked for every response, so it is cached with the other records. */
+  /**
+   * Whether clients should prefer another region: until the resume, and then until this one has
+   * caught up with the others. Checked for every response, so it is cached with the other records.
+   */
   isOnHold(): boolean {
-    return this.#isOnHold("", (view) => view.record(holdPlace) !== undefined);
+    return this.#isOnHold(
+      "",
+      (view) => (view.record(holdPlace) ?? view.record(relinkPlace)) !== undefined,
+    );
   }
 
   /** Looks up a secret by its complete ARN in this region. */
@@ -322,9 +328,14 @@ export class KnownPrincipals {
   }
 
   #readGrants(view: TrackedView, id: string): readonly GrantedPolicy[] {
-    return [recordTables.grants, recordTables.breakGlassGrants]
-      .flatMap((table) => readRecord(view, table, id)?.grants ?? [])
-      .flatMap((grant) => this.granted(grant) ?? []);
+    const [shared = [], breakGlass = []] = [recordTables.grants, recordTables.breakGlassGrants].map(
+      (table) => readRecord(view, table, id)?.grants,
+    );
+    // Break-glass from a backup may have been ended since. The resume ends it for good.
+    const hold =
+      breakGlass.length > 0 ? readRecord(view, recordTables.recoveryHold, holdPlace.id) : undefined;
+    const current = breakGlass.filter(({ createdAt }) => createdAt > (hold?.backupCreatedAt ?? -1));
+    return [...shared, ...current].flatMap((grant) => this.granted(grant) ?? []);
   }
 
   /** Undefined for a level that this release does not know. */

@@ -25,6 +25,12 @@ import { contentsOf } from "../all-records.ts";
 import { requireNotLeased } from "../secrets/read-lease.ts";
 
 const { orphan: table } = recordTables;
+
+/** An ID is stored with seven words. The last is empty for settings, and is not shown. */
+export function storedOrphanId(id: string): string {
+  return id.split(" ").length === 6 ? `${id} ` : id;
+}
+
 /** Requires another operation's action on the orphan's secret: current, then as retained. */
 type OnSecret = (operation: OperationName, context?: Scope["context"]) => readonly Permission[];
 
@@ -34,7 +40,7 @@ function onOrphan(
   by: "current" | "both" = "both",
 ): Requirements<"GetOrphan", Promise<Iterable<Requirement>>> {
   return async (scope, { id }) => {
-    const orphan = id === undefined ? undefined : scope.records.get(table, id);
+    const orphan = id === undefined ? undefined : scope.records.get(table, storedOrphanId(id));
     if (orphan === undefined) return [own(scope)];
     const all = await secretsOfOrphan(scope.deps.group.view, orphan);
     const resources = by === "current" ? all.slice(0, 1) : all;

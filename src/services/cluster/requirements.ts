@@ -56,6 +56,7 @@ export const clusterRequirements: RequirementTable<Name> = {
   DescribeCa: onRegion,
   ListAuditHeads: onRegion,
   ResumeCluster: onRegion,
+  DismissFollowUp: onRegion,
   ListExposures: (scope) => [own(scope), listing],
   CreateBackup: () => [toBackUp],
   Watch: (scope) => [toList(scope)],
@@ -68,7 +69,7 @@ export const clusterRequirements: RequirementTable<Name> = {
   // A peer receives the values that are replicated to it, without GetSecretValue.
   InviteRegion: unlimited,
   JoinRegion: unlimited,
-  ForgetRegion: onRegion,
+  ForgetRegion: (scope, { stolen }) => (stolen === true ? unlimited(scope) : onRegion(scope)),
   *CompareRegion(scope, { decide }) {
     yield own(scope);
     if (decide === true) yield own({ operation: "FailOver", context: {} });

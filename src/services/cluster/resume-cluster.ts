@@ -1,7 +1,11 @@
 // ResumeCluster reports the work that the hold is deferring, and lifts the hold.
 import { epochMs, type EpochMs } from "../../base/ids.ts";
 import type { StateView, IndexedName } from "../../machine/state-view.ts";
-import { changeRecords } from "../change-records.ts";
+import { supports } from "../../machine/feature-level.ts";
+import { keyReplacement } from "../exposure/key-replacement.ts";
+import { closeRequest, stateOf, stepOf } from "../grants/request-records.ts";
+import { awaitRegions, putFollowUp, requestLoginChecks } from "./follow-ups.ts";
+import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
 import { holdPlace } from "../../storage/new-cluster.ts";
@@ -55,12 +59,54 @@ export const resumeCluster: Handler<"ResumeCluster"> = async (call, { dryRun }) 
     webhooks: (await allOf(view, recordTables.webhook)).map(([, id]) => id),
   };
   if (dryRun === true) return { ...plan, resumed: false };
+  const leave = await followUpsOf(call, hold, plan.regions);
   await changeRecords(call, (records) => {
     records.remove(recordTables.recoveryHold, holdPlace.id);
+    leave(records);
     resetIdentityCursor(records);
   });
   return { ...plan, resumed: true };
 };
+
+/** Returns the step of the plan that records what the recovery has left to do. */
+async function followUpsOf(call: OperationCall, hold: ClusterHold, linked: readonly string[]) {
+  const { group, clock } = call.deps;
+  const { view } = group;
+  const { backupCreatedAt = Infinity } = hold;
+  const replacedAt = keyReplacement(view)?.at ?? 0;
+  // New keys end all links, and this record names the regions.
+  const unlinked = (await allOf(view, recordTables.revocation))
+    .filter(([{ kind, at }]) => kind === "keys-replaced" && at >= backupCreatedAt)
+    .flatMap(([{ holder }]) => holder.split(" "));
+  const trusted = linked.filter(
+    (region) => readRecord(view, recordTables.region, region)?.clusterId,
+  );
+  const requests = await allOf(view, recordTables.breakGlassRequest);
+  return (records: PlannedRecords): void => {
+    // They may have been ended since, and their holders can break the glass again.
+    for (const [request] of requests) {
+      const isOpen = stateOf(records, request, clock.now()) === "approved";
+      if (!isOpen || (request.requested?.at ?? 0) > (hold.backupCreatedAt ?? 0)) continue;
+      closeRequest(records, request, { state: "ended", closed: stepOf(call) });
+    }
+    if (!supports(view, "followUps")) return;
+    awaitRegions(records, [...new Set([...trusted, ...unlinked])]);
+    requestLoginChecks(records, clock.now());
+    if (hold.backupCreatedAt === undefined) return;
+    const since = new Date(backupCreatedAt).toISOString();
+    putFollowUp(records, "restore", {
+      message: `What was changed after the backup of ${since} is undone, unless a linked region has it. Credentials that were revoked since, and people who were offboarded, have access again.`,
+      remedy: `Repeat the changes that "holdfast audit search OLD_AUDIT_LOG --since ${since}" shows, revocations first. Remove the old cluster's backups once this one has its own.`,
+    });
+    if (replacedAt < backupCreatedAt) return;
+    putFollowUp(records, "new-keys", {
+      message:
+        "The region has a new CA and a new unseal key. A stolen node also had what is not in a backup.",
+      remedy:
+        "Give clients tls/ca.pem, and store the unseal key apart from the backups. Replace your own TLS key, the S3 credentials and the cluster secret, if the node had them.",
+    });
+  };
+}
 
 /** Walks an index whose terms are due times, earliest first. */
 async function scheduled(call: OperationCall, index: "rotation" | "deletion", now: number) {

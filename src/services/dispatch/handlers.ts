@@ -25,6 +25,7 @@ import * as manageKeys from "../keys/manage-keys.ts";
 import * as rotateKey from "../keys/rotate-key.ts";
 import * as exposures from "../exposure/exposures.ts";
 import * as recoveryHold from "../cluster/resume-cluster.ts";
+import * as followUps from "../cluster/follow-ups.ts";
 import * as searchAudit from "../reports/search-audit.ts";
 import * as usage from "../usage/handlers.ts";
 import * as batchChange from "../secrets/batch-change.ts";
@@ -75,6 +76,7 @@ export const serviceHandlers = handlersIn(
   rotateKey,
   exposures,
   recoveryHold,
+  followUps,
   searchAudit,
   usage,
   batchChange,

@@ -3,7 +3,6 @@
 import { hasSameBytes } from "../../base/bytes.ts";
 import { optionalTime } from "../../base/ids.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
-import type { KeyReplacement } from "../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { currentLabel, type SecretRecord } from "../../secrets/secret.ts";
 import {
@@ -21,15 +20,11 @@ import { hashOfSecret } from "../leases/lease-names.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { WorkSlices } from "../search/work-slices.ts";
+import { isExposedValue, valueDigests } from "./exposed-values.ts";
+import { keyReplacement, revealedUntil } from "./key-replacement.ts";
+import { isHolder } from "../../secrets/placement.ts";
 import { isPlain, versionState } from "./version-state.ts";
 import { isLeased } from "../../secrets/owning-service.ts";
-
-export const keyReplacementId = "latest";
-
-/** Undefined if the region still has its first keys. */
-export function keyReplacement(view: Pick<StateView, "record">): KeyReplacement | undefined {
-  return readRecord(view, recordTables.keyReplacement, keyReplacementId);
-}
 
 interface Exposure {
   readonly kind: string;
@@ -78,9 +73,13 @@ export const credentialSources: readonly ExposureSource[] = [
       ? [{ kind: "token", name, principal, active }]
       : [];
   }),
-  inTable(recordTables.webhook, ({ name, createdAt }, at) =>
-    createdAt <= at ? [{ kind: "webhook", name }] : [],
-  ),
+  // Another region never had this one's webhooks.
+  (deps, at, after) =>
+    inTable(recordTables.webhook, ({ name, createdAt }) =>
+      createdAt <= at && !keyReplacement(deps.group.view)?.region
+        ? [{ kind: "webhook", name }]
+        : [],
+    )(deps, at, after),
   async ({ group }, at) => ({
     next: undefined,
     exposures: signOnClients(recordsIn(group.view))
@@ -106,14 +105,20 @@ export async function exposedSecrets(
   for (const { name } of names) {
     if (slices.isOver()) await slices.rest();
     const secret = deps.group.view.secret(name, "once");
-    if (secret === undefined) continue;
+    if (secret === undefined || !wasRevealed(deps.group.view, secret)) continue;
     if (exposedLoginsAt(deps.group.view, secret)) exposures.push({ kind: "lease", name });
     else if (!isLeased(secret)) {
-      const kind = oldValueKind(deps, at, secret);
+      const kind = await oldValueKind(deps, at, secret);
       if (kind !== undefined) exposures.push({ kind: isPlain(secret) ? "plain" : kind, name });
     }
   }
   return exposures;
+}
+
+/** Another region's keys reveal only the secrets that it had. */
+function wasRevealed(view: Pick<StateView, "record">, secret: SecretRecord): boolean {
+  const region = keyReplacement(view)?.region;
+  return !region || isHolder(secret, region);
 }
 
 /** When the keys were replaced, as long as a leased secret may have users from before. */
@@ -121,25 +126,25 @@ export function exposedLoginsAt(
   view: Pick<StateView, "record">,
   secret: SecretRecord,
 ): number | undefined {
-  const at = isLeased(secret) ? keyReplacement(view)?.at : undefined;
+  const at = isLeased(secret) && wasRevealed(view, secret) ? keyReplacement(view)?.at : undefined;
   if (at === undefined || secret.createdAt > at) return undefined;
   const status = readRecord(view, recordTables.leaseStatus, hashOfSecret(secret.arn));
   return status?.clearedForKeys === at ? undefined : at;
 }
 
 /** Whether the current version is old, has the value of one, or kept a part of the last two. */
-function oldValueKind(
+async function oldValueKind(
   deps: ServiceDeps,
   at: number,
   secret: SecretRecord,
-): "secret" | "plain" | undefined {
+): Promise<"secret" | "plain" | undefined> {
   const { name, arn, labels, versions } = secret;
   const versionId = labels.get(currentLabel) ?? "";
   const current = versions.get(versionId);
   if (current === undefined) return undefined;
   if (current.createdAt <= at) return "secret";
   const old = [...versions].filter(([, { createdAt }]) => createdAt <= at);
-  const sealed = old.length > 0 ? deps.group.view.sealedValue(name, versionId, "once") : undefined;
+  const sealed = deps.group.view.sealedValue(name, versionId, "once");
   if (sealed === undefined) return undefined;
   const { kind } = sealed;
   try {
@@ -151,7 +156,9 @@ function oldValueKind(
     const isOld = old.some(([id, { fingerprint }]) =>
       hasSameBytes(fingerprint, keyring.fingerprint({ name, versionId: id, kind }, value)),
     );
-    return isOld ? "secret" : states.find((state) => state === "plain");
+    const isKnown =
+      isOld || (await isExposedValue(deps.group.view, valueDigests(keyring, secret, value)));
+    return isKnown ? "secret" : states.find((state) => state === "plain");
   } catch (error) {
     // The key is disabled or the node is sealed, so the value cannot be shown to differ.
     if (error instanceof RefusedError) return "secret";
@@ -161,7 +168,7 @@ function oldValueKind(
 
 export const listExposures: Handler<"ListExposures"> = async (call, request) => {
   const { nextToken: token, includePlain = false } = request;
-  const at = keyReplacement(call.deps.group.view)?.at;
+  const at = revealedUntil(call.deps);
   const listing = { operation: "ListExposures", query: "" } as const;
   // The cast is safe: only this function creates tokens for this listing.
   const [first, after] = (openPosition(call, listing, token) ?? [0]) as [number, string?];

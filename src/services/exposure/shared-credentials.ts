@@ -1,11 +1,12 @@
 // A region that follows another after `server restore --new-keys` must not receive the exposed
 // credentials back, nor those created after its backup. So the source disables them first.
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { Revocation } from "../../generated/record-types.ts";
+import type { KnownRegion, Revocation } from "../../generated/record-types.ts";
 import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
 import { isBootstrapToken } from "../access/bootstrap.ts";
 import { allOf } from "../all-records.ts";
 import type { ServiceDeps } from "../deps.ts";
+import { stolenAt } from "./key-replacement.ts";
 import { revocationId } from "../regions/revocation-records.ts";
 
 /**
@@ -14,8 +15,11 @@ import { revocationId } from "../regions/revocation-records.ts";
  */
 export async function impliedRevocations(
   { group: { view }, identity: { region } }: ServiceDeps,
+  follower: KnownRegion,
   reported: readonly Revocation[],
 ): Promise<readonly Revocation[]> {
+  // This region has dealt with the theft, and lists the keys on which its applications depend.
+  if (follower.wasForgotten === true && stolenAt(view, follower.region) !== undefined) return [];
   const times = reported
     .filter(({ kind, holder }) => kind === "keys-replaced" && holder.split(" ").includes(region))
     .filter((each) => readRecord(view, recordTables.revocation, revocationId(each)) === undefined)

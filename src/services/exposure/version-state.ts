@@ -89,6 +89,20 @@ function fieldOverlap({ tags }: SecretRecord, before: Fields, after: Fields): Ov
   return { kept: kinds.has("sensitive") ? "partial" : rest, isOtherUser: one !== other };
 }
 
+/** The sensitive strings of a JSON object. */
+export function sensitiveFields(
+  { tags }: Pick<SecretRecord, "tags">,
+  bytes: Uint8Array,
+): readonly string[] {
+  if (!bytes.includes(0x7b)) return [];
+  const sensitivity = sensitivityOf(markIn(tags));
+  return fieldsOf(bytes)
+    .filter(
+      ([name, value]) => name !== "" && value !== "" && sensitivity(name, value) === "sensitive",
+    )
+    .map(([, value]) => value);
+}
+
 /** The strings of a JSON value at any depth. Any other text is one field. */
 function fieldsOf(bytes: Uint8Array): Fields {
   const text = textOf(bytes) ?? "";

@@ -65,7 +65,7 @@ async function rulesAround(call: CallerInState, revoked: string) {
 }
 
 /** The command replaces the rule, so it repeats every other term. */
-function commandWithout(
+export function commandWithout(
   records: RecordReader,
   folder: string,
   { level, required, maxSeconds, ...parties }: ApprovalRule,

@@ -6,7 +6,7 @@ import type { AuditHead } from "../../generated/record-types.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { allOf } from "../all-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
-import { keyReplacement } from "../exposure/exposures.ts";
+import { keyReplacement } from "../exposure/key-replacement.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { memberIds, memberWaitMs, missingNode, queryMember } from "../reports/member-queries.ts";
 import { activityFilterOf, allRegions, parseWho } from "./who.ts";

@@ -5,7 +5,7 @@ import type { Clock } from "../../base/clock.ts";
 import { epochMs } from "../../base/ids.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import { changeRecords } from "../change-records.ts";
-import { keyReplacement } from "../exposure/exposures.ts";
+import { keyReplacement } from "../exposure/key-replacement.ts";
 import type { Handler, Handlers } from "../operation-call.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { BackgroundJob, type JobDeps } from "../background-job.ts";

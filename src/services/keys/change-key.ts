@@ -1,4 +1,5 @@
 // Creating and changing one key: look up, plan, and write it with its related records.
+import { changeNoted } from "../access/access-changes.ts";
 import type { RegionIdentity } from "../../base/arn.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { refuseCall, RefusedError, type Outcome } from "../../contract/errors/errors.ts";
@@ -9,7 +10,7 @@ import { accountPolicy } from "../../keys/default-key.ts";
 import { parseKeyId } from "../../keys/key-name.ts";
 import { newestVersion, mayDo, type KeyAction } from "../../keys/key-states.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
-import { changeRecords, type PlannedRecords } from "../change-records.ts";
+import { type PlannedRecords } from "../change-records.ts";
 import { requireDecidesHere } from "../regions/identity-home.ts";
 import { findKey, keySearch, type KeySearch } from "./find-key.ts";
 import { principalsNamedIn } from "../named-principals.ts";
@@ -32,7 +33,7 @@ export function changeKey(
   { action, keyId }: { readonly action: KeyOperationName; readonly keyId: string },
   change: (plan: KeyPlan) => Key,
 ): Promise<Key> {
-  return changeRecords(call, (records) => {
+  return changeNoted(call, (records) => {
     const key = needKey({ ...keySearch(call.deps), records }, keyId);
     if (reportedToOthers.has(action)) requireUnlinked(call, records, key);
     const changed = change({ key, records, now: call.deps.group.stateTime() });

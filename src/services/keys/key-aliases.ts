@@ -1,11 +1,12 @@
 // Key aliases. An alias points to one key at a time, and can be moved to another. A secret whose
 // key was chosen by alias uses the alias's new key from its next value on.
+import { changeNoted } from "../access/access-changes.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { aliasArn, checkNewAlias } from "../../keys/key-name.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
-import { type PlannedRecords, changeRecords } from "../change-records.ts";
+import { type PlannedRecords } from "../change-records.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import type { ServiceDeps } from "../deps.ts";
@@ -51,7 +52,7 @@ export const updateAlias: Handler<"UpdateAlias"> = async (call, { aliasName, tar
 
 /** AWS: DeleteAlias. Throws `kms_alias_not_found`. */
 export const deleteAlias: Handler<"DeleteAlias"> = async (call, { aliasName }) => {
-  await changeRecords(call, (records) => {
+  await changeNoted(call, (records) => {
     const key = holderOf({ ...keySearch(call.deps), records }, aliasName);
     if (key === undefined) throw refuseCall("kms_alias_not_found", { alias: aliasName });
     requireOwn(key);

@@ -1,4 +1,5 @@
 // The operations that create, describe and list keys, and change their metadata and policies.
+import { changeNoted } from "../access/access-changes.ts";
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { decide, type AttachedPolicy } from "../../access/decide.ts";
 import { malformedFindings } from "../../access/policy-findings.ts";
@@ -14,7 +15,6 @@ import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import { mergeTags } from "../../secrets/tags.ts";
 import { effectivePolicies } from "../authorization/effective-policies.ts";
 import { evaluationOf } from "../authorization/evaluation.ts";
-import { changeRecords } from "../change-records.ts";
 import { accepted, changeKey, putKey, requireChangeable, newKey, needKey } from "./change-key.ts";
 import { defaultKey, keyResource, keySearch, type KeySearch } from "./find-key.ts";
 import { giveAlias } from "./key-aliases.ts";
@@ -40,7 +40,7 @@ export const createKey: Handler<"CreateKey"> = async (call, request) => {
   await requireRoom(call);
 
   const { identity } = deps;
-  const key = await changeRecords(call, (records) => {
+  const key = await changeNoted(call, (records) => {
     const createdAt = deps.group.stateTime();
     const setting = { id: deps.entropy.uuid(), createdAt, keyring, identity };
     const created = newKey(records, { description, tags, policy }, setting);

@@ -1,9 +1,10 @@
 // Registers the services that manage secrets.
+import { changeNoted } from "../access/access-changes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { epochMs } from "../../base/ids.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
 import { entityId, parseEntity, needPrincipal } from "../entity-names.ts";
-import { changeRecords, type PlannedRecords } from "../change-records.ts";
+import { type PlannedRecords } from "../change-records.ts";
 import { requireDecidesHere } from "../regions/identity-home.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { principalOfService } from "./ownership.ts";
@@ -15,7 +16,7 @@ function changeServices(
   call: OperationCall,
   plan: (records: PlannedRecords) => void,
 ): Promise<void> {
-  return changeRecords(call, (records) => {
+  return changeNoted(call, (records) => {
     requireDecidesHere(records, call.deps.identity.region);
     plan(records);
   });

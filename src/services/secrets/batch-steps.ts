@@ -16,7 +16,7 @@ import { currentLabel, previousLabel, type SecretRecord } from "../../secrets/se
 import { callWith, type OperationCall, type Handler } from "../operation-call.ts";
 import type { NodeTrail } from "../deps.ts";
 import {
-  deleteSecret,
+  deleteInBatch,
   restoreSecret,
   tagResource,
   untagResource,
@@ -112,7 +112,7 @@ function requireConsistent(change: Change, token: string): void {
 function remove(staged: StagedSecret, change: Change): Promise<ResponseOf<"DeleteSecret">> {
   const { name: secretId, recoveryWindowInDays, forceDeleteWithoutRecovery } = change;
   const request = { secretId, recoveryWindowInDays, forceDeleteWithoutRecovery };
-  return staged.run({ operation: "DeleteSecret" }, deleteSecret, request);
+  return staged.run({ operation: "DeleteSecret" }, deleteInBatch, request);
 }
 
 async function write(staged: StagedSecret, change: Change): Promise<void> {

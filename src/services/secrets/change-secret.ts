@@ -1,4 +1,5 @@
 // The operations that change a secret's labels, tags or deletion state, but not its values.
+import { deferDeletion, lenderOf } from "./defer-deletion.ts";
 import { mintSecretArn, type SecretReference } from "../../base/arn.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { recoveryWindowDays } from "../../secrets/limits.ts";
@@ -95,12 +96,30 @@ export const restoreSecret: Handler<"RestoreSecret"> = async (call, request) => 
  * AWS: DeleteSecret. A forced deletion of a secret that does not exist returns a normal response,
  * so that a retry after a lost response succeeds.
  */
-export const deleteSecret: Handler<"DeleteSecret"> = async (call, request) => {
+export const deleteSecret: Handler<"DeleteSecret"> = (call, request) =>
+  deleteOrElse(call, request, (lender, name) => deferDeletion(call, lender, name));
+
+/** A batch changes only secrets, so it cannot keep a deletion for a lost region. */
+export const deleteInBatch: Handler<"DeleteSecret"> = (call, request) =>
+  deleteOrElse(call, request, () => Promise.reject(refuseCall("secret_not_found", {})));
+
+async function deleteOrElse(
+  call: OperationCall,
+  request: RequestOf<"DeleteSecret">,
+  defer: (lender: string, nameOrArn: string) => Promise<void>,
+): Promise<ResponseOf<"DeleteSecret">> {
   const { reference, secret } = lookUpSecret(call, request.secretId);
   if (request.forceDeleteWithoutRecovery !== true) requireUndeleted(secret);
   if (secret !== undefined) requireDeletable(secret);
   const days = recoveryWindow(request);
-  if (secret === undefined) return nothingToDelete(call, reference);
+  if (secret === undefined) {
+    const reply = nothingToDelete(call, reference);
+    const lender = lenderOf(call, reply.name ?? "");
+    if (lender !== undefined) {
+      await defer(lender, (reference.kind === "arn" ? reply.arn : reply.name) ?? "");
+    }
+    return reply;
+  }
   const { name, arn } = secret;
   if (days === 0 && isLeased(secret)) await dropUsersFirst(call, secret);
   const command = { kind: "delete_secret", name, arn, recoveryWindowDays: days } as const;
@@ -115,7 +134,7 @@ export const deleteSecret: Handler<"DeleteSecret"> = async (call, request) => {
     return nothingToDelete(call, { kind: "arn", name, arn });
   }
   throw new RefusedError(outcome.refusal);
-};
+}
 
 /** Scheduling the deletion stops new logins. Throws `leases_remain`. */
 async function dropUsersFirst(call: OperationCall, secret: SecretRecord): Promise<void> {

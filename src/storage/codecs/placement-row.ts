@@ -24,6 +24,7 @@ export function placementTo(placement: Placement | undefined): Fields<"Placement
     ruleOrigin: placement.protection?.origin,
     ruleRegions: placement.protection && [...placement.protection.regions],
     returned: placement.returned,
+    began: placement.began,
   };
 }
 
@@ -41,6 +42,7 @@ export function placementFrom(row: Maybe<Fields<"PlacementRow">>): Placement | u
     ...(row.supersededBy && { supersededBy: markFrom(row.supersededBy) }),
     ...protectionFrom(row),
     ...(row.returned === true && { returned: true }),
+    ...(row.began && { began: row.began }),
   };
 }
 

@@ -11,6 +11,7 @@ import type { RegionInProcess } from "../fleet-in-process.ts";
 import { clientOf } from "./clients.ts";
 import type { Facts } from "./observe.ts";
 import { labelsOf } from "../../../src/contract/undo/values.ts";
+import { rotatedName } from "./rotation-steps.ts";
 import { leasedName } from "./lease-steps.ts";
 
 export const webhookName = "hook";
@@ -80,12 +81,13 @@ export async function observeEvents(
     if (name === undefined) continue;
     if (labelUpdated === "AWSCURRENT") latest.set(name, detail);
     // Each region begins the periods of a leased secret on its own.
-    if (restated !== undefined || name === leasedName) continue;
+    if (restated !== undefined || [leasedName, rotatedName].includes(name)) continue;
     const key = `events of ${name} at ${time.slice(11, 16)}`;
     const value = [facts.get(key)?.value, type, detail["labelUpdated"]].join(" ").trim();
     facts.set(key, { value, about: [`events ${Date.parse(time.replace(/\d\dZ$/, "00Z"))}`] });
   }
   for (const { name, secretVersionsToStages } of await secretsUnder(clientOf(region), "app/")) {
+    if (name === rotatedName) continue;
     const current = labelsOf(secretVersionsToStages).get("AWSCURRENT");
     facts.set(`the last event of ${name} names AWSCURRENT`, {
       value: String(latest.get(name)?.["versionId"] === current),

@@ -9,6 +9,7 @@ import { authenticate, clientOf, orCode, type Credential } from "./clients.ts";
 import { planUndo } from "./undo-plans.ts";
 import { secretNames } from "./workload.ts";
 import { labelsOf } from "../../../src/contract/undo/values.ts";
+import { rotatedName } from "./rotation-steps.ts";
 import { leasedName } from "./lease-steps.ts";
 
 export interface Fact {
@@ -36,7 +37,9 @@ export async function observe(region: RegionInProcess, questions: Questions): Pr
   // Only the primary region has the secrets that no rule covers.
   const listed = await secretsUnder(client, role === "primary" ? "" : "app/");
   for (const { name } of listed) {
-    if (name !== leasedName) await observeSecret(client, name, questions, facts);
+    if (name !== leasedName && name !== rotatedName) {
+      await observeSecret(client, name, questions, facts);
+    }
   }
   await observeAccess(region, questions, facts);
   const lists = {
@@ -126,12 +129,20 @@ async function observeAccess(
   for (const [holder, credential] of wallet) {
     const principal = authenticate(region, credential);
     if (principal === undefined) continue;
-    facts.set(`${holder} is accepted`, { value: "true", about: ["identities"] });
+    facts.set(`${holder} is accepted`, {
+      value: "true",
+      about: ["identities", `credential ${holder}`],
+    });
     const client = clientOf(region, principal);
     for (const secretId of secretNames) {
       const read = await orCode(client.getSecretValue({ secretId }));
       if (typeof read === "string") continue;
-      const about = ["identities", `secret ${secretId}`, `read of ${secretId}`];
+      const about = [
+        "identities",
+        `credential ${holder}`,
+        `secret ${secretId}`,
+        `read of ${secretId}`,
+      ];
       facts.set(`${holder} reads ${secretId}`, { value: text(read.secretString), about });
     }
   }
@@ -144,7 +155,12 @@ async function identityLists(client: HoldfastClient): Promise<Readonly<Record<st
   return {
     principals: await client.listPrincipals({}),
     groups: await client.listGroups({}),
-    grants: (await client.listGrants({})).grants.map((each) => ({ ...each, createdDate: 0 })),
+    grants: (await client.listGrants({})).grants.map((each) => ({
+      ...each,
+      createdDate: 0,
+      expiresDate: 0,
+      accessRequestId: "",
+    })),
     "approval rules": await client.listApprovalRules({}),
     policies: await Promise.all(documents),
     "identity providers": await client.listIdentityProviders({}),

@@ -10,6 +10,10 @@ import { orRefused, type FleetInProcess, type Network } from "../fleet-in-proces
 import { from, to } from "../protected-fleet.ts";
 import { clientOf, orCode } from "./clients.ts";
 import { deliverEvents, webhookName } from "./events.ts";
+import { underNewKeys } from "../new-keys-in-process.ts";
+import { checkFailback, doctorsFindings } from "./reports.ts";
+import type { RotatedAccount } from "./rotation-steps.ts";
+import { allRegions } from "./twists.ts";
 import type { Disaster, Phase } from "./script.ts";
 
 /** What the product said about the losses of one disaster. */
@@ -22,50 +26,83 @@ export interface Listing {
   readonly problems: readonly string[];
 }
 
-const working: Network = (sent, deliver) => deliver(sent.body);
+const nextRule = { to: allRegions[2], prefix: "app/" };
 const broken: Network = () => Promise.reject(new RegionUnreachable("the link is down"));
 /** A command line repeats an incomplete move until `--wait` is over. */
-const maxAttempts = 6;
+const maxAttempts = 8;
 
 export class Operator {
-  /** `cut`: the primary region still serves, and `down`: it does not. `back`: as a replica. */
-  state: "healthy" | "cut" | "down" | "back" = "healthy";
+  /**
+   * `lagging`: only the standby is cut off. `cut`: the primary region is, and still serves. `down`:
+   * it does not. `back`: as a replica.
+   */
+  state: "healthy" | "lagging" | "cut" | "down" | "back" = "healthy";
   readonly #fleet: FleetInProcess;
   readonly #log: (line: string) => void;
   readonly #webhook: { readonly name: string; readonly url: string };
+  readonly #account: RotatedAccount;
   /** The configuration files, which outlive their clusters. */
   readonly #settings = new Map<string, Partial<NodeReport>>();
   readonly #knownOrphans = new Set<string>();
+  /** The region that has taken over, or would. */
+  #heir: string = to;
+  /** The regions that no other reaches. */
+  #away: readonly string[] = [];
   #problems: readonly string[] = [];
   #backup: KeptState | undefined;
   #failover: ReplyFrom<"FailOver"> | undefined;
 
-  constructor(fleet: FleetInProcess, url: string, log: (line: string) => void) {
+  constructor(
+    fleet: FleetInProcess,
+    { url, account }: { url: string; account: RotatedAccount },
+    log: (line: string) => void,
+  ) {
     this.#webhook = { name: webhookName, url };
-    this.#fleet = fleet;
-    this.#log = log;
+    [this.#fleet, this.#account, this.#log] = [fleet, account, log];
   }
 
   /** The region that the applications' DNS name points at. */
   get serving(): string {
-    return this.state === "healthy" || this.state === "cut" ? from : to;
+    return this.state === "down" || this.state === "back" ? this.#heir : from;
   }
 
   get #america(): HoldfastClient {
-    return clientOf(this.#fleet.region(from));
+    return this.#client(from);
   }
 
-  get #europe(): HoldfastClient {
-    return clientOf(this.#fleet.region(to));
+  get #survivor(): HoldfastClient {
+    return this.#client(this.#heir);
+  }
+
+  get #standbys(): readonly string[] {
+    return this.#fleet.regions.map(({ name }) => name).filter((name) => name !== from);
+  }
+
+  #client(region: string): HoldfastClient {
+    return clientOf(this.#fleet.region(region));
+  }
+
+  #cutOff(...away: readonly string[]): void {
+    this.#away = away;
+    this.#fleet.network = (sent, deliver) =>
+      away.includes(sent.from) || away.includes(sent.to)
+        ? broken(sent, deliver)
+        : deliver(sent.body);
   }
 
   async setUp(): Promise<void> {
-    await this.#america.shareIdentities({ region: to });
-    await this.#europe.followIdentities({ region: from });
+    for (const region of this.#standbys) {
+      await this.#america.shareIdentities({ region });
+      await this.#client(region).followIdentities({ region: from });
+    }
     await this.replicate();
-    await this.#america.protectRegion({ to, prefix: "app/" });
-    await this.#europe.setStandIn({ region: from, enabled: true });
-    for (const client of [this.#america, this.#europe]) await client.createWebhook(this.#webhook);
+    for (const region of this.#standbys) {
+      await this.#america.protectRegion({ to: region, prefix: "app/" });
+      await this.#client(region).setStandIn({ region: from, enabled: true });
+    }
+    for (const { name } of this.#fleet.regions) {
+      await this.#client(name).createWebhook(this.#webhook);
+    }
     await this.replicate();
   }
 
@@ -83,52 +120,82 @@ export class Operator {
     this.configure(region);
   }
 
-  link(): Promise<void> {
-    return this.#fleet.introduce(this.#fleet.region(to), this.#fleet.region(from));
+  async link(): Promise<void> {
+    for (const name of this.#standbys) {
+      await this.#fleet.introduce(this.#fleet.region(name), this.#fleet.region(from));
+    }
   }
 
-  /** Lets the regions catch up, if the link works, and those that run deliver their events. */
+  /** Lets the regions that reach each other catch up, and those that run deliver their events. */
   async replicate(): Promise<void> {
-    const isLinked = this.state === "healthy" || this.state === "back";
-    const serving = this.#fleet.region(this.serving);
-    if (isLinked) await this.#fleet.settle();
-    else await this.applyRules();
-    for (const region of isLinked ? this.#fleet.regions : [serving]) await deliverEvents(region);
+    const linked = this.#fleet.regions.filter(({ name }) => !this.#away.includes(name));
+    await this.applyRules();
+    await this.#fleet.settle(linked);
+    for (const region of this.state === "cut" ? [this.#fleet.region(from)] : linked) {
+      await deliverEvents(region);
+    }
   }
 
   async applyRules(): Promise<void> {
-    const { serving } = this;
-    await orRefused(this.#fleet.region(serving).applyRules(serving === from ? to : from));
+    const serving = this.#fleet.region(this.serving);
+    for (const { name } of this.#fleet.regions) await orRefused(serving.applyRules(name));
   }
 
   /** The failback returns what the product has listed. */
   async carryOut(phase: Phase, disaster: Disaster): Promise<Listing | undefined> {
     if (phase === "failback") return this.#failBack(disaster);
     if (phase === "failover") await this.#failOver(disaster);
+    else if (phase === "second failover") await this.#failOverAgain();
     else if (phase === "return") await this.#bringBack(disaster);
     else if (phase === "backup") this.backUp();
     else {
       await this.replicate();
-      [this.state, this.#fleet.network] = ["cut", broken];
+      this.state = phase === "lag" ? "lagging" : "cut";
+      this.#cutOff(...this.#away, phase === "lag" ? to : from);
     }
     return undefined;
   }
 
   async #failOver(disaster: Disaster): Promise<void> {
-    const { lastContact, recovery, repeats, isRebuiltFirst } = disaster;
+    const { lastContact, recovery, repeats, isRebuiltFirst, twist } = disaster;
     if (lastContact !== "none") await this.#lastRound(lastContact);
-    this.#failover = await this.#europe.failOver({ from, dryRun: true });
-    if (recovery === "rebuild" && isRebuiltFirst) await this.#bringBack(disaster);
-    else this.state = "down";
-    const { complete } = await this.#europe.failOver({ from });
-    const { heardAt = 0, announced } = this.#failover;
-    const contact = new Date(heardAt).toISOString();
+    this.#cutOff(from);
+    this.#failover = await this.#survivor.failOver({ from, dryRun: true });
+    if (recovery === "rebuild" && isRebuiltFirst && twist !== "chain") {
+      await this.#bringBack(disaster);
+    } else this.state = "down";
+    await this.#takeOver(from);
+    if (repeats) await this.#command(to, "region failover", this.#survivor.failOver({ from }));
+    if (twist.endsWith("theft")) {
+      await this.#survivor.forgetRegion({ region: from, stolen: twist === "theft" });
+    }
+    await this.#survivor.setStandIn({ region: from, enabled: true });
+    // As `doctor` advises, for the secrets that are created meanwhile.
+    if (twist === "chain") await this.#survivor.protectRegion(nextRule);
+  }
+
+  async #takeOver(lost: string): Promise<void> {
+    let response = await this.#fleet.failOver(this.#heir, { from: lost });
+    if (response.problems?.length) {
+      this.#log(`${this.#heir}$ region failover: ${response.problems.join(" ")}`);
+      response = await this.#withKeysEnabled(() =>
+        this.#fleet.failOver(this.#heir, { from: lost }),
+      );
+    }
+    const { heardAt = 0, announced, consulted, problems, complete } = response;
+    const contact = `last contact ${new Date(heardAt).toISOString()}`;
     this.#log(
-      `${to}$ region failover: last contact ${contact}, not received [${announced.join()}]`,
+      `${this.#heir}$ region failover: ${contact}, not received [${announced?.join()}], ${JSON.stringify(consulted)}`,
     );
-    assert.equal(complete, true, "the failover is incomplete");
-    if (repeats) await this.#command(to, "region failover", this.#europe.failOver({ from }));
-    await this.#europe.setStandIn({ region: from, enabled: true });
+    assert.deepEqual([complete, problems], [true, []], "the failover is incomplete");
+  }
+
+  async #failOverAgain(): Promise<void> {
+    await this.#account.work(this.#fleet.region(to));
+    await this.replicate();
+    this.#cutOff(from, to);
+    this.#heir = nextRule.to;
+    await this.#takeOver(to);
   }
 
   /** The primary region fails before its first batch arrives, or before the response does. */
@@ -141,22 +208,25 @@ export class Operator {
     };
     await orRefused(this.#fleet.region(from).applyRules(to));
     await orRefused(this.#fleet.region(from).push(to));
-    this.#fleet.network = broken;
   }
 
-  async #bringBack({ recovery, sharesAgain }: Disaster): Promise<void> {
+  async #bringBack({ recovery, sharesAgain, twist }: Disaster): Promise<void> {
     if (this.state === "back") return;
-    [this.state, this.#fleet.network] = ["back", working];
+    // A third region learns of a theft before the region returns.
+    await this.replicate();
+    this.state = "back";
+    this.#cutOff();
     if (recovery === "restart") await this.changeLeader(from);
     else {
-      await (recovery === "rebuild" ? this.#rebuild() : this.#restore());
+      await (recovery === "rebuild" ? this.#rebuild() : this.#restore(twist));
       this.configure(from);
       await this.link();
-      if (sharesAgain) {
-        const shared = this.#america.shareIdentities({ region: to });
-        await this.#command(from, `region identities share ${to}`, shared);
-        const followed = this.#europe.followIdentities({ region: from });
-        await this.#command(to, `region identities follow ${from}`, followed);
+      if (twist === "theft") await this.#america.followIdentities({ region: to });
+      if (sharesAgain || twist === "old theft") {
+        const shared = this.#america.shareIdentities({ region: this.#heir });
+        await this.#command(from, `region identities share ${this.#heir}`, shared);
+        const followed = this.#survivor.followIdentities({ region: from });
+        await this.#command(this.#heir, `region identities follow ${from}`, followed);
       }
     }
     await this.replicate();
@@ -168,46 +238,66 @@ export class Operator {
     await this.#america.createWebhook(this.#webhook);
   }
 
-  async #restore(): Promise<void> {
+  async #restore(twist: Disaster["twist"]): Promise<void> {
+    const lost = this.#fleet.region(from);
     const backup = this.#backup ?? assert.fail("there is no backup");
-    const { group, life } = await this.#fleet.restore(this.#fleet.region(from), backup);
+    const kept = twist.endsWith("theft") ? await underNewKeys(lost, backup) : backup;
+    const { group, life } = await this.#fleet.restore(lost, kept);
     // A real restore continues the log far ahead of the backup's.
     group.view.absorb([], logIndex(life * 1_000_000_000));
   }
 
   /** A leader does this when it first reaches a cluster. */
   async #compare(): Promise<void> {
-    await this.#europe.compareRegion({ region: from });
-    await this.#america.compareRegion({ region: to });
+    for (const region of this.#standbys) {
+      await this.#client(region).compareRegion({ region: from });
+      await this.#america.compareRegion({ region });
+    }
     await this.replicate();
   }
 
   async #failBack(disaster: Disaster): Promise<Listing> {
     const { recovery, isHasty, repeats, sharesAgain } = disaster;
+    const heir = this.#heir;
     this.#problems = [];
     await this.replicate();
     if (!(isHasty && (await this.#tryFailBack()))) {
       if (recovery === "rebuild") {
         // A region that has shared its own identities asks for --force.
-        const followed = this.#america.followIdentities({ region: to, force: sharesAgain });
-        await this.#command(from, `region identities follow ${to}`, followed);
+        const followed = this.#america.followIdentities({ region: heir, force: sharesAgain });
+        await this.#command(from, `region identities follow ${heir}`, followed);
         await this.replicate();
         await this.#compare();
       }
       const isBack = (await this.#tryFailBack()) || (await this.#failBackWithKeysEnabled());
       assert.ok(isBack, "the failback does not complete");
     }
-    this.state = "healthy";
+    await checkFailback(this.#fleet);
+    [this.state, this.#heir] = ["healthy", to];
     await this.replicate();
-    if (repeats) {
-      await this.#command(to, "region failback", this.#europe.failBack({}));
-      await this.#command(from, "region failback", this.#america.failBack({}));
+    if (heir !== to) await this.#survivor.unprotectRegion(nextRule);
+    // After two failovers, `doctor` asks for it in the region between them.
+    if (repeats || heir !== to) {
+      await this.#command(to, "region failback", this.#survivor.failBack({}));
     }
-    const { replacedIdentities } = await this.#america.listRegions({});
-    this.#log(`${from}$ region identities show: replaced [${replacedIdentities.join()}]`);
-    const failover = recovery === "restart" ? undefined : this.#failover;
-    const orphans = await this.#newOrphans();
-    return { failover, orphans, replacedIdentities, problems: this.#problems };
+    if (repeats) await this.#command(from, "region failback", this.#america.failBack({}));
+    return {
+      ...(await this.#listed()),
+      failover: recovery === "restart" ? undefined : this.#failover,
+    };
+  }
+
+  /** The operator looks at a list only if `doctor` has a finding about it. */
+  async #listed(): Promise<Omit<Listing, "failover">> {
+    const findings = await doctorsFindings(this.#fleet.region(from));
+    const { replacedIdentities: replaced, undoneChanges } = await this.#america.listRegions({});
+    const isUndone = findings.includes("follow-ups") && undoneChanges.length > 0;
+    this.#log(
+      `${from}$ region identities show: replaced [${replaced.join()}], undone [${undoneChanges.join()}]`,
+    );
+    await this.#america.dismissFollowUp({ id: "undone" });
+    const orphans = findings.includes("orphans") ? await this.#newOrphans() : [];
+    return { orphans, replacedIdentities: isUndone ? replaced : [], problems: this.#problems };
   }
 
   /** Whether the command exits with 0, if need be with `--keep-new`. */
@@ -223,19 +313,20 @@ export class Operator {
   /** Returns the problems of a failback that is complete. */
   async #runFailBack(request: RequestTo<"FailBack">): Promise<readonly string[] | undefined> {
     for (let attempt = 1; ; attempt += 1) {
-      const response = await orCode(this.#europe.failBack(request));
+      const response = await orCode(this.#survivor.failBack(request));
       if (typeof response === "string" || response.complete === true || attempt === maxAttempts) {
-        this.#log(`${to}$ region failback: ${JSON.stringify(response)}`);
+        this.#log(`${this.#heir}$ region failback: ${JSON.stringify(response)}`);
         return typeof response !== "string" && response.complete ? response.problems : undefined;
       }
+      await this.#account.work(this.#fleet.region(this.#heir));
       await this.replicate();
     }
   }
 
   /** The remedy for replicas that `region status` reports as failed under a disabled key. */
   async #failBackWithKeysEnabled(): Promise<boolean> {
-    const { regions } = await this.#europe.listRegions({});
-    this.#log(`${to}$ region status: ${regions[0]?.trouble ?? "no error"}`);
+    const { regions } = await this.#survivor.listRegions({});
+    this.#log(`${this.#heir}$ region status: ${regions[0]?.trouble ?? "no error"}`);
     return this.#withKeysEnabled(async () => {
       await this.#compare();
       return this.#tryFailBack();
@@ -244,7 +335,9 @@ export class Operator {
 
   async #withKeysEnabled<Result>(work: () => Promise<Result>): Promise<Result> {
     const disabled: (readonly [HoldfastClient, { keyId: string }])[] = [];
-    for (const client of [this.#europe, this.#america]) {
+    for (const client of this.#fleet.regions
+      .filter(({ name }) => !this.#away.includes(name))
+      .map((each) => clientOf(each))) {
       for (const { keyId = "", keyState } of (await client.listKeys({})).keys) {
         if (keyState === "Disabled") disabled.push([client, { keyId }]);
       }

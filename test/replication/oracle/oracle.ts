@@ -1,6 +1,7 @@
 // The oracle: a script is run with its disasters, and again without them and without the steps that
 // the product listed as lost. Clients must not be able to tell the two runs apart.
 import type { StateKind } from "../../../src/storage/stored-state.ts";
+import { from, to } from "../protected-fleet.ts";
 import { Run, type Observation } from "./run.ts";
 import type { Entry } from "./script.ts";
 
@@ -23,8 +24,9 @@ interface Counts {
 }
 
 export async function judge(script: readonly Entry[]): Promise<Verdict> {
-  await using stricken = await Run.open();
-  await using calm = await Run.open();
+  const regions = script[0]?.kind === "regions" ? script[0].regions : [from, to];
+  await using stricken = await Run.open(regions);
+  await using calm = await Run.open(regions);
   const { trace, replacements } = stricken;
   const counts = { compared: 0, lost: 0, unsure: 0 };
   try {

@@ -83,6 +83,11 @@ export const regionalSteps = {
       "healthy",
     ),
   ],
+  followUps: [
+    step("Dismiss the follow-up of a restore", ({ client }) =>
+      client.dismissFollowUp({ id: "restore" }),
+    ),
+  ],
   signIns: [step("Sign in to the console, and out", signInAndOut)],
   people: [step("Record a sign-in", recordSignIn)],
   usage: [step("Read the secrets, and report the usage", reportUsage)],

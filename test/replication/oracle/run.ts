@@ -1,4 +1,4 @@
-// One run of a script on two regions: with its disasters, or without them.
+// One run of a script on two to four regions: with its disasters, or without them.
 import assert from "node:assert/strict";
 import type { Principal } from "../../../src/access/principal.ts";
 import { WebhookReceiver } from "../../support/webhook-receiver.ts";
@@ -10,7 +10,9 @@ import { checkLogins } from "./lease-steps.ts";
 import { isLeftBehind, listedAsLost } from "./losses.ts";
 import { observe, type Facts } from "./observe.ts";
 import { Operator, type Listing } from "./operator.ts";
-import type { Entry } from "./script.ts";
+import { checkExposed, checkReadiness, lootOf } from "./reports.ts";
+import { RotatedAccount } from "./rotation-steps.ts";
+import type { Disaster, Entry, Phase } from "./script.ts";
 import { declined } from "./undo-plans.ts";
 import type { Step, StepContext } from "./workload.ts";
 
@@ -46,27 +48,34 @@ export class Run implements AsyncDisposable {
   readonly #fleet: FleetInProcess;
   readonly #operator: Operator;
   readonly #wallet = new Map<string, Credential>();
-  readonly #leased: Pick<StepContext, "logins" | "databaseUsers">;
+  readonly #leased: Pick<StepContext, "logins" | "databaseUsers" | "account">;
   /** The steps that were acknowledged after the link was cut, until the failback. */
   #atRisk: EntryOf<"step">[] = [];
   /** Those that were acknowledged since the failover. */
   #duringOutage: EntryOf<"step">[] = [];
   /** Created there without the stand-in: the lost region's name and policies do not cover them. */
   readonly #survivorsOwn = new Set<string>();
-  /** The subjects of event facts that an announced gap covers. */
+  readonly #loot = new Set<string>();
+  /** The subjects of facts that an announced gap in the events covers, or a theft. */
   readonly #inGaps = new Set<string>();
 
   private constructor(fleet: FleetInProcess, receiver: WebhookReceiver) {
     this.#receiver = receiver;
     this.#fleet = fleet;
-    this.#leased = { logins: new Map(), databaseUsers: fleet.databaseUsers };
-    this.#operator = new Operator(fleet, receiver.url, (line) =>
-      this.trace.push(`        ${line}`),
+    this.#leased = {
+      logins: new Map(),
+      databaseUsers: fleet.databaseUsers,
+      account: new RotatedAccount(),
+    };
+    this.#operator = new Operator(
+      fleet,
+      { url: receiver.url, account: this.#leased.account },
+      (line) => this.trace.push(`        ${line}`),
     );
   }
 
-  static async open(): Promise<Run> {
-    const run = new Run(await FleetInProcess.open(from, to), await WebhookReceiver.start());
+  static async open(regions: readonly string[]): Promise<Run> {
+    const run = new Run(await FleetInProcess.open(...regions), await WebhookReceiver.start());
     await run.#operator.setUp();
     return run;
   }
@@ -78,6 +87,7 @@ export class Run implements AsyncDisposable {
   async play(script: readonly Entry[], replacements?: Run["replacements"]): Promise<void> {
     const { clock } = this.#fleet;
     for (const entry of script) {
+      if (entry.kind === "regions") continue;
       clock.advance(entry.at - clock.now());
       if (entry.kind === "step") await this.#step(entry, replacements?.get(entry));
       else if (entry.kind === "disaster") await this.#disaster(entry);
@@ -101,7 +111,7 @@ export class Run implements AsyncDisposable {
   #isPossible({ step }: EntryOf<"step">): boolean {
     const { state } = this.#operator;
     if (step.needs === "healthy") return state === "healthy";
-    if (state === "cut" && step.needs === "synced") return false;
+    if ((state === "cut" || state === "lagging") && step.needs === "synced") return false;
     const used = [...(state === "cut" ? [] : step.changes), ...(step.reads ?? [])];
     return !used.some((subject) => !subject.startsWith("secret ") && this.#inDoubt().has(subject));
   }
@@ -129,12 +139,15 @@ export class Run implements AsyncDisposable {
 
   /** Whether a write in the survivor goes through the stand-in. */
   async #isSigned({ values = {} }: Step, via: "sdk" | "cli"): Promise<boolean> {
-    if (this.#operator.serving !== to) return false;
+    const { serving } = this.#operator;
+    if (serving === from) return false;
     const names = Object.keys(values);
     const isHidden = names.some((name) => this.#survivorsOwn.has(name));
     if (via === "sdk" && names.length > 0 && !isHidden) return true;
     for (const secretId of names) {
-      const found = await orCode(clientOf(this.#fleet.region(to)).describeSecret({ secretId }));
+      const found = await orCode(
+        clientOf(this.#fleet.region(serving)).describeSecret({ secretId }),
+      );
       if (found === "secret_not_found") this.#survivorsOwn.add(secretId);
     }
     return false;
@@ -147,27 +160,50 @@ export class Run implements AsyncDisposable {
     else if (outcome !== "ok") this.replacements.set(entry, undefined);
     if (outcome !== "ok") return;
     if (this.#operator.state === "cut") this.#atRisk.push(entry);
-    else if (this.#operator.serving === to) this.#duringOutage.push(entry);
+    else if (this.#operator.serving !== from) this.#duringOutage.push(entry);
   }
 
   async #disaster(entry: EntryOf<"disaster">): Promise<void> {
     const { phase, disaster } = entry;
     const details = {
       backup: `${from} is backed up`,
+      lag: `${to} is cut off`,
+      "second failover": `${to} fails too`,
       cut: "the link is cut",
       failover: `${from} fails (last to cross the link: ${disaster.lastContact})`,
-      return: `${from} returns by a ${disaster.recovery}`,
+      return: `${from} returns by a ${disaster.recovery} (twist: ${disaster.twist})`,
       failback: "the operator fails back",
     };
     this.#log(entry, `== ${details[phase]}`);
+    if (phase === "lag" || phase === "cut") await checkReadiness(this.#fleet);
+    if (disaster.twist.endsWith("theft")) await this.#noteTheft(phase, disaster);
     const listing = await this.#operator.carryOut(phase, disaster);
     if (listing !== undefined) this.#takeLosses(listing);
+  }
+
+  /** The product says that sessions end, and logins. The older runbook disables access keys too. */
+  async #noteTheft(phase: Phase, { twist }: Disaster): Promise<void> {
+    if (phase === "failover") {
+      for (const each of await lootOf(this.#fleet.region(from))) this.#loot.add(each);
+    }
+    const isOld = twist === "old theft";
+    if (phase === "failback" || (phase === "failover" && !isOld)) this.#leased.logins.clear();
+    if (phase !== "failover" && !(isOld && phase === "return")) return;
+    for (const holder of this.#wallet.keys()) {
+      if (holder.startsWith("session") || (isOld && holder.startsWith("access key"))) {
+        this.#inGaps.add(`credential ${holder}`);
+      }
+    }
   }
 
   #takeLosses(listing: Listing): void {
     for (const entry of this.#atRisk) {
       const { step, at } = entry;
-      const lost = listedAsLost(step, at, listing);
+      const lifting = this.#atRisk.find(
+        (each) =>
+          each.at > at && step.part && each.step.part === step.part && !each.step.isRevocation,
+      );
+      const lost = listedAsLost(step.isRevocation && lifting ? lifting.step : step, at, listing);
       this.#lose(entry, lost);
       // The lost region may have announced what is lost, or not announced what is not.
       if (!isGapAnnounced(this.#receiver, at)) continue;
@@ -200,12 +236,16 @@ export class Run implements AsyncDisposable {
     const questions = { wallet: this.#wallet, times: entry.times };
     const region = this.#fleet.region(serving);
     await checkLogins({ region, ...this.#leased });
+    await this.#leased.account.check(region, { isSettled: entry.role === "primary" });
     if (entry.role === "primary") await this.#operator.replicate();
+    if (this.#loot.size > 0) await checkExposed(region, this.#loot);
     const facts = await observe(region, { ...questions, role: entry.role });
     if (entry.role === "primary") {
       await observeEvents(this.#receiver, region, facts);
-      const replica = await observe(this.#fleet.region(to), { ...questions, role: "replica" });
-      for (const [name, fact] of replica) facts.set(`in ${to}: ${name}`, fact);
+      for (const standby of this.#fleet.regions.filter((each) => each !== region)) {
+        const replica = await observe(standby, { ...questions, role: "replica" });
+        for (const [name, fact] of replica) facts.set(`in ${standby.name}: ${name}`, fact);
+      }
     }
     const inDoubt = [...this.#inDoubt()].map((each) =>
       each.startsWith("secret ") ? each : "identities",

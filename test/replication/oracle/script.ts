@@ -2,6 +2,7 @@
 import type { StateKind } from "../../../src/storage/stored-state.ts";
 import { Chance } from "../../simulation/chance.ts";
 import { createLeased } from "./lease-steps.ts";
+import { withTwists, type Twist } from "./twists.ts";
 import { firstSteps, stepMakers, type Step, type StepMaker } from "./workload.ts";
 
 const minuteMs = 60_000;
@@ -22,9 +23,17 @@ export interface Disaster {
   readonly sharesAgain: boolean;
   /** A rebuilt region is linked before the failover. */
   readonly isRebuiltFirst: boolean;
+  readonly twist: Twist;
 }
 
-export type Phase = "backup" | "cut" | "failover" | "return" | "failback";
+export type Phase =
+  | "backup"
+  | "lag"
+  | "cut"
+  | "failover"
+  | "second failover"
+  | "return"
+  | "failback";
 
 export type Entry = { readonly at: number } & (
   | {
@@ -37,6 +46,8 @@ export type Entry = { readonly at: number } & (
       /** Whether replication and webhooks fall behind: they catch up after a later step. */
       readonly lags: boolean;
     }
+  /** Only as the first entry. Without it there are two. */
+  | { readonly kind: "regions"; readonly regions: readonly string[] }
   | { readonly kind: "disaster"; readonly phase: Phase; readonly disaster: Disaster }
   /** Both runs record what clients observe, and ask undo about these times. */
   | {
@@ -50,6 +61,11 @@ export type Entry = { readonly at: number } & (
 const secretKinds: readonly StateKind[] = ["secrets", "batches", "deletions", "history"];
 
 export function scriptOf(seed: number): readonly Entry[] {
+  return withTwists(plainScriptOf(seed), new Chance(seed + 1));
+}
+
+/** For two regions. */
+export function plainScriptOf(seed: number): readonly Entry[] {
   return withLeases(new ScriptWriter(seed).entries, new Chance(seed));
 }
 
@@ -76,7 +92,8 @@ class ScriptWriter {
   constructor(seed: number) {
     const chance = (this.#chance = new Chance(seed));
     this.#kinds = (Object.keys(stepMakers) as StateKind[]).filter(
-      (kind) => kind === "secrets" || (kind !== "leases" && chance.happens(0.67)),
+      (kind) =>
+        kind === "secrets" || (!["leases", "followUps"].includes(kind) && chance.happens(0.67)),
     );
     this.#lag = chance.strength(0.8);
     for (const make of firstSteps) this.#step(make);
@@ -89,6 +106,7 @@ class ScriptWriter {
         isHasty: chance.happens(0.4),
         sharesAgain: chance.happens(0.5),
         isRebuiltFirst: chance.happens(0.5),
+        twist: "none",
       });
     }
     this.#steps(6);

@@ -14,6 +14,7 @@ import { authenticate, clientOf, type Credential } from "./clients.ts";
 import { leaseSteps, type Login } from "./lease-steps.ts";
 import type { Operator } from "./operator.ts";
 import { regionalSteps } from "./regional-steps.ts";
+import type { RotatedAccount } from "./rotation-steps.ts";
 import { carryOutUndo } from "./undo-plans.ts";
 
 export interface StepContext {
@@ -26,6 +27,7 @@ export interface StepContext {
   /** The leased logins that must work, by user name. */
   readonly logins: Map<string, Login>;
   readonly databaseUsers: ReadonlyMap<string, string>;
+  readonly account: RotatedAccount;
 }
 
 export interface Step {
@@ -38,6 +40,8 @@ export interface Step {
   readonly values?: Readonly<Record<string, string>>;
   /** A revocation holds even if the product lists its record as replaced. */
   readonly isRevocation?: true;
+  /** What it gives or takes away. Giving it back lifts a revocation, even if that is then lost. */
+  readonly part?: string;
   /**
    * It waits for replication, before and after, and is left out while the link is cut. `healthy`:
    * also from the failover to the failback.
@@ -71,7 +75,7 @@ const [group, policyName, provider] = ["group/team", "readers", "provider/cluste
 const iam = "arn:aws:iam::000000000000";
 const providerKeys = someKeys();
 
-function call<Name extends PublicOperationName>(
+export function call<Name extends PublicOperationName>(
   operation: Name,
   request: RequestTo<Name>,
   about: Omit<Step, "text" | "run">,
@@ -223,7 +227,7 @@ function readPolicy({ chance }: Draw): string {
   return policyText(allow("secretsmanager:GetSecretValue", resource), allow("kms:Decrypt"));
 }
 
-function issueToken(principal: string, holder: string): Step {
+export function issueToken(principal: string, holder: string): Step {
   return {
     text: `CreateToken for ${principal}`,
     changes: [`principal ${principal}`],
@@ -265,7 +269,8 @@ const putPolicy: StepMaker = (draw) =>
   call(
     "PutPolicy",
     { policyName, policyDocument: readPolicy(draw) },
-    { changes: [`policy ${policyName}`] },
+    // Of an unreplicated version, what both allow would remain. team-steps.ts has that case.
+    { changes: [`policy ${policyName}`], needs: "synced" },
   );
 
 const putProvider: StepMaker = ({ number }) =>
@@ -282,10 +287,26 @@ const identities: StepMakers = [
   onUser(issueKey),
   onUser((principal) => call("CreatePrincipal", { principal }, plain)),
   onUser((principal) => call("UpdatePrincipal", { principal, disabled: false }, plain)),
-  onUser((holder) => call("AttachPolicy", { holder, policyName }, readsPolicy)),
-  onUser((holder) => call("DetachPolicy", { holder, policyName }, readsPolicy)),
-  onUser((principal) => call("AddToGroup", { principal, group }, readsGroup)),
-  onUser((principal) => call("RemoveFromGroup", { principal, group }, readsGroup)),
+  onUser((holder) =>
+    call("AttachPolicy", { holder, policyName }, { ...readsPolicy, part: `policy of ${holder}` }),
+  ),
+  onUser((holder) =>
+    call(
+      "DetachPolicy",
+      { holder, policyName },
+      { ...readsPolicy, ...revocation, part: `policy of ${holder}` },
+    ),
+  ),
+  onUser((principal) =>
+    call("AddToGroup", { principal, group }, { ...readsGroup, part: `team of ${principal}` }),
+  ),
+  onUser((principal) =>
+    call(
+      "RemoveFromGroup",
+      { principal, group },
+      { ...readsGroup, ...revocation, part: `team of ${principal}` },
+    ),
+  ),
 ];
 
 /** The starter is never changed otherwise. grants.test.ts has the changes that are not synced. */
