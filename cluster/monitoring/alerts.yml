@@ -255,6 +255,13 @@ groups:
         annotations:
           summary: "The region's former keys reveal values or credentials that it still has."
           runbook: "Change or delete each one that `holdfast cluster exposed` lists."
+      - alert: HoldfastFollowUpOpen
+        expr: holdfast_health_findings{check="follow-ups"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A restore, a failover or a theft has left something to do."
+          runbook: "Run `holdfast doctor`, which names each follow-up with its remedy."
       - alert: HoldfastReplicationFailing
         expr: holdfast_health_findings{check="replication",status="error"} > 0
         for: 5m

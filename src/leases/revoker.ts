@@ -5,6 +5,7 @@ import type { Lease } from "../generated/record-types.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { isReplica } from "../secrets/placement.ts";
 import { exposedLoginsAt } from "../services/exposure/exposures.ts";
+import { keyReplacement } from "../services/exposure/key-replacement.ts";
 import { expiryIn, holderText } from "../services/leases/lease-names.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { inspectDatabase, leftAfterRevocation } from "./inspect-database.ts";
@@ -73,6 +74,7 @@ export class Revoker {
     const duty = JSON.stringify([
       secret.deletion,
       isReplica(secret),
+      keyReplacement(deps.services.group.view)?.at,
       deps.services.group.leadership(),
     ]);
     if (duty !== this.#duty) [this.#duty, this.#sweepAtMs, this.#hasSwept] = [duty, 0, false];

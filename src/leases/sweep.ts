@@ -2,10 +2,12 @@
 // gone, were created by another region, or have come back with an older copy of the database.
 import { RotationError } from "../rotation/functions/rotation-function.ts";
 import { exposedLoginsAt } from "../services/exposure/exposures.ts";
+import { isReplica } from "../secrets/placement.ts";
+import { keyReplacement } from "../services/exposure/key-replacement.ts";
 import { expiryIn, isLeasedName, wasGranted } from "../services/leases/lease-names.ts";
 import { recordTables } from "../storage/codecs/record-table.ts";
 import { holderLookup } from "./holders.ts";
-import { inBatches, revocationOf, type LeaseStore } from "./lease-store.ts";
+import { expiryAt, inBatches, revocationOf, type LeaseStore } from "./lease-store.ts";
 import type { SuperuserSession } from "./superuser.ts";
 
 const { lease: leases, leaseRevocation: revocations } = recordTables;
@@ -38,12 +40,20 @@ export async function sweep(store: LeaseStore, session: SuperuserSession): Promi
   await adopt(store, others);
   await findPersons(store);
   let [active, leftMs] = [0, Infinity];
+  const stolenUntil = revealedLoginsUntil(store);
   await store.revoke(({ username }) => {
-    if (expiryIn(username) <= now || missing.has(username)) return true;
+    if (expiryIn(username) <= Math.max(now, stolenUntil) || missing.has(username)) return true;
     [active, leftMs] = [active + 1, Math.min(leftMs, expiryIn(username) - now)];
     return false;
   });
   return { active, leftMs, clocks: [ours, theirs] };
+}
+
+/** The last expiry of a login from before another region was stolen, until those are dropped. */
+function revealedLoginsUntil({ deps, secret, definition }: LeaseStore): number {
+  const { view } = deps.services.group;
+  const at = keyReplacement(view)?.region === undefined ? undefined : exposedLoginsAt(view, secret);
+  return at === undefined || isReplica(secret) ? -Infinity : expiryAt(at, definition);
 }
 
 /** For dropped users that are `listed` again. Forgets the others once they have expired. */

@@ -2,7 +2,6 @@
 // Otherwise a region that lags would roll back one that is current. The progress is in the leader's
 // memory: a new leader starts again, and finds less to do.
 import { setTimeout as pause } from "node:timers/promises";
-import { arnSuffix } from "../base/arn.ts";
 import { hasSameBytes } from "../base/bytes.ts";
 import { RefusedError } from "../contract/errors/errors.ts";
 import type { ConsultedRegion } from "../generated/public-contract.ts";
@@ -31,7 +30,15 @@ import {
   type RegionWire,
 } from "./region-wire.ts";
 import { followLater } from "./sending/send-identities.ts";
-import { deletionDigest, maxFetched } from "./sending/serve-survey.ts";
+import {
+  applyDeletion,
+  deletionDigest,
+  isDeletedBy,
+  knownDeletions,
+  type Deletion,
+} from "./passed-deletions.ts";
+import { sharedSecrets } from "../services/walk-secrets.ts";
+import { maxFetched } from "./sending/serve-survey.ts";
 import { historyCursor } from "./shared-history.ts";
 
 export interface ConsultDeps {
@@ -52,7 +59,7 @@ interface Peer {
   /** The next page; undefined after the last. */
   next: number | undefined;
   /** The secrets to fetch, with how often each was tried. */
-  readonly newer: Map<string, number>;
+  readonly newer: Map<string, { readonly suffix: string; attempts: number }>;
   home?: IdentityHome | undefined;
 }
 
@@ -62,8 +69,6 @@ export class Consultation {
   readonly #deps: ConsultDeps;
   readonly #lost: string;
   readonly #options: MoveOptions;
-  /** When each secret was deleted, by `deletionDigest`. */
-  readonly #deleted = new Map<string, number>();
   #peers: readonly Peer[] | undefined;
   #relay: { readonly peer: Peer; readonly untilMs: number } | undefined;
 
@@ -73,13 +78,6 @@ export class Consultation {
 
   get reports(): readonly ConsultedRegion[] {
     return (this.#peers ?? []).map(({ report }) => report);
-  }
-
-  /** Whether the lost region had deleted it, and only another region was told. */
-  isDeleted({ name, arn, placement, changedAt }: SecretRecord): boolean {
-    if (this.#deleted.size === 0) return false;
-    const digest = deletionDigest(name, arnSuffix(arn), placement?.family ?? "");
-    return (this.#deleted.get(digest) ?? -1) >= changedAt;
   }
 
   /** Works for a few seconds. Returns whether every region was asked, or cannot be. */
@@ -93,9 +91,10 @@ export class Consultation {
         peer.report.problem === undefined &&
         (peer.newer.size > 0 || peer.next !== undefined)
       ) {
-        await this.#try(peer, () =>
-          peer.newer.size > 0 ? this.#fetch(call, peer) : this.#survey(call, peer),
-        );
+        await this.#try(peer, async () => {
+          if (peer.newer.size > 0) await this.#fetch(call, peer);
+          else this.#compare(call, peer, await this.#survey(call, peer));
+        });
         const isLast = peer === peers.at(-1) && peer.newer.size === 0 && peer.next === undefined;
         if (!isLast && call.deps.clock.monotonicMs() > end) return false;
       }
@@ -111,19 +110,44 @@ export class Consultation {
         const report = { region: known.region, newer: 0, others: 0 };
         return { known, report, next: undefined, newer: new Map() };
       });
-    await Promise.all(peers.map((peer) => this.#try(peer, () => this.#survey(call, peer))));
+    const pages = await Promise.all(
+      peers.map((peer) => this.#try(peer, () => this.#survey(call, peer))),
+    );
+    // This region then passes each deletion on to those that lack it.
+    await this.#takeDeletions(
+      call,
+      pages.flatMap((page) => page?.deleted ?? []),
+    );
+    for (const [at, peer] of peers.entries()) this.#compare(call, peer, pages[at] ?? {});
     await this.#requestIdentities(call, peers);
     this.#peers = peers;
     return peers;
   }
 
-  async #try({ report }: Peer, work: () => Promise<unknown>): Promise<void> {
+  async #takeDeletions(call: OperationCall, deletions: readonly Deletion[]): Promise<void> {
+    const { view } = call.deps.group;
+    const known = new Set((await knownDeletions(view)).map(({ digest }) => digest));
+    const unknown = new Map(
+      deletions.filter(({ digest }) => !known.has(digest)).map((each) => [each.digest, each]),
+    );
+    if (unknown.size === 0 || this.#options.mode === "dry_run") return;
+    const isMeant = (secret: SecretRecord): boolean => homeRegionOf(secret) === this.#lost;
+    for await (const secret of sharedSecrets(view, isMeant, {
+      isNamed: (name) => isInScope(this.#options, name),
+    })) {
+      const deletion = unknown.get(deletionDigest(secret));
+      if (isDeletedBy(secret, deletion)) await applyDeletion(call, secret, deletion);
+    }
+  }
+
+  async #try<Result>({ report }: Peer, work: () => Promise<Result>): Promise<Result | undefined> {
     try {
-      await work();
+      return await work();
     } catch (error) {
       if (!isLinkError(error)) throw error;
       const isOlder = error instanceof RefusedError && error.refusal.code === "unknown_operation";
       report.problem = isOlder ? "It runs an earlier release." : (error as Error).message;
+      return undefined;
     }
   }
 
@@ -145,21 +169,23 @@ export class Consultation {
     return { lost: this.#lost, prefix: name ?? prefix, rules: encoded };
   }
 
-  async #survey(call: OperationCall, peer: Peer): Promise<void> {
-    const page = await this.#ask(peer, "survey", { ...this.#question(call), after: peer.next });
+  #survey(call: OperationCall, peer: Peer): Promise<LinkResponse<"survey">> {
+    return this.#ask(peer, "survey", { ...this.#question(call), after: peer.next });
+  }
+
+  #compare(call: OperationCall, peer: Peer, page: LinkResponse<"survey">): void {
     peer.next =
       page.next === null || page.next === undefined
         ? undefined
         : counterOf(page.next, "a position");
     if (page.identityHome) peer.home = recordTables.identityHome.decode(page.identityHome);
-    for (const { digest, atMs } of page.deleted ?? []) {
-      this.#deleted.set(textOr(digest), counterOf(atMs, "the time of a deletion"));
-    }
     const newer = (page.secrets ?? []).filter((offered) => this.#isNewer(call, offered));
     peer.report.newer = (peer.report.newer ?? 0) + newer.length;
     peer.report.others = (peer.report.others ?? 0) + (page.others ?? 0);
     if (this.#options.mode === "dry_run") return;
-    for (const { name } of newer) peer.newer.set(textOr(name), 0);
+    for (const { name, suffix } of newer) {
+      peer.newer.set(textOr(name), { suffix: textOr(suffix), attempts: 0 });
+    }
   }
 
   #isNewer({ deps }: OperationCall, offered: Fields<"OfferedSecret">): boolean {
@@ -176,27 +202,31 @@ export class Consultation {
     const { service } = this.#deps;
     const { view } = call.deps.group;
     const { region } = peer.known;
-    const names = [...peer.newer.keys()].slice(0, maxFetched);
-    const secrets = names.map((name) => {
+    const wanted = [...peer.newer].slice(0, maxFetched);
+    const secrets: Fields<"FetchedSecret">[] = [];
+    for (const [name, { suffix }] of wanted) {
       const own = view.secret(name, "once");
       const known = own ? { ...offerOf(own), kmsKeyId: own.kmsKeyId } : { name };
-      return { known, historyAfter: historyCursor(view, own) };
-    });
+      const deleted = (await knownDeletions(view, { name, suffix })).at(-1);
+      secrets.push({ known, historyAfter: historyCursor(view, own), deleted });
+    }
     const { sequence, previous } = cursorOf(service, region);
     const request = { survey: this.#question(call), secrets, sequence: sequence + 1, previous };
     const { parcel, left } = await this.#ask(peer, "fetch", request);
     const answers = await takeBatch(service, parcel ?? {}, peer.known, "fetched").catch(
       ifOvertaken,
     );
-    for (const name of names.filter((each) => left?.includes(each) !== true)) {
-      const { outcome, reason } = answers?.get(name) ?? {};
-      const attempts = (peer.newer.get(name) ?? 0) + 1;
+    for (const [at, [name, entry]] of wanted.entries()) {
+      if (left?.includes(name) === true) continue;
+      // That region has removed a deleted secret, and so sends nothing.
+      const removed = { outcome: secrets[at]?.deleted && outcomes.ITEM_OUTCOME_DONE };
+      const { outcome, reason }: Fields<"ItemAnswer"> = answers?.get(name) ?? removed;
+      entry.attempts += 1;
       const isOpen =
         !answers ||
         outcome === outcomes.ITEM_OUTCOME_AGAIN ||
         outcome === outcomes.ITEM_OUTCOME_PARTIAL;
-      if (isOpen && attempts < maxAttempts) peer.newer.set(name, attempts);
-      else this.#settle(peer, name, { outcome, reason });
+      if (!isOpen || entry.attempts === maxAttempts) this.#settle(peer, name, { outcome, reason });
     }
   }
 

@@ -55,9 +55,6 @@ export async function takeForcedDeletion(
   const done = { outcome: outcomes.ITEM_OUTCOME_DONE };
   const { secret } = resourceNamed(deps, arnIn(textOr(name), from, deps.identity.region));
   if (!secret || isReplica(secret) || secret.createdAt > counterOf(atMs, "a time")) return done;
-  // That region had this secret, so it sends what it has done to it.
-  const copy = secret.placement?.copies.find(({ region }) => region === from);
-  if (copy?.answered !== undefined && copy.failure === undefined) return done;
   const failed = (reason: string): ItemAnswer => ({
     outcome: outcomes.ITEM_OUTCOME_FAILED,
     reason,

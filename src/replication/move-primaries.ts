@@ -137,14 +137,12 @@ export interface Takeover {
   readonly from: string;
   /** Called once for each replica in the scope. A secret for which it returns false stays. */
   readonly visit: (replica: SecretRecord) => boolean;
-  /** Whether to remove the replica instead, as its primary had asked for. */
-  readonly isDeleted: (replica: SecretRecord) => boolean;
 }
 
 /** Takes over the secrets whose primary is `from`, without its unreplicated writes. */
 export function takeOverPrimaries(
   call: OperationCall,
-  { from, visit, isDeleted }: Takeover,
+  { from, visit }: Takeover,
   options: MoveOptions,
 ): Promise<Omit<PrimariesMoved, "waiting">> {
   const includes = (secret: SecretRecord): boolean =>
@@ -153,7 +151,6 @@ export function takeOverPrimaries(
     includes: (secret) => isReplica(secret) && visit(secret) && includes(secret),
     plan: (secret) => {
       if (secret.placement === undefined || !includes(secret)) return undefined;
-      if (isDeleted(secret)) return { kind: "removed" };
       const next = takenOver(call, secret.placement, from);
       const placement = { ...next, ...originAfter(call, secret.placement, next) };
       const rotation = pausedRotation(secret, call.deps.group.stateTime());

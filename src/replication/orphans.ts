@@ -5,9 +5,12 @@ import { arnSuffix, storedSecretArn } from "../base/arn.ts";
 import type { EpochMs } from "../base/ids.ts";
 import type { Orphan } from "../generated/record-types.ts";
 import type { RecordWrite } from "../machine/change-records.ts";
+import { supports } from "../machine/feature-level.ts";
+import { newestEntry } from "../machine/history-records.ts";
 import type { StateView } from "../machine/state-view.ts";
 import { labelsOn } from "../secrets/labels.ts";
 import {
+  explicitCopies,
   firstPlacement,
   isKnownTo,
   markOf,
@@ -48,7 +51,7 @@ export interface Successor {
  * version, and one for the settings.
  */
 export function orphansOf(
-  view: Pick<StateView, "sealedValue" | "resourcePolicy">,
+  view: StateView,
   secret: SecretRecord,
   { successor, now }: { readonly successor: Successor; readonly now: EpochMs },
 ): readonly RecordWrite[] {
@@ -75,7 +78,7 @@ export function orphansOf(
     },
   );
   const isKnown = !successor.isForgotten && isKnownTo(successor.placement, placement);
-  if (versions.length === 0 && isKnown) return [];
+  if (versions.length === 0 && (isKnown || lostOnlyReplicas(view, secret, successor))) return [];
   const settings = orphanWrite(undefined, {
     ...identityOf(secret, placement, now),
     writtenAt: secret.changedAt,
@@ -85,6 +88,24 @@ export function orphansOf(
     policy: view.resourcePolicy(name),
   });
   return [...versions, settings];
+}
+
+/** A former primary goes on applying its rules until it learns of the failover. */
+function lostOnlyReplicas(view: StateView, secret: SecretRecord, successor: Successor): boolean {
+  const { placement, changedAt, rotation } = secret;
+  // An entry without a generation is from before the first replica.
+  const { generation = 1, at = 0, latest = at } = newestEntry(view, secret) ?? {};
+  // The history says nothing of a rotation's settings, or of the replicas that a client asks for.
+  if (
+    !placement ||
+    !supports(view, "sharedHistory") ||
+    rotation ||
+    explicitCopies(secret).length > 0
+  ) {
+    return false;
+  }
+  const isKnown = isKnownTo(successor.placement, { ...placement, generation });
+  return isKnown && changedAt <= latest && !successor.isForgotten;
 }
 
 /** A former primary goes on writing periods until it learns of the failover. No one wrote those. */

@@ -1,10 +1,11 @@
 // Monitors free space on the data disk and keeps a reserve file for emergencies: LevelDB cannot
-// open on a full disk, not even to delete data.
+// open on a full disk, not even to delete data. While the node runs, it releases the part of the
+// reserve that opening does not need, so that it survives another program filling the disk.
 //
 //   free   ─────────────┬───────────────┬──────────
 //          full         reserve         low: no new data is accepted
-import { existsSync, mkdirSync, rmSync } from "node:fs";
-import { open, rename, rm, statfs } from "node:fs/promises";
+import { mkdirSync, rmSync, statSync } from "node:fs";
+import { open, rename, rm, statfs, truncate } from "node:fs/promises";
 import { join } from "node:path";
 import { DiskError } from "./leveldb/database.ts";
 
@@ -93,7 +94,13 @@ export class DiskSpace {
       const { freeBytes, limits } = await this.#measure();
       this.#space = spaceAfter(this.#space, freeBytes, limits);
       const hasRoom = freeBytes >= 1.25 * limits.lowBytes + limits.reserveBytes;
-      if (hasRoom && !existsSync(this.#reservePath)) await this.#makeReserve(limits.reserveBytes);
+      const reserved = statSync(this.#reservePath, { throwIfNoEntry: false })?.size ?? -1;
+      if (hasRoom && reserved < limits.reserveBytes) await this.#makeReserve(limits.reserveBytes);
+      if (freeBytes < reserveBytesMin && reserved > reserveBytesMin) {
+        await truncate(this.#reservePath, reserveBytesMin).catch(
+          refused("Cannot release the reserve in"),
+        );
+      }
       return this.#space;
     } finally {
       this.#isLooking = false;

@@ -97,6 +97,20 @@ describe("an atomic batch on its way to another region", () => {
     assert.equal(await countWith(2, ["b/old", "b/new"]), 2);
   });
 
+  it("waits for the replica of a secret that is scheduled for deletion", async () => {
+    await regions.create("b/kept");
+    await regions.settle();
+    await regions.create("b/doomed");
+    await apply(1, ["b/kept"], { more: [{ name: "b/doomed", action: "delete" }] });
+
+    await regions.america.push(to);
+    assert.equal(await countWith(1, ["b/kept"]), 0);
+
+    await regions.settle();
+    assert.equal(await countWith(1, ["b/kept"]), 1);
+    assert.ok((await regions.europe.call("DescribeSecret", { secretId: "b/doomed" })).deletedDate);
+  });
+
   it("stays with a permanent deletion that is part of it", async () => {
     const names = namesOf(0, 300);
     await apply(1, ["b/gone", ...names]);

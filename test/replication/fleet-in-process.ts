@@ -354,6 +354,12 @@ export class FleetInProcess {
     return new RegionInProcess(this, name, life + 1, state);
   }
 
+  /** A region that no other knows yet. */
+  async add(name: string): Promise<RegionInProcess> {
+    this.#regions = [...this.#regions, new RegionInProcess(this, name)];
+    return this.#replace(this.region(name));
+  }
+
   async introduce(host: RegionInProcess, guest: RegionInProcess): Promise<void> {
     const { ticket } = await host.call("InviteRegion", {});
     await guest.call("JoinRegion", { ticket });

@@ -119,7 +119,11 @@ export class PlayRotation {
   }
 
   async #checkRotationIn(region: RegionInProcess): Promise<void> {
-    const [primary, before] = [this.#primary(), this.#password];
+    const primary = this.#primary();
+    // A switchover waits until the leader has tried the login.
+    await this.work(primary);
+    await this.#fleet.settle();
+    const before = this.#password;
     if (primary !== region) await primary.call("SwitchOver", { to: region.name, name: secretId });
     await this.#fleet.settle();
     await orRefused(region.call("AbandonRotation", { secretId }));

@@ -127,6 +127,23 @@ describe("DiskSpace", () => {
     assert.ok(!existsSync(reserve));
   });
 
+  it("releases what opening does not need when the disk fills, and takes it back later", async () => {
+    await using folder = await folderInMemory();
+    const gauge = Object.assign(new Gauge(), { freeBytes: gibibyte, totalBytes: 2 * gibibyte });
+    const settings = { ...usualSpace, reserveBytes: 25 * mebibyte };
+    const parts = { directory: folder.path, settings, sizeAt: gauge.sizeAt };
+    const space = await DiskSpace.prepare(parts);
+    const reservedMiB: number[] = [];
+
+    for (const freeBytes of [gibibyte, 24 * mebibyte, 0, 0, gibibyte]) {
+      gauge.freeBytes = freeBytes;
+      await space.look();
+      reservedMiB.push(statSync(join(folder.path, "reserve")).size / mebibyte);
+    }
+
+    assert.deepEqual(reservedMiB, [25, 25, 24, 24, 25]);
+  });
+
   it("makes the reserve again when there is room again", async () => {
     await using folder = await folderInMemory();
     const gauge = new Gauge();

@@ -42,7 +42,7 @@ describe("docs/backup-restore.md", function () {
         line: line.replaceAll("10.0.0.", network),
       }),
     );
-    for (const host of ["11", "12", "13", "21", "22"]) {
+    for (const host of ["11", "12", "13", "21", "22", "23"]) {
       const made = new Machine(join(folder.path, host), installed.bin);
       Object.assign(made.environment, s3.environment);
       const { accessKeyId, secretAccessKey } = s3.access;
@@ -208,19 +208,20 @@ describe("docs/backup-restore.md", function () {
     await kill("12");
   });
 
-  it("restores the region on a new machine, where another node joins it", async () => {
+  it("restores the region on a new machine, where other nodes join it", async () => {
     await run(
       /server restore/,
       (line) => `${line} --backup-to s3://backups/eu-west-1 --backup-keep 1`,
     );
+    const [second, third] = machine("21").read("join-tokens").split("\n");
+    Object.assign(machine("22").environment, { JOIN_TOKEN: second });
+    Object.assign(machine("23").environment, { JOIN_TOKEN: third });
+    await run(/server join/);
+    await run(/server join/);
     await run(/admin\.env/);
 
-    assert.match(await run(/holdfast status/), /Hold.*Reason: restored/);
-    assert.match(await run(/secret get/), /s3cret/);
-    const [, TOKEN = ""] = /server join (\S+) --data-dir/.exec(await run(/cluster add/)) ?? [];
-    Object.assign(machine("22").environment, { TOKEN });
-    await run(/server join/);
-
+    assert.match(await machine("21").output("holdfast status"), /Hold.*Reason: restored/);
+    assert.match(await machine("21").output("holdfast secret get app/password"), /s3cret/);
     using withOldCredentials = clientOf("22");
     assert.equal((await withOldCredentials.describeSecret({ secretId: "app/password" })).arn, arn);
     assert.equal(await metric("22", "holdfast_on_hold"), "1");

@@ -243,9 +243,10 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
     await follow("Fail back", "failback");
     await untilReading();
     repoint(lost);
-    const printed = await follow("Fail back");
+    await follow("Fail back");
 
-    assert.match(printed, /eu-west-1 is ready to take over from us-east-1/);
+    const { stdout } = await holdfast(lost, "region", "readiness", "--to", survivor);
+    assert.match(stdout, /eu-west-1 is ready to take over from us-east-1/);
     await america.putSecretValue({ secretId: "app/during", secretString: "back" });
     await rotate();
   });

@@ -7,14 +7,15 @@ import {
   type MoveOptions,
   type PrimariesMoved,
 } from "../move-primaries.ts";
-import type { RegionWire } from "../region-wire.ts";
+import { requireKnown } from "../known-regions.ts";
+import { probe, reached, type RegionWire } from "../region-wire.ts";
 import { closeTakeover, endTakeover } from "../takeover.ts";
 import { FailbackReview } from "./failback-review.ts";
 import { handOverIdentities } from "./identity-handlers.ts";
 import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
 import { isReplica, originOf } from "../../secrets/placement.ts";
 import { identityHome } from "../identity-source.ts";
-import { requireNotRebuilt } from "../peer-gaps.ts";
+import { isRebuilt, requireNotRebuilt } from "../peer-gaps.ts";
 import { nameVisibleTo } from "../../services/listing/visible-secrets.ts";
 
 export function failBack(wire: RegionWire): Handler<"FailBack"> {
@@ -24,7 +25,12 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
     const review = await FailbackReview.begin(call, { keepNew, takeNew });
     const isFull = movesAll({ ...options, mode: "carry_out" });
     const lenders = isFull ? review.regions : [];
-    for (const region of lenders) await isFollower(region);
+    for (const region of lenders) {
+      if (await isCatchingUp(call, wire, region)) {
+        return { to: lenders, secrets: 0, complete: false };
+      }
+      await isFollower(region);
+    }
     requireSourceIntact(call);
     const moved = await returnSecrets(call, options, { review, isFollower });
     const isConfirmed =
@@ -41,6 +47,18 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
       problems,
     };
   };
+}
+
+/** Whether a rebuilt region has begun to follow, and is about to have the identities. */
+async function isCatchingUp(
+  call: OperationCall,
+  wire: RegionWire,
+  region: string,
+): Promise<boolean> {
+  const known = requireKnown(call, region);
+  if (!isRebuilt(call.deps.group.view, region) || known.clusterId === "") return false;
+  const { identities } = await reached(() => probe(wire, known));
+  return identities?.region === call.deps.identity.region;
 }
 
 /**

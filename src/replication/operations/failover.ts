@@ -105,12 +105,7 @@ async function takeOver(
     }
     return !failures.has(replica.name);
   };
-  const isDeleted = (replica: SecretRecord): boolean => consultation.isDeleted(replica);
-  const { secrets, isComplete } = await takeOverPrimaries(
-    call,
-    { from, visit, isDeleted },
-    options,
-  );
+  const { secrets, isComplete } = await takeOverPrimaries(call, { from, visit }, options);
   const consulted = [
     ...reports.map((each): ConsultedRegion => {
       if (!without.has(each.region ?? "")) return each;

@@ -94,10 +94,10 @@ export async function pushRound(
   await sendCopy(deps, to, offer.protectionDigest);
   const identities = await identitiesFor(deps, to, offer.identities);
   if (identities === undefined) {
+    if (offer.end !== undefined || after !== undefined) return deliverSecrets(deps, to, offer);
+    // By now that region knows what this one has done to the secrets that it had.
     if (await sendForcedDeletion(deps, to)) return unfinished;
-    if (offer.end === undefined && after === undefined) {
-      await noteContact(deps.call, to.region, "current");
-    }
+    await noteContact(deps.call, to.region, "current");
     return deliverSecrets(deps, to, offer);
   }
   // Identities go first, because secrets refer to them. A rebuilt region gets no secrets until the

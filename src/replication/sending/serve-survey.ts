@@ -1,14 +1,12 @@
 // A third region's side of a failover: it lists what it has of the lost region, and hands what is
 // newer to the region that takes over. consult-regions.ts is the other side.
-import { arnSuffix, storedSecretArn } from "../../base/arn.ts";
-import { digestOf } from "../../crypto/digest.ts";
+import { arnSuffix } from "../../base/arn.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
-import { decodePurged, purgedTable } from "../../machine/history.ts";
 import { historyReader } from "../../machine/history-records.ts";
 import type { QueryView } from "../../machine/state-view.ts";
-import { owedCopy, replicaKeyId } from "../../secrets/placement.ts";
+import { isEmptied } from "../../secrets/commands/delete-secret.ts";
+import { owedCopy, replicaKeyId, ruleOrigin } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { recordsOf } from "../../services/all-records.ts";
 import { counterOf, present, type Fields } from "../../storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../storage/codecs/message-fields.ts";
 import { recordTables } from "../../storage/codecs/record-table.ts";
@@ -16,6 +14,7 @@ import { sharedSecrets } from "../../services/walk-secrets.ts";
 import { identityHome } from "../identity-source.ts";
 import { isSameVersion, offeredVersions, offerOf } from "../offered-secret.ts";
 import { relayIdentities } from "../operations/identity-handlers.ts";
+import { applyDeletion, isDeletedBy, knownDeletions } from "../passed-deletions.ts";
 import { isSharedWith } from "../peer-gaps.ts";
 import type { LinkRequest, LinkResponse } from "../region-wire.ts";
 import { isMatched } from "../stored-rules.ts";
@@ -27,15 +26,8 @@ import type { PushDeps } from "./push-documents.ts";
 const pageSize = 4_000;
 /** The most secrets in one `fetch`. */
 export const maxFetched = 256;
-/** The most deletions in a response; the history keeps fewer. */
-const maxDeleted = 50_000;
 
 type Call = PushDeps["call"];
-
-/** Only a region that knows the secret's family can compute it. */
-export function deletionDigest(name: string, suffix: string, family: string): string {
-  return digestOf(`${name} ${suffix} ${family}`).slice(0, 22);
-}
 
 /** Throws `MalformedBytesError`. */
 export async function serveSurvey(
@@ -64,20 +56,9 @@ export async function serveSurvey(
   return {
     ...page,
     next,
-    deleted: await deletedSecrets(view),
+    deleted: (await knownDeletions(view)).map((each) => (home ? each : { ...each, by: "" })),
     identityHome: home && recordTables.identityHome.encode({ ...home, replaced: [] }),
   };
-}
-
-async function deletedSecrets(view: QueryView): Promise<Fields<"DeletedSecret">[]> {
-  const deleted: Fields<"DeletedSecret">[] = [];
-  for await (const record of recordsOf(view, purgedTable)) {
-    const { name, arn, family, deletedAt } = decodePurged(record);
-    if (family === undefined) continue;
-    const digest = deletionDigest(name, arnSuffix(storedSecretArn(arn)), family);
-    if (deleted.push({ digest, atMs: deletedAt }) === maxDeleted) break;
-  }
-  return deleted;
 }
 
 /**
@@ -96,12 +77,16 @@ function heldBy(
     const { placement } = secret;
     if (!placement || placement.supersededBy || placement.home === from) return undefined;
     const task = placement.copies.find(({ region }) => region === from)?.task;
-    if (task !== undefined) return task === "release" ? undefined : secret;
-    if (!isTrusted || placement.home !== lost || !isMatched(rules, secret)) return undefined;
+    const isCovered =
+      isTrusted && placement.home === lost && isMatched(rules, secret) && !isEmptied(secret);
+    // A secret that was created over a tombstone has its pending removals.
+    const isRenewed = task === "remove" && isCovered && ruleOrigin(placement, from) !== undefined;
+    if (task !== undefined && !isRenewed) return task === "release" ? undefined : secret;
+    if (!isCovered) return undefined;
     const { origin = placement.home, regions = [] } = placement.protection ?? {};
     const protection = { origin, regions: [...new Set([...regions, from])] };
     const copy = owedCopy({ region: from, kmsKeyId: undefined }, "copy", clock.now());
-    const copies = [...placement.copies, copy];
+    const copies = [...placement.copies.filter(({ region }) => region !== from), copy];
     return {
       ...secret,
       placement: { ...placement, copies, ...(origin !== from && { protection }) },
@@ -123,7 +108,12 @@ export async function serveFetch(
     return {};
   }
   const asHeld = heldBy(call, from.region, survey);
-  const found = (request.secrets ?? []).slice(0, maxFetched).flatMap(({ known, historyAfter }) => {
+  const requested = (request.secrets ?? []).slice(0, maxFetched);
+  for (const { known, deleted } of requested) {
+    const own = deleted && view.secret(textOr(known?.name), "once");
+    if (own && isDeletedBy(own, deleted)) await applyDeletion(call, own, deleted);
+  }
+  const found = requested.flatMap(({ known, historyAfter }) => {
     const own = view.secret(textOr(known?.name), "once");
     const secret = own && asHeld(own);
     if (secret === undefined) return [];

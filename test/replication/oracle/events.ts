@@ -84,7 +84,11 @@ export async function observeEvents(
     if (restated !== undefined || [leasedName, rotatedName].includes(name)) continue;
     const key = `events of ${name} at ${time.slice(11, 16)}`;
     const value = [facts.get(key)?.value, type, detail["labelUpdated"]].join(" ").trim();
-    facts.set(key, { value, about: [`events ${Date.parse(time.replace(/\d\dZ$/, "00Z"))}`] });
+    const minute = Date.parse(time.replace(/\d\dZ$/, "00Z"));
+    facts.set(key, {
+      value,
+      about: [`events ${minute}`, ...(value === "secret.purged" ? [`purges ${minute}`] : [])],
+    });
   }
   for (const { name, secretVersionsToStages } of await secretsUnder(clientOf(region), "app/")) {
     if (name === rotatedName) continue;

@@ -11,6 +11,8 @@ import type { scriptOf } from "./script.ts";
 interface Mutant extends PlantedBug {
   readonly seed: number;
   readonly finding: RegExp;
+  /** It needs more regions or a theft. */
+  readonly hasTwists?: true;
 }
 
 export const mutants: readonly Mutant[] = [
@@ -46,28 +48,51 @@ export const mutants: readonly Mutant[] = [
     seed: 1,
     finding: /databaseUsers/,
   },
+  {
+    name: "a failover asks no other region",
+    file: "src/replication/consult-regions.ts",
+    find: "region !== this.#lost &&",
+    replace: "false &&",
+    seed: 19,
+    finding: /with disasters|the failback does not complete/,
+    hasTwists: true,
+  },
+  {
+    name: "a failback returns a secret to its previous primary",
+    file: "src/replication/move-primaries.ts",
+    find: "return { began };",
+    replace: "return {};",
+    seed: 31,
+    finding: /the failback (succeeds, and these are not back|does not complete)/,
+    hasTwists: true,
+  },
+  {
+    name: "a region with new keys overwrites a removal from a group",
+    file: "src/services/access/narrowings.ts",
+    find: "withoutGroup(records, own, name)",
+    replace: "own",
+    seed: 352,
+    finding: /user\/member reads/,
+    hasTwists: true,
+  },
 ];
 
 /** The differences that a seed shows in a copy of the build with the mutant. */
-export async function differencesWith(
-  mutant: PlantedBug,
-  seed: number,
-): Promise<readonly string[]> {
+export async function differencesWith(mutant: Mutant, seed: number): Promise<readonly string[]> {
   const folder = plant(mutant, ["test", "cluster"]);
   const load = (file: string): Promise<unknown> =>
     import(pathToFileURL(join(folder, "test/replication/oracle", file)).href);
   try {
     const oracle = (await load("oracle.js")) as { judge: typeof judge };
-    const script = (await load("script.js")) as { scriptOf: typeof scriptOf };
+    const script = (await load("script.js")) as Record<
+      "scriptOf" | "plainScriptOf",
+      typeof scriptOf
+    >;
     // A lease check ends the run, and would hide the finding that another mutant is there for.
-    const entries = script
-      .scriptOf(seed)
-      .filter(
-        (entry) =>
-          mutant.file.startsWith("src/leases/") ||
-          entry.kind !== "step" ||
-          entry.state !== "leases",
-      );
+    const entries = (mutant.hasTwists ? script.scriptOf : script.plainScriptOf)(seed).filter(
+      (entry) =>
+        mutant.file.startsWith("src/leases/") || entry.kind !== "step" || entry.state !== "leases",
+    );
     return (await oracle.judge(entries)).differences;
   } finally {
     rmSync(folder, { recursive: true, force: true });

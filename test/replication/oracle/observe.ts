@@ -162,7 +162,11 @@ async function identityLists(client: HoldfastClient): Promise<Readonly<Record<st
       accessRequestId: "",
     })),
     "approval rules": await client.listApprovalRules({}),
-    policies: await Promise.all(documents),
+    policies: (await Promise.all(documents)).map(({ policy, policyDocument }) => [
+      policy?.policyName,
+      policy?.useCount,
+      policyDocument,
+    ]),
     "identity providers": await client.listIdentityProviders({}),
     "managing services": await client.listManagingServices({}),
     "rotation functions": (await client.listRotationFunctions({})).functions.map(({ url }) => url),

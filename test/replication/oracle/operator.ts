@@ -10,7 +10,7 @@ import { orRefused, type FleetInProcess, type Network } from "../fleet-in-proces
 import { from, to } from "../protected-fleet.ts";
 import { clientOf, orCode } from "./clients.ts";
 import { deliverEvents, webhookName } from "./events.ts";
-import { underNewKeys } from "../new-keys-in-process.ts";
+import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
 import { checkFailback, doctorsFindings } from "./reports.ts";
 import type { RotatedAccount } from "./rotation-steps.ts";
 import { allRegions } from "./twists.ts";
@@ -241,8 +241,9 @@ export class Operator {
   async #restore(twist: Disaster["twist"]): Promise<void> {
     const lost = this.#fleet.region(from);
     const backup = this.#backup ?? assert.fail("there is no backup");
-    const kept = twist.endsWith("theft") ? await underNewKeys(lost, backup) : backup;
-    const { group, life } = await this.#fleet.restore(lost, kept);
+    const { group, life } = await (twist.endsWith("theft")
+      ? underNewKeys(this.#fleet, lost, backup)
+      : this.#fleet.restore(lost, backup));
     // A real restore continues the log far ahead of the backup's.
     group.view.absorb([], logIndex(life * 1_000_000_000));
   }
@@ -275,6 +276,10 @@ export class Operator {
     await checkFailback(this.#fleet);
     [this.state, this.#heir] = ["healthy", to];
     await this.replicate();
+    const { regions } = await this.#america.listRegions({});
+    if (regions.some(({ failed = 0 }) => failed > 0)) {
+      await this.#withKeysEnabled(() => this.#compare());
+    }
     if (heir !== to) await this.#survivor.unprotectRegion(nextRule);
     // After two failovers, `doctor` asks for it in the region between them.
     if (repeats || heir !== to) {

@@ -4,15 +4,20 @@ import { describe, it } from "mocha";
 import { storedState } from "../../../src/storage/stored-state.ts";
 import { differencesWith, mutants } from "./mutants.ts";
 import { judge } from "./oracle.ts";
-import { scriptOf } from "./script.ts";
+import { plainScriptOf, scriptOf } from "./script.ts";
 
-const seeds = new Set([5, 7, 11, 14, 15, 104, ...mutants.map(({ seed }) => seed)]);
+const plainSeeds = [104, 3273, 3308, 652811435];
+const seeds = [5, 7, 13, 19, 31, 49, 52, 61];
+const scripts = [
+  ...plainSeeds.map((seed) => [seed, plainScriptOf(seed)] as const),
+  ...seeds.map((seed) => [seed, scriptOf(seed)] as const),
+];
 
 describe("a workload with disasters, and the same one without", () => {
   it("differ only by listed losses, and use every kind of stored state", async () => {
     const used = new Set<string>();
-    for (const seed of seeds) {
-      const { differences, kinds } = await judge(scriptOf(seed));
+    for (const [seed, script] of scripts) {
+      const { differences, kinds } = await judge(script);
       assert.deepEqual(differences, [], `seed ${seed}: ${differences.join("\n")}`);
       for (const kind of kinds) used.add(kind);
     }

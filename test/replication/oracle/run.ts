@@ -178,6 +178,19 @@ export class Run implements AsyncDisposable {
     if (phase === "lag" || phase === "cut") await checkReadiness(this.#fleet);
     if (disaster.twist.endsWith("theft")) await this.#noteTheft(phase, disaster);
     const listing = await this.#operator.carryOut(phase, disaster);
+    // With a third region to tell, a restored one announces the deletions that it repeats.
+    const isRepeating =
+      phase === "return" && disaster.recovery === "restore" && this.#fleet.regions.length > 2;
+    if (isRepeating) this.#inGaps.add(`purges ${entry.at}`);
+    // A deletion that waits for the lost region is announced when it is carried out.
+    const deferred = this.#duringOutage.filter(
+      ({ step }) =>
+        step.text.includes("forceDeleteWithoutRecovery:true") &&
+        step.changes.some((subject) => this.#inDoubt().has(subject)),
+    );
+    if (phase === "return" && deferred.length > 0) {
+      for (const { at } of [...deferred, entry]) this.#inGaps.add(`purges ${at}`);
+    }
     if (listing !== undefined) this.#takeLosses(listing);
   }
 

@@ -26,7 +26,7 @@ export const firstTeamSteps: readonly (() => Step)[] = [
     () => issueToken(principal, principal),
   ]),
   ...[member, leaver].map((principal) => () => call("AddToGroup", { principal, group }, plain)),
-  () => call("PutGrant", { holder: asker, level: "write", prefix: "app/a" }, plain),
+  () => call("PutGrant", { holder: asker, level: "write", prefix: "other/" }, plain),
 ];
 
 const membership = { changes: [`principal ${member}`], part: "ops of member" };
@@ -42,6 +42,7 @@ const denyOne: StepMaker = ({ chance }) => {
     run: async ({ client }) => {
       const { policyDocument = "" } = await client.describePolicy({ policyName });
       const { Statement } = JSON.parse(policyDocument) as { Statement: object[] };
+      if (policyDocument.includes(named(name))) return undefined;
       const narrower = policyText(...Statement, deny(read, named(name)));
       return client.putPolicy({ policyName, policyDocument: narrower });
     },
@@ -57,7 +58,7 @@ export const takingAway: readonly StepMaker[] = [
   () =>
     call(
       "PutGrant",
-      { holder: asker, level: "read", prefix: "app/a" },
+      { holder: asker, level: "read", prefix: "other/" },
       { changes: ["narrower grant"], isRevocation: true },
     ),
   () => call("Offboard", { who: leaver }, { changes: [`principal ${leaver}`], isRevocation: true }),
@@ -94,7 +95,7 @@ export const teamSteps: readonly StepMaker[] = [
   () =>
     call(
       "PutGrant",
-      { holder: member, level: "read", prefix: "app/b" },
+      { holder: member, level: "read", prefix: "app/" },
       { changes: [`grants of ${member}`] },
     ),
   requestAndApprove,
