@@ -134,7 +134,10 @@ describe("holdfast region", () => {
     const identities = await run(["identities", "show"]);
     const compared = await run(["compare", "us-east-1", "--decide"]);
 
-    assert.equal(back.stdout, "Secrets moved to us-east-1: 1\n");
+    assert.equal(
+      back.stdout,
+      'Secrets moved to us-east-1: 1\nRun "holdfast doctor" in us-east-1: it lists what is left to do.\n',
+    );
     assert.equal(joined.stdout, "This region and us-east-1 are linked.\n");
     assert.match(status.stdout, /us-east-1 .* 2 /);
     assert.match(

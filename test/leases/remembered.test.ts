@@ -109,7 +109,7 @@ describe("a revocation", () => {
     await node.says(0, "secret delete app/db");
 
     assert.match(await node.says(1, "lease revoke --secret app/db --forget"), /Nothing was forg/);
-    assert.ok((await node.says(0, "lease list")).includes(username));
+    assert.ok((await node.says(1, "lease list")).includes(username));
 
     const changed = { ...superuser, password: "changed" };
     await query(postgres.server, "ALTER USER postgres PASSWORD 'root'", changed);

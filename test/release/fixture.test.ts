@@ -38,6 +38,7 @@ import {
   replicaRegion,
   runCli,
   type Credentials,
+  verifyOffline,
 } from "./observations.ts";
 import type { Version } from "./released-build.ts";
 import {
@@ -274,7 +275,9 @@ describe("what release 0.3.0 stored", () => {
   it("is restored from its backup", async () => {
     const source = [inHome("backup.hfb"), "--unseal-file", inHome("node/unseal.key")];
     await using team = await start("restored", ["restore", ...source]);
-    assertIncludes(await observeTeam(team), observed.served);
+    const served = observed.served as { readonly reads: object };
+    // A restore ends break-glass access, which may have been ended since the backup.
+    assertIncludes(await observeTeam(team), { ...served, reads: { ...served.reads, breaker: [] } });
   });
 
   it("has requests, grants and offboardings that today's commands act on", async () => {
@@ -313,7 +316,7 @@ async function assertTrailContinues(directory: string, observed: unknown): Promi
   const trailOf = (report: unknown): Trail =>
     (report as { readonly trails: readonly [Trail] }).trails[0];
   const old = trailOf((observed as { readonly audit: unknown }).audit);
-  const grown = trailOf(await runCli(cli, ["audit", "verify", directory]));
+  const grown = trailOf(await verifyOffline(cli, directory));
   assert.equal(grown.chainId, old.chainId);
   assert.ok(grown.records > old.records);
 }

@@ -159,6 +159,16 @@ export async function observeNode(
   });
 }
 
+/** Without a region to compare with, a log without findings is incomplete and exits with 1. */
+export async function verifyOffline(cli: string, path: string): Promise<unknown> {
+  return runCli(cli, ["audit", "verify", path]).catch((error: unknown) => {
+    const report = JSON.parse((error as { stdout: string }).stdout) as Record<string, unknown>;
+    assert.equal(report["verdict"], "incomplete");
+    assert.match(String(report["gaps"]), /^Without the region's heads/);
+    return report;
+  });
+}
+
 /** The stopped node's data directory and audit files, and the backup. */
 export async function observeNodeFiles(cli: string, home: string): Promise<unknown> {
   const node = (name: string): string => join(home, "node", name);
@@ -167,7 +177,7 @@ export async function observeNodeFiles(cli: string, home: string): Promise<unkno
   const key = ["--unseal-file", node("unseal.key")];
   return {
     inspection: await runCli(cli, ["cluster", "inspect", "--data-dir", node("data")]),
-    audit: await runCli(cli, ["audit", "verify", node("audit")]),
+    audit: await verifyOffline(cli, node("audit")),
     bySession: await search("--principal", "operator/night-shift"),
     byAction: await search("--action", "AssumeRole"),
     bySecret: await search("--secret-name", "team/a"),
@@ -182,7 +192,7 @@ export async function observeFiles(cli: string, home: string): Promise<unknown> 
     const { dataDir } = nodePlaces(home, region, `${region}-n1`);
     observed[region] = {
       inspection: await runCli(cli, ["cluster", "inspect", "--data-dir", dataDir]),
-      audit: await runCli(cli, ["audit", "verify", `${dataDir}-audit`]),
+      audit: await verifyOffline(cli, `${dataDir}-audit`),
     };
   }
   const audit = `${nodePlaces(home, primaryRegion, `${primaryRegion}-n1`).dataDir}-audit`;

@@ -3,7 +3,7 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
-import { asJson, observeNodeFiles, runCli } from "./observations.ts";
+import { asJson, observeNodeFiles, runCli, verifyOffline } from "./observations.ts";
 
 type Environment = Readonly<Record<string, string>>;
 
@@ -120,7 +120,7 @@ export async function observeTeamFiles(cli: string, home: string): Promise<unkno
   const archive = join(home, "archive");
   return {
     node: await observeNodeFiles(cli, home),
-    archive: await runCli(cli, ["audit", "verify", archive]),
+    archive: await verifyOffline(cli, archive),
     requests: await runCli(cli, ["audit", "search", archive, "--action", "RequestAccess"]),
   };
 }

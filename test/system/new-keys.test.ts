@@ -161,7 +161,7 @@ describe("server restore --new-keys", () => {
 
     await restored.output("holdfast cluster resume --yes");
     const audit = await restored.run(`holdfast audit verify ${first.dataDir}/audit holdfast/audit`);
-    assert.equal(audit.code, 0, audit.stderr);
+    assert.match(audit.stdout, /Verdict: incomplete\n/);
     assert.equal(audit.stderr.match(/signed by the replaced key/g)?.length, 1);
     const exposed = await restored.run("holdfast cluster exposed --fail-if-any");
     assert.match(exposed.stdout, /access-key .*user\/admin .*token .*secret\W+kept/s);

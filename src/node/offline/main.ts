@@ -18,7 +18,6 @@ import { restoreBackup, verifyBackup } from "./restore-backup.ts";
 import { DataAtRestError } from "../../storage/data-at-rest.ts";
 import { summarizeArchive } from "./summarize-archive.ts";
 
-// eslint-disable-next-line complexity -- one case for each kind of order
 function carryOut(order: OfflineOrder, form: string): Promise<Report | undefined> {
   switch (order.kind) {
     case "verify_backup":

@@ -33,9 +33,9 @@ export async function mergeRevocations(
       first?.(records);
       for (const each of batch) {
         // The session key was replaced when that region was forgotten, and is in use again.
-        if (each.kind === "keys-replaced" && follower.wasForgotten)
+        if (each.kind === "keys-replaced" && follower.wasForgotten) {
           records.put(table, revocationId(each), each);
-        else mergeRevocation(records, each, level);
+        } else mergeRevocation(records, each, level);
       }
       const home = records.get(homes, identityHomeId);
       // Rewrite `identity-home` to advance the fence, as a local revocation does.

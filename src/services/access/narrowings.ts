@@ -203,7 +203,7 @@ function inBoth(
   return one.filter(({ id }) => other.some((each) => each.id === id));
 }
 
-export function stricterOf(rule: ApprovalRule, other: ApprovalRule): ApprovalRule {
+function stricterOf(rule: ApprovalRule, other: ApprovalRule): ApprovalRule {
   return {
     ...rule,
     required: Math.max(rule.required, other.required),

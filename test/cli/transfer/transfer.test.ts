@@ -339,7 +339,7 @@ describe("import and export", () => {
 
       const found = await destination.compare(secret);
       const { id: version, value, createdAt: writtenAt } = versions[44] ?? {};
-      const present = { state: "present", version, value, writtenAt };
+      const present = { state: "present", version, value, writtenAt, mark: undefined };
       assert.deepEqual(found, { ...present, differences: ["versions"], isPartial: true });
       await destination.write([{ secret, found }], () => undefined);
       assert.deepEqual(await destination.compare(secret), {
