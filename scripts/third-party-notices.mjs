@@ -8,10 +8,14 @@ import { join } from "node:path";
  * @param {readonly string[]} inputs the bundled files, relative to the project
  */
 export function thirdPartyNotices(inputs) {
-  const notices = packageFolders(inputs).map(noticeOf);
+  /** @type {Map<string, Set<string>>} Many packages have the same text, which is printed once. */
+  const packagesByText = new Map();
+  for (const { title, text } of packageFolders(inputs).sort().map(noticeOf)) {
+    packagesByText.set(text, (packagesByText.get(text) ?? new Set()).add(title));
+  }
   return [
     "Holdfast's bundles contain the following third-party software.",
-    ...new Set(notices.sort()),
+    ...[...packagesByText].map(([text, titles]) => `${[...titles].join("\n")}\n\n${text}`),
     `libsodium, linked into sodium-native (ISC)\n\n${licenceText("libsodium")}`,
   ].join(`\n\n${"=".repeat(100)}\n`);
 }
@@ -28,7 +32,7 @@ function noticeOf(folder) {
     const holder = author?.name ?? author ?? `the authors of ${name}`;
     texts.push(`Copyright (c) ${holder}`, licenceText(license));
   }
-  return [`${name} ${version} (${license})`, ...texts].join("\n\n");
+  return { title: `${name} ${version} (${license})`, text: texts.join("\n\n") };
 }
 
 /** @param {string} name */
