@@ -102,7 +102,7 @@ export function testFast(args) {
  */
 export function testFiles(args) {
   if (!args.some((arg) => /\.[jt]s$/.test(arg))) {
-    console.error("Name a test file, such as: npm run test:file test/raft/election.test.ts");
+    console.error("Name a test file, such as: npm run test:file test/core/raft/election.test.ts");
     return 2;
   }
   const mochaArgs = args

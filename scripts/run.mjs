@@ -11,8 +11,8 @@ const programs = {
   bench: "scripts/benchmark",
   docs: "scripts/docs",
   conformance: "test/conformance/main",
-  policies: "test/access/differential/main",
-  authorization: "test/services/authorization/search/main",
+  policies: "test/core/access/differential/main",
+  authorization: "test/core/services/authorization/search/main",
   model: "test/model/main",
   simulate: "test/simulation/simulate",
   fuzz: "test/fuzz/main",
@@ -53,7 +53,7 @@ const commands = {
   file: withHelp(
     async () => (await checks()).testFiles(args),
     "npm run test:file -- FILE... [--watch] [mocha's options]",
-    "Runs test files, such as test/raft/election.test.ts. --watch repeats them after every edit.",
+    "Runs test files, such as test/core/raft/election.test.ts. --watch repeats them after every edit.",
   ),
   screenshots: withHelp(
     async () => (await checks()).testFiles(["test/console/screenshots.ts", ...args]),

@@ -1,7 +1,7 @@
 // Rate limits far above those of AWS, for tests and benchmarks of anything but the limits.
 import { mkdirSync, writeFileSync } from "node:fs";
 import type { ConfigurationFile } from "../../src/node/config/config.ts";
-import { defaultRequestRates } from "../../src/services/rate-limits.ts";
+import { defaultRequestRates } from "../../src/core/services/rate-limits.ts";
 import { placesOf } from "./places.ts";
 
 const limit = 1_000_000;

@@ -4,7 +4,7 @@ import {
   issueCertificate,
   type Authority,
   type PemPair,
-} from "../../src/crypto/certificate-authority.ts";
+} from "../../src/core/crypto/certificate-authority.ts";
 import { peerName } from "../../src/node/offline/new-identity.ts";
 
 export {
@@ -12,7 +12,7 @@ export {
   openAuthority,
   type Authority,
   type PemPair,
-} from "../../src/crypto/certificate-authority.ts";
+} from "../../src/core/crypto/certificate-authority.ts";
 
 /** Every start of the local cluster renews them. */
 const lifetimeMs = 30 * 86_400_000;

@@ -1,7 +1,7 @@
 // The credentials of a local cluster's users: a token for gRPC and an access key for the AWS API.
 import { createHash } from "node:crypto";
 import { systemEntropy } from "../../src/base/entropy.ts";
-import { mintAccessKey, mintToken } from "../../src/crypto/credential-text.ts";
+import { mintAccessKey, mintToken } from "../../src/core/crypto/credential-text.ts";
 import type { Administrator } from "../../src/node/config/config.ts";
 import { localAccount } from "./shape.ts";
 

@@ -3,12 +3,12 @@
 // other nodes stay on disk and are never started again.
 import { randomUUID } from "node:crypto";
 import { copyFileSync, existsSync } from "node:fs";
-import { UnsealKeyFileError } from "../../src/crypto/unseal-key-file.ts";
+import { UnsealKeyFileError } from "../../src/core/crypto/unseal-key-file.ts";
 import { forceCluster } from "../../src/node/offline/force-new-cluster.ts";
 import { OfflineRefusal, reportText } from "../../src/node/offline/report.ts";
 import { restoreBackup } from "../../src/node/offline/restore-backup.ts";
-import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
-import { DataAtRestError, summarizeData } from "../../src/storage/data-at-rest.ts";
+import { CorruptionError } from "../../src/core/storage/codecs/corruption.ts";
+import { DataAtRestError, summarizeData } from "../../src/core/storage/data-at-rest.ts";
 import {
   presentNodes,
   readClusterFile,

@@ -7,7 +7,7 @@ import {
   signingKey,
   stringToSign,
   type Scope,
-} from "../../src/api/auth/signature.ts";
+} from "../../src/core/api/auth/signature.ts";
 import { HttpsPool, type HttpResponse } from "./https-connection.ts";
 
 export interface AwsAccess {

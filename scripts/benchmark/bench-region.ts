@@ -7,7 +7,7 @@ import { readClusterFile, type ClusterNode } from "../../cluster/local/cluster-f
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { nodePlaces, placesOf, regionPlaces, type PemPaths } from "../../cluster/local/places.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
-import { defaultGrpcServer, type GrpcServer } from "../../src/transport/grpc/server.ts";
+import { defaultGrpcServer, type GrpcServer } from "../../src/core/transport/grpc/server.ts";
 import type { EtcdCertificates } from "./etcd-region.ts";
 import type { Access } from "./orders.ts";
 import type { Subject, SubjectNode } from "./subject.ts";

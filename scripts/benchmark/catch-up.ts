@@ -1,7 +1,7 @@
 // Measures catching up while the leader serves reads: a follower so far behind that it needs a
 // snapshot, and another region after a replication outage.
 import type { HoldfastClient } from "../../src/client/client.ts";
-import type { GrpcServer } from "../../src/transport/grpc/server.ts";
+import type { GrpcServer } from "../../src/core/transport/grpc/server.ts";
 import { BenchRegion, regionName } from "./bench-region.ts";
 import { EtcdRegion } from "./etcd-region.ts";
 import { fillStores } from "./fill-stores.ts";

@@ -3,7 +3,7 @@ import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import type { PemPaths } from "../../cluster/local/places.ts";
-import type { GrpcServer } from "../../src/transport/grpc/server.ts";
+import type { GrpcServer } from "../../src/core/transport/grpc/server.ts";
 import type { Subject, SubjectNode } from "./subject.ts";
 
 export class EchoFloor implements Subject, Disposable {

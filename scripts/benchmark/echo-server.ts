@@ -8,9 +8,9 @@ import {
 import { fromJSON } from "@grpc/proto-loader";
 import { readFileSync } from "node:fs";
 import protobuf from "protobufjs";
-import { openFrontEnd, type GrpcServer } from "../../src/transport/grpc/server.ts";
-import { listenTls } from "../../src/transport/grpc/listen.ts";
-import { defaultConnectionLimits } from "../../src/transport/tls-connections.ts";
+import { openFrontEnd, type GrpcServer } from "../../src/core/transport/grpc/server.ts";
+import { listenTls } from "../../src/core/transport/grpc/listen.ts";
+import { defaultConnectionLimits } from "../../src/core/transport/tls-connections.ts";
 
 const [keyFile = "", certificateFile = "", frontEnd] = process.argv.slice(2);
 

@@ -5,7 +5,7 @@ import {
   defaultGrpcServer,
   grpcServers,
   type GrpcServer,
-} from "../../src/transport/grpc/server.ts";
+} from "../../src/core/transport/grpc/server.ts";
 import { costLoads, type Comparison, type CostLoad } from "./against.ts";
 import { resolveCommit } from "./commit-build.ts";
 import type { BenchmarkResult } from "./report.ts";

@@ -3,9 +3,9 @@
 import { connect as connectPlain } from "node:net";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { hostAndPort } from "../../src/base/host-and-port.ts";
-import { callHead, type CallRequest } from "../../src/http2/client-call.ts";
-import { Http2Client, type ClientLimits } from "../../src/http2/http2-client.ts";
-import { messageHeadBytes } from "../../src/http2/grpc-call.ts";
+import { callHead, type CallRequest } from "../../src/core/http2/client-call.ts";
+import { Http2Client, type ClientLimits } from "../../src/core/http2/http2-client.ts";
+import { messageHeadBytes } from "../../src/core/http2/grpc-call.ts";
 
 /** So large that flow control never makes a server wait. */
 const limits: ClientLimits = { messageBytes: 2 ** 30, windowBytes: 2 ** 30 };

@@ -1,6 +1,6 @@
 // The full or quick benchmark: the runs and the failover trials. The full one adds the measurements
 // that need regions of their own.
-import { grpcServers, type GrpcServer } from "../../src/transport/grpc/server.ts";
+import { grpcServers, type GrpcServer } from "../../src/core/transport/grpc/server.ts";
 import { measureFirstReads, measureRush } from "./after-outage.ts";
 import { BenchRegion } from "./bench-region.ts";
 import { measureCatchUps } from "./catch-up.ts";

@@ -1,5 +1,5 @@
 // Computes each goal's measured ratio from the results of a full run.
-import type { GrpcServer } from "../../src/transport/grpc/server.ts";
+import type { GrpcServer } from "../../src/core/transport/grpc/server.ts";
 import { certifiedEtcd } from "./etcd-region.ts";
 import type { Reached } from "./goals.ts";
 import { median, rateRatio } from "./ratios.ts";

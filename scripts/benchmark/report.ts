@@ -1,6 +1,6 @@
 // The benchmark's printed report, and the type of its JSON output.
 import Table from "cli-table3";
-import type { GrpcServer } from "../../src/transport/grpc/server.ts";
+import type { GrpcServer } from "../../src/core/transport/grpc/server.ts";
 import type { CatchUps } from "./catch-up.ts";
 import type { Conditions } from "./conditions.ts";
 import type { RunResult } from "./contest.ts";

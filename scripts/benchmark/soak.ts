@@ -1,5 +1,5 @@
 // Detects memory growth under continuous reads and writes by sampling each node at intervals.
-import type { GrpcServer } from "../../src/transport/grpc/server.ts";
+import type { GrpcServer } from "../../src/core/transport/grpc/server.ts";
 import { BenchRegion } from "./bench-region.ts";
 import { Contest } from "./contest.ts";
 import type { Workers } from "./load.ts";

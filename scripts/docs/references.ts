@@ -3,27 +3,27 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { status } from "@grpc/grpc-js";
 import { parse } from "yaml";
-import { globalKeyReaders } from "../../src/access/context-keys.ts";
-import { operatorNames } from "../../src/access/policy-condition.ts";
+import { globalKeyReaders } from "../../src/core/access/context-keys.ts";
+import { operatorNames } from "../../src/core/access/policy-condition.ts";
 import {
   keysOfSecret,
   secretActions,
   kmsReaders,
   roleKeyReaders,
   secretTagReaders,
-} from "../../src/access/secret-actions.ts";
+} from "../../src/core/access/secret-actions.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { NodeMetrics } from "../../src/observability/node-metrics.ts";
-import { backupMetrics, type BackupStatusDeps } from "../../src/node/backups/scheduled-backups.ts";
+import { NodeMetrics } from "../../src/core/observability/node-metrics.ts";
+import { backupMetrics, type BackupStatusDeps } from "../../src/features/backups/scheduled-backups.ts";
 import { limitsSection } from "../../src/node/config/sections.ts";
 import { addNodeMetrics, type MeasuredNode } from "../../src/node/metrics.ts";
-import { webhookMetrics, type WebhookDelivery } from "../../src/webhooks/delivery.ts";
-import { leaseMetrics } from "../../src/leases/handlers.ts";
-import type { Leases } from "../../src/leases/leases.ts";
-import { wireStatus } from "../../src/api/wire-status.ts";
+import { webhookMetrics, type WebhookDelivery } from "../../src/features/webhooks/delivery.ts";
+import { leaseMetrics } from "../../src/features/leases/handlers.ts";
+import type { Leases } from "../../src/features/leases/leases.ts";
+import { wireStatus } from "../../src/core/api/wire-status.ts";
 import { callNames, operations, policyActions } from "../../src/contract/operations.ts";
-import { defaultRequestRates } from "../../src/services/rate-limits.ts";
-import { storedState, type StateRow } from "../../src/storage/stored-state.ts";
+import { defaultRequestRates } from "../../src/core/services/rate-limits.ts";
+import { storedState, type StateRow } from "../../src/contract/stored-state.ts";
 import { alertFile } from "./health.ts";
 import { code, table } from "./pages.ts";
 import { jobMetrics } from "../../src/node/job-metrics.ts";

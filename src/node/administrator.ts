@@ -1,9 +1,9 @@
 // The credentials in `administratorFile`. Replacing the file ends the old ones within a second.
 import { isDeepStrictEqual } from "node:util";
-import { administratorCredentials, type CredentialStore } from "../api/auth/credentials.ts";
+import { administratorCredentials, type CredentialStore } from "../core/api/auth/credentials.ts";
 import { messageOf } from "../base/errors.ts";
 import { follow } from "../base/followed-file.ts";
-import type { Log } from "../observability/log.ts";
+import type { Log } from "../core/observability/log.ts";
 import { loadAdministrator, type Configuration } from "./config/config.ts";
 
 /** Throws `ConfigurationError` if the file is unusable now. Later, the last usable one stays. */

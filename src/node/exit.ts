@@ -1,13 +1,13 @@
 // Maps a fatal error to an exit code (sysexits.h), from which the node's supervisor can determine
 // whether a restart may help.
 import { ConfigurationError } from "../base/configuration-error.ts";
-import { NodeRemovedError } from "../consensus/membership/region-membership.ts";
-import { UnsealKeyFileError } from "../crypto/unseal-key-file.ts";
-import { UnsupportedDataError } from "../machine/feature-level.ts";
-import { CorruptionError } from "../storage/codecs/corruption.ts";
-import { DiskError } from "../storage/leveldb/database.ts";
-import { StorageWriteError } from "../storage/node-store.ts";
-import { IdentityMismatchError } from "../storage/recovery.ts";
+import { NodeRemovedError } from "../core/consensus/membership/region-membership.ts";
+import { UnsealKeyFileError } from "../core/crypto/unseal-key-file.ts";
+import { UnsupportedDataError } from "../core/machine/feature-level.ts";
+import { CorruptionError } from "../core/storage/codecs/corruption.ts";
+import { DiskError } from "../core/storage/leveldb/database.ts";
+import { StorageWriteError } from "../core/storage/node-store.ts";
+import { IdentityMismatchError } from "../core/storage/recovery.ts";
 
 /** The node cannot start now, but may later without a change to its configuration. */
 export class TemporaryFailure extends Error {

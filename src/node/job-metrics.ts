@@ -1,6 +1,6 @@
 // The metrics of the background jobs.
-import type { Metric } from "../observability/node-metrics.ts";
-import type { BackgroundJob } from "../services/background-job.ts";
+import type { Metric } from "../core/observability/node-metrics.ts";
+import type { BackgroundJob } from "../core/services/background-job.ts";
 
 export function jobMetrics(jobs: readonly BackgroundJob[]): readonly Metric[] {
   const outcomes = [

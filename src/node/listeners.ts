@@ -1,23 +1,23 @@
 // Builds the call pipeline and opens the client listeners on it: gRPC, and HTTPS with the
 // AWS-compatible API, the web console, health checks and metrics.
-import { Authenticator } from "../api/auth/authenticator.ts";
-import { TrustedProxies } from "../api/auth/client-address.ts";
-import { ClientCertificates } from "../api/auth/client-certificates.ts";
-import { regionCredentials, type CredentialStore } from "../api/auth/credentials.ts";
-import { LoginThrottle } from "../api/auth/login-throttle.ts";
-import { Pipeline } from "../api/pipeline.ts";
+import { Authenticator } from "../core/api/auth/authenticator.ts";
+import { TrustedProxies } from "../core/api/auth/client-address.ts";
+import { ClientCertificates } from "../core/api/auth/client-certificates.ts";
+import { regionCredentials, type CredentialStore } from "../core/api/auth/credentials.ts";
+import { LoginThrottle } from "../core/api/auth/login-throttle.ts";
+import { Pipeline } from "../core/api/pipeline.ts";
 import { systemEntropy as entropy } from "../base/entropy.ts";
-import { RateLimits } from "../services/rate-limits.ts";
-import { WatchService } from "../services/watch/watch-secrets.ts";
-import { listenGrpc } from "../transport/grpc/listen.ts";
-import { AwsGateway } from "../transport/https/aws-gateway.ts";
-import { listenHttps, unrouted } from "../transport/https/listen.ts";
-import { healthRoutes, metricsRoute, type Readiness } from "../transport/https/monitoring.ts";
+import { RateLimits } from "../core/services/rate-limits.ts";
+import { WatchService } from "../features/watch/watch-secrets.ts";
+import { listenGrpc } from "../core/transport/grpc/listen.ts";
+import { AwsGateway } from "../core/transport/https/aws-gateway.ts";
+import { listenHttps, unrouted } from "../core/transport/https/listen.ts";
+import { healthRoutes, metricsRoute, type Readiness } from "../core/transport/https/monitoring.ts";
 import { parseAddress } from "./config/config.ts";
 import { watchLimits } from "./config/sections.ts";
 import type { Components, NodeContext } from "./assembly.ts";
-import { expectedRead } from "../services/secrets/expected-read.ts";
-import { visibleStatus } from "../services/cluster/visible-status.ts";
+import { expectedRead } from "../core/services/secrets/expected-read.ts";
+import { visibleStatus } from "../core/services/cluster/visible-status.ts";
 import { healthOf, isUpToDate, statusOf } from "./node-status.ts";
 import { consoleRoute } from "./open-console.ts";
 

@@ -1,11 +1,11 @@
 // The metrics that a node reads from its current state at each scrape.
 import { createHistogram } from "node:perf_hooks";
 import type { Clock } from "../base/clock.ts";
-import type { RaftNode } from "../consensus/runtime/raft-node.ts";
-import type { RegionHealth } from "../health/region-health.ts";
-import type { Metric, NodeMetrics, Sample } from "../observability/node-metrics.ts";
-import type { RotationCounts } from "../rotation/operations/rotation-counts.ts";
-import type { KeyringHolder, ServiceDeps } from "../services/deps.ts";
+import type { RaftNode } from "../core/consensus/runtime/raft-node.ts";
+import type { RegionHealth } from "../core/health/region-health.ts";
+import type { Metric, NodeMetrics, Sample } from "../core/observability/node-metrics.ts";
+import type { RotationCounts } from "../features/rotation/operations/rotation-counts.ts";
+import type { KeyringHolder, ServiceDeps } from "../core/services/deps.ts";
 import type { NodeAudit } from "./node-audit.ts";
 import type { NodeCertificates } from "./certificates/live-certificates.ts";
 import type { LinkMetrics, NodeRegions } from "./open-regions.ts";

@@ -1,31 +1,31 @@
 // The audit trail of a running node: its files, its other sinks, the audit gate, and the events
 // that the node records about itself.
 import { ConfigurationError } from "../base/configuration-error.ts";
-import type { AuditSink } from "../audit/audit-sinks.ts";
-import { AuditTrail, type TrailHealth } from "../audit/audit-trail.ts";
-import type { ChainHead } from "../audit/chain.ts";
-import { serviceEvent, type ServiceEventDeps } from "../audit/audit-event.ts";
-import { streamSink } from "../audit/audit-sinks.ts";
-import { openTrailFolder } from "../audit/trail-writer.ts";
-import type { TrailSigner } from "../audit/trail-signature.ts";
+import type { AuditSink } from "../core/audit/audit-sinks.ts";
+import { AuditTrail, type TrailHealth } from "../core/audit/audit-trail.ts";
+import type { ChainHead } from "../core/audit/chain.ts";
+import { serviceEvent, type ServiceEventDeps } from "../core/audit/audit-event.ts";
+import { streamSink } from "../core/audit/audit-sinks.ts";
+import { openTrailFolder } from "../core/audit/trail-writer.ts";
+import type { TrailSigner } from "../core/audit/trail-signature.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
 import { followFile } from "../base/followed-file.ts";
 import { maxFileBytes, readTextFile } from "../base/text-file.ts";
-import { certificatesIn } from "../crypto/certificate-text.ts";
-import type { StateView } from "../machine/state-view.ts";
-import type { Log } from "../observability/log.ts";
-import type { NodeTrail, KeyringHolder } from "../services/deps.ts";
+import { certificatesIn } from "../core/crypto/certificate-text.ts";
+import type { StateView } from "../core/machine/state-view.ts";
+import type { Log } from "../core/observability/log.ts";
+import type { NodeTrail, KeyringHolder } from "../core/services/deps.ts";
 import type { NodeCertificates } from "./certificates/live-certificates.ts";
 import type { Configuration } from "./config/config.ts";
-import { AuditGate } from "../api/audit-gate.ts";
+import { AuditGate } from "../core/api/audit-gate.ts";
 import type { NodeId } from "../base/ids.ts";
-import { members, type Configuration as Membership } from "../raft/configuration.ts";
+import { members, type Configuration as Membership } from "../core/raft/configuration.ts";
 import type { ShippingStatus } from "../contract/health/finding.ts";
-import type { JobDeps } from "../services/background-job.ts";
-import { archive } from "./audit-shipping/archive.ts";
-import { collector, type CollectorAddress } from "./audit-shipping/collector.ts";
-import { Shipper } from "./audit-shipping/shipper.ts";
+import type { JobDeps } from "../core/services/background-job.ts";
+import { archive } from "../features/audit-shipping/archive.ts";
+import { collector, type CollectorAddress } from "../features/audit-shipping/collector.ts";
+import { Shipper } from "../features/audit-shipping/shipper.ts";
 
 export interface NodeAudit extends NodeTrail {
   readonly gate: AuditGate;

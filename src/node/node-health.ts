@@ -1,8 +1,8 @@
 // Connects the health checks to a running node.
 import type { NodeSettings } from "../contract/health/finding.ts";
-import { coversName } from "../crypto/certificate-text.ts";
-import { RegionHealth } from "../health/region-health.ts";
-import type { KeyringService } from "../services/unsealing/keyring-service.ts";
+import { coversName } from "../core/crypto/certificate-text.ts";
+import { RegionHealth } from "../core/health/region-health.ts";
+import type { KeyringService } from "../core/services/unsealing/keyring-service.ts";
 import { ownCertificate } from "./certificates/certificate-check.ts";
 import type { NodeCertificates } from "./certificates/live-certificates.ts";
 import type { Configuration } from "./config/config.ts";

@@ -1,23 +1,23 @@
 // Builds the dependencies of a node's services, and the table of operation handlers.
 import type { Clock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
-import type { RaftNode } from "../consensus/runtime/raft-node.ts";
-import { checkHandlers } from "../rotation/check-rotation.ts";
-import { functionAt } from "../rotation/function-at.ts";
-import { AccessNotes, noteLimits } from "../services/usage/access-notes.ts";
-import { accessOn } from "../services/authorization/authorization.ts";
-import { incidentHandlers } from "../services/incidents/handlers.ts";
-import { nodeHandlers } from "../services/jobs/node-handlers.ts";
-import type { KeyringHolder, ServiceDeps } from "../services/deps.ts";
-import { serviceHandlers } from "../services/dispatch/handlers.ts";
-import type { Handlers } from "../services/operation-call.ts";
-import { webhookHandlers } from "../webhooks/handlers.ts";
+import type { RaftNode } from "../core/consensus/runtime/raft-node.ts";
+import { checkHandlers } from "../features/rotation/check-rotation.ts";
+import { functionAt } from "../features/rotation/function-at.ts";
+import { AccessNotes, noteLimits } from "../core/services/notes/access-notes.ts";
+import { accessOn } from "../core/services/authorization/authorization.ts";
+import { incidentHandlers } from "../features/incidents/handlers.ts";
+import { nodeHandlers } from "../core/services/jobs/node-handlers.ts";
+import type { KeyringHolder, ServiceDeps } from "../core/services/deps.ts";
+import { serviceHandlers } from "../core/services/dispatch/handlers.ts";
+import type { Handlers } from "../core/services/operation-call.ts";
+import { webhookHandlers } from "../features/webhooks/handlers.ts";
 import type { Configuration } from "./config/config.ts";
 import { functionRules, serviceLimits } from "./config/sections.ts";
 import { memoryPlan } from "../base/memory-plan.ts";
-import { CallCounts } from "../services/usage/call-counts.ts";
-import type { ServicesWithUsage } from "../services/usage/access-report.ts";
-import { rotationHandlers } from "../rotation/operations/handlers.ts";
+import { CallCounts } from "../core/services/notes/call-counts.ts";
+import type { ServicesWithUsage } from "../core/services/notes/access-report.ts";
+import { rotationHandlers } from "../features/rotation/operations/handlers.ts";
 
 export interface ServedNode {
   readonly configuration: Configuration;

@@ -2,21 +2,21 @@
 import { epochMs, logIndex, term, type NodeId } from "../base/ids.ts";
 import { packageVersion } from "../base/package-folder.ts";
 import { RefusedError } from "../contract/errors/errors.ts";
-import type { Member } from "../consensus/membership/region-membership.ts";
-import type { PeerReport } from "../consensus/peers/peer-codec.ts";
-import type { RaftNode } from "../consensus/runtime/raft-node.ts";
+import type { Member } from "../core/consensus/membership/region-membership.ts";
+import type { PeerReport } from "../core/consensus/peers/peer-codec.ts";
+import type { RaftNode } from "../core/consensus/runtime/raft-node.ts";
 import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
-import type { RotationCounts } from "../rotation/operations/rotation-counts.ts";
-import { memberView } from "../services/cluster/change-members.ts";
-import type { KeyringHolder, ServiceDeps } from "../services/deps.ts";
-import { holdOf } from "../services/cluster/resume-cluster.ts";
-import { digestBytes } from "../storage/codecs/state-digest.ts";
-import { backupStatusOf, type BackupStatusDeps } from "./backups/scheduled-backups.ts";
+import type { RotationCounts } from "../features/rotation/operations/rotation-counts.ts";
+import { memberView } from "../core/services/cluster/change-members.ts";
+import type { KeyringHolder, ServiceDeps } from "../core/services/deps.ts";
+import { holdOf } from "../core/services/cluster/resume-cluster.ts";
+import { digestBytes } from "../core/storage/codecs/state-digest.ts";
+import { backupStatusOf, type BackupStatusDeps } from "../features/backups/scheduled-backups.ts";
 import { earliestExpiry, type NodeCertificates } from "./certificates/live-certificates.ts";
 import type { Configuration } from "./config/config.ts";
 import type { NodeAudit } from "./node-audit.ts";
-import type { NodeHealth } from "../transport/https/monitoring.ts";
-import type { JobDeps } from "../services/background-job.ts";
+import type { NodeHealth } from "../core/transport/https/monitoring.ts";
+import type { JobDeps } from "../core/services/background-job.ts";
 
 export interface StandingDeps {
   readonly configuration: Pick<Configuration, "nodeId" | "region">;

@@ -1,14 +1,14 @@
 // Builds the web console's credentials and transport from the node's configuration.
-import type { TrustedProxies } from "../api/auth/client-address.ts";
-import { SingleSignOn, type SingleSignOnDeps } from "../api/sign-in/single-sign-on.ts";
-import type { Pipeline } from "../api/pipeline.ts";
-import type { Log } from "../observability/log.ts";
-import { ConsoleCredentials } from "../api/sign-in/console-credentials.ts";
-import type { ServiceDeps } from "../services/deps.ts";
-import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
-import { nodeCaller } from "../services/node-caller.ts";
-import { ConsoleGateway, signOnCallbackPath } from "../transport/console/console-gateway.ts";
-import type { RouteHandler } from "../transport/https/listen.ts";
+import type { TrustedProxies } from "../core/api/auth/client-address.ts";
+import { SingleSignOn, type SingleSignOnDeps } from "../features/sign-in/single-sign-on.ts";
+import type { Pipeline } from "../core/api/pipeline.ts";
+import type { Log } from "../core/observability/log.ts";
+import { ConsoleCredentials } from "../features/sign-in/console-credentials.ts";
+import type { ServiceDeps } from "../core/services/deps.ts";
+import type { Dispatcher } from "../core/services/dispatch/dispatcher.ts";
+import { nodeCaller } from "../core/services/node-caller.ts";
+import { ConsoleGateway, signOnCallbackPath } from "../features/sign-in/console/console-gateway.ts";
+import type { RouteHandler } from "../core/transport/https/listen.ts";
 import { loadAdministrator, parseAddress, type Configuration } from "./config/config.ts";
 
 export function consoleCredentialsOf(

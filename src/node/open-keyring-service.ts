@@ -5,18 +5,18 @@ import type { Clock, Later } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { revokeGroupAccess } from "../base/private-file.ts";
 import { nodeSocketOf, type NodeOrder } from "../contract/local/node-order.ts";
-import type { RaftGroup } from "../consensus/raft-group.ts";
-import { loadUnsealKeyFile } from "../crypto/unseal-key-file.ts";
-import type { Log } from "../observability/log.ts";
-import { KeyringService } from "../services/unsealing/keyring-service.ts";
+import type { RaftGroup } from "../core/consensus/raft-group.ts";
+import { loadUnsealKeyFile } from "../core/crypto/unseal-key-file.ts";
+import type { Log } from "../core/observability/log.ts";
+import { KeyringService } from "../core/services/unsealing/keyring-service.ts";
 import {
   commandSource,
   keyFileSource,
   type UnsealKeySource,
-} from "../services/unsealing/unseal-key-sources.ts";
-import { OperatorService } from "../services/unsealing/operator-service.ts";
+} from "../core/services/unsealing/unseal-key-sources.ts";
+import { OperatorService } from "../core/services/unsealing/operator-service.ts";
 import type { Configuration } from "./config/config.ts";
-import { listenForOperator } from "../transport/operator-socket.ts";
+import { listenForOperator } from "../core/transport/operator-socket.ts";
 
 export interface KeyringServiceSetting {
   readonly configuration: Configuration;

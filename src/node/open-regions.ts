@@ -1,33 +1,33 @@
 // Assembles a node's cross-region components: outgoing replication, the listener on the region
 // port, and the handlers of the region management operations.
 import { parseAddress, type Configuration } from "./config/config.ts";
-import type { PeerCertificates } from "../consensus/peers/peer-identity.ts";
+import type { PeerCertificates } from "../core/consensus/peers/peer-identity.ts";
 import type { ReportedFinding } from "../generated/record-types.ts";
-import type { LinkedRegions } from "../health/leader-checks.ts";
-import type { Log } from "../observability/log.ts";
-import type { NodeMetrics } from "../observability/node-metrics.ts";
-import { startAnnouncing, listenerHandlers } from "../replication/receiving/announce-listener.ts";
-import { serveLinkCall, type LinkCallReceived } from "../replication/receiving/serve-link-call.ts";
-import { type RegionServiceDeps, knownRegions } from "../replication/known-regions.ts";
-import { identityHandlers } from "../replication/operations/identity-handlers.ts";
-import { protectionHandlers } from "../replication/operations/protection-handlers.ts";
-import { isBlocking } from "../replication/protection/findings.ts";
-import { RegionProtection } from "../replication/protection/region-protection.ts";
-import { lagOf, type RegionLag } from "../replication/sending/failed-replicas.ts";
-import { listRegions, regionHandlers } from "../replication/operations/region-handlers.ts";
-import type { RegionWire } from "../replication/region-wire.ts";
-import { callRegion } from "../replication/relayed-calls.ts";
-import { RegionLinks } from "../replication/sending/region-links.ts";
-import type { Dispatcher } from "../services/dispatch/dispatcher.ts";
-import { nodeCaller } from "../services/node-caller.ts";
-import type { ServiceDeps } from "../services/deps.ts";
-import type { Handlers } from "../services/operation-call.ts";
+import type { LinkedRegions } from "../core/health/leader-checks.ts";
+import type { Log } from "../core/observability/log.ts";
+import type { NodeMetrics } from "../core/observability/node-metrics.ts";
+import { startAnnouncing, listenerHandlers } from "../features/replication/receiving/announce-listener.ts";
+import { serveLinkCall, type LinkCallReceived } from "../features/replication/receiving/serve-link-call.ts";
+import { type RegionServiceDeps, knownRegions } from "../features/replication/known-regions.ts";
+import { identityHandlers } from "../features/replication/operations/identity-handlers.ts";
+import { protectionHandlers } from "../features/replication/operations/protection-handlers.ts";
+import { isBlocking } from "../features/replication/protection/findings.ts";
+import { RegionProtection } from "../features/replication/protection/region-protection.ts";
+import { lagOf, type RegionLag } from "../features/replication/sending/failed-replicas.ts";
+import { listRegions, regionHandlers } from "../features/replication/operations/region-handlers.ts";
+import type { RegionWire } from "../features/replication/region-wire.ts";
+import { callRegion } from "../features/replication/relayed-calls.ts";
+import { RegionLinks } from "../features/replication/sending/region-links.ts";
+import type { Dispatcher } from "../core/services/dispatch/dispatcher.ts";
+import { nodeCaller } from "../core/services/node-caller.ts";
+import type { ServiceDeps } from "../core/services/deps.ts";
+import type { Handlers } from "../core/services/operation-call.ts";
 import { CaRotation } from "./certificates/ca-rotation.ts";
 import { serveEnrollment, isEnrollmentCall } from "./certificates/enrollment.ts";
-import { listenForRegions } from "../transport/regions/listen-regions.ts";
-import { RegionCaller } from "../transport/regions/region-caller.ts";
-import type { BackgroundJob, JobDeps } from "../services/background-job.ts";
-import { requireNotOnHold } from "../storage/recovery-hold.ts";
+import { listenForRegions } from "../features/replication/transport/listen-regions.ts";
+import { RegionCaller } from "../features/replication/transport/region-caller.ts";
+import type { BackgroundJob, JobDeps } from "../core/services/background-job.ts";
+import { requireNotOnHold } from "../core/storage/recovery-hold.ts";
 
 export interface RegionsDeps extends JobDeps {
   readonly configuration: Configuration;

@@ -7,16 +7,16 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "mocha";
-import { discoverKeys } from "../../src/api/auth/oidc-discovery.ts";
-import { post } from "../../src/node/audit-shipping/collector.ts";
+import { discoverKeys } from "../../src/core/api/auth/oidc-discovery.ts";
+import { post } from "../../src/features/audit-shipping/collector.ts";
 import { sendRequest } from "../../src/base/outbound-http.ts";
 import { proxyFor } from "../../src/base/outbound-proxy.ts";
-import { resolveS3Access, S3Store } from "../../src/node/backups/s3-store.ts";
+import { resolveS3Access, S3Store } from "../../src/features/backups/s3-store.ts";
 import { functionRules } from "../../src/node/config/sections.ts";
-import { routeTo } from "../../src/rotation/external/post.ts";
-import { discoveryProblem } from "../../src/services/access/provider-check.ts";
-import { functionAddress } from "../../src/services/outbound-hosts.ts";
-import { checkUrl } from "../../src/webhooks/send.ts";
+import { routeTo } from "../../src/features/rotation/external/post.ts";
+import { discoveryProblem } from "../../src/core/services/access/provider-check.ts";
+import { functionAddress } from "../../src/core/services/outbound-hosts.ts";
+import { checkUrl } from "../../src/features/webhooks/send.ts";
 import {
   freePort,
   requireProgram,

@@ -2,7 +2,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Caller } from "../../src/services/authorization/caller.ts";
+import type { Caller } from "../../src/core/services/authorization/caller.ts";
 import { serveRegion, token, type GrpcRegion, type RegionOptions } from "../support/grpc-region.ts";
 import { runHoldfast, type Run, type RunOptions } from "./run-holdfast.ts";
 

@@ -7,7 +7,7 @@ import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import { variablesIn } from "../../src/base/env-file.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
 // Its library defines globals, which mocha would report as a leak if it loaded during a test.
-import "../../src/crypto/certificate-authority.ts";
+import "../../src/core/crypto/certificate-authority.ts";
 import { startNode } from "../../src/node/assembly.ts";
 import { loadConfiguration } from "../../src/node/config/config.ts";
 import { nodeDirectory } from "../../src/node/config/node-directory.ts";

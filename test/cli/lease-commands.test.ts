@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
-import { policyText } from "../access/example-policy.ts";
+import { policyText } from "../core/access/example-policy.ts";
 import { leaseOf, leasingPostgres, type LeasingPostgres } from "../support/leasing-postgres.ts";
 import { postgresServer } from "../support/postgres-server.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";

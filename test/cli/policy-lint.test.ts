@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
-import { policyText } from "../access/example-policy.ts";
+import { policyText } from "../core/access/example-policy.ts";
 import { startDevNode, type DevNode } from "./dev-node.ts";
 import { runHoldfast, type Run, type RunOptions } from "./run-holdfast.ts";
 

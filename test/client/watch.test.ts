@@ -12,7 +12,7 @@ import { HoldfastClient } from "../../src/client/client.ts";
 import { HoldfastError } from "../../src/client/call-errors.ts";
 import type { WatchOptions } from "../../src/client/watch.ts";
 import type { WatchRequest, WatchResponse } from "../../src/generated/public-contract.ts";
-import type { Caller } from "../../src/services/authorization/caller.ts";
+import type { Caller } from "../../src/core/services/authorization/caller.ts";
 import { serveRegion, token, type GrpcRegion, type WatchSecrets } from "../support/grpc-region.ts";
 
 /** Clients begin with the first node, and do not wait. */

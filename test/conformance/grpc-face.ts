@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import type { MetadataValue, ServiceError } from "@grpc/grpc-js";
 import type { RefusalCode } from "../../src/contract/errors/errors.ts";
 import { google } from "../../src/generated/rpc-status.js";
-import { wireStatus } from "../../src/api/wire-status.ts";
+import { wireStatus } from "../../src/core/api/wire-status.ts";
 import { forGrpc } from "../system/aws-names.ts";
 import { PlainClient, type Access } from "../system/plain-client.ts";
 import type { AwsAnswer, AwsReply, Face } from "./aws-answer.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { Agent as HttpAgent, request as requestHttp, type IncomingMessage } from "node:http";
 import { Agent, request as requestHttps } from "node:https";
 import { randomUUID } from "node:crypto";
-import { signedRequest } from "../transport/https/signed-request.ts";
+import { signedRequest } from "../core/transport/https/signed-request.ts";
 import type { AwsAnswer, AwsReply, Face } from "./aws-answer.ts";
 
 export interface JsonAccess {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import { administratorOf, firstStartOf, mintCredentials } from "../../cluster/local/credentials.ts";
 import { clusterId, nodeId } from "../../src/base/ids.ts";
-import { nodeUri } from "../../src/consensus/peers/peer-identity.ts";
+import { nodeUri } from "../../src/core/consensus/peers/peer-identity.ts";
 import { startNode, type RunningNode } from "../../src/node/assembly.ts";
 import { ampleLimits } from "../../cluster/local/ample-limits.ts";
 import { loadConfiguration, type ConfigurationFile } from "../../src/node/config/config.ts";

@@ -145,7 +145,7 @@ describe("the tables of conformance", () => {
   });
 });
 
-/** What a region by itself refuses: `test/replication/aws-replication.test.ts` has two. */
+/** What a region by itself refuses: `test/features/replication/aws-replication.test.ts` has two. */
 const neverAnswered: ReadonlySet<string> = new Set([
   "ReplicateSecretToRegions",
   "StopReplicationToReplica",

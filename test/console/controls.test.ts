@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { after, before, it } from "mocha";
 import type { Page } from "playwright-core";
-import { grantLevels, rankOf } from "../../src/access/grant-policy.ts";
+import { grantLevels, rankOf } from "../../src/core/access/grant-policy.ts";
 import { Background, holdfast } from "../cli/background.ts";
-import { allowAll, iam } from "../services/authorization/search/random-policies.ts";
-import { trusting } from "../services/authorization/search/region.ts";
+import { allowAll, iam } from "../core/services/authorization/search/random-policies.ts";
+import { trusting } from "../core/services/authorization/search/region.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { button, confirm } from "./actions.ts";
 import { describeConsole } from "./browser.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, it } from "mocha";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
-import { policyText } from "../access/example-policy.ts";
+import { policyText } from "../core/access/example-policy.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
 import { button } from "./actions.ts";

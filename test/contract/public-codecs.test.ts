@@ -8,9 +8,9 @@ import { fromWire } from "../../src/base/message-shape.ts";
 import { callNames, operations } from "../../src/contract/operations.ts";
 import { messageType, publicService } from "../../src/contract/public-services.ts";
 import { messageShapes } from "../../src/generated/public-contract.ts";
-import { publicPackage } from "../../src/transport/grpc/reflection.ts";
+import { publicPackage } from "../../src/core/transport/grpc/reflection.ts";
 // A node changes the global settings of protobufjs.
-import "../../src/storage/codecs/protobuf-settings.ts";
+import "../../src/core/storage/codecs/protobuf-settings.ts";
 
 const text = fc.constantFrom(
   "",

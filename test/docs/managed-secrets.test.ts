@@ -9,10 +9,10 @@ import { after, before, describe, it } from "mocha";
 import pg from "pg";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
-import { CallerMaker, everything } from "../api/made-callers.ts";
+import { CallerMaker, everything } from "../core/api/made-callers.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
 import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
-import { startAwsNode, type AwsNode } from "../transport/https/aws-clients.ts";
+import { startAwsNode, type AwsNode } from "../core/transport/https/aws-clients.ts";
 import { until } from "../support/waiting.ts";
 
 const docs = join(packageFolder(), "docs");

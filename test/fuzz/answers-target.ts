@@ -1,5 +1,5 @@
 // Frames of HTTP/2 into our own client: they may cost it the connection, and nothing else.
-import { answered, noSettings, ScriptedServer } from "../http2/scripted-server.ts";
+import { answered, noSettings, ScriptedServer } from "../core/http2/scripted-server.ts";
 import { join, mutateBytes } from "./byte-mutator.ts";
 import { Finding } from "./finding.ts";
 import type { Target } from "./target.ts";

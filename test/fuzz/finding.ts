@@ -1,7 +1,7 @@
 // What must not come of an input, and how an answer is looked at.
 import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { wireStatus } from "../../src/api/wire-status.ts";
+import { wireStatus } from "../../src/core/api/wire-status.ts";
 import { canary } from "./corpus.ts";
 
 /** Something that must not be. */

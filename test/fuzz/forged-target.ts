@@ -1,13 +1,13 @@
 // Requests that somebody signed, changed by somebody who knows how they are signed and has no key:
 // each is well-formed, says something else than what was signed, and is refused.
-import type { CredentialStore, Signer } from "../../src/api/auth/credentials.ts";
+import type { CredentialStore, Signer } from "../../src/core/api/auth/credentials.ts";
 import {
   headerOf,
   withExtraHeader,
   withHeader,
   withoutHeader,
-} from "../transport/https/signed-request.ts";
-import type { RawRequest } from "../transport/https/signed-request.ts";
+} from "../core/transport/https/signed-request.ts";
+import type { RawRequest } from "../core/transport/https/signed-request.ts";
 import { join } from "./byte-mutator.ts";
 import type { Chance } from "./chance.ts";
 import { Finding, type Verdict } from "./finding.ts";

@@ -1,6 +1,6 @@
 // Frames of HTTP/2 into our own server, without a socket: many more than over the wire.
 import { Duplex } from "node:stream";
-import { testServer } from "../transport/http2/far-end.ts";
+import { testServer } from "../core/transport/http2/far-end.ts";
 import { mutateBytes } from "./byte-mutator.ts";
 import { Finding, type Verdict } from "./finding.ts";
 import type { FuzzInput, Target } from "./target.ts";

@@ -1,12 +1,12 @@
 // The node that changed requests are shown to: a real dispatcher over a real state machine with
 // real keys, and with the secrets that the corpus speaks of.
-import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
+import { Dispatcher } from "../../src/core/services/dispatch/dispatcher.ts";
 import type { DraftOf, SecretOperationName } from "../../src/contract/operations.ts";
-import { serviceHandlers } from "../../src/services/dispatch/handlers.ts";
-import { callerOf, serviceNode, token, type ServiceNode } from "../services/service-node.ts";
+import { serviceHandlers } from "../../src/core/services/dispatch/handlers.ts";
+import { callerOf, serviceNode, token, type ServiceNode } from "../core/services/service-node.ts";
 import { Chance } from "./chance.ts";
 import { canary } from "./corpus.ts";
-import { rotationHandlers } from "../../src/rotation/operations/handlers.ts";
+import { rotationHandlers } from "../../src/features/rotation/operations/handlers.ts";
 
 export interface FuzzNode {
   /** Answers as the wires do: refusals and everything else are thrown. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { ampleLimits, giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
-import type { GrpcServer } from "../../src/transport/grpc/server.ts";
+import type { GrpcServer } from "../../src/core/transport/grpc/server.ts";
 import type { WireNode } from "./wire-fuzz.ts";
 
 const region = "us-east-1";

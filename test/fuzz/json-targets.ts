@@ -1,7 +1,7 @@
 // Bodies of requests, from their bytes to the answer: what the AWS endpoint does once a signature
 // is verified. The targets differ in where they begin.
 import { isDeepStrictEqual } from "node:util";
-import { bodyLimitBytes } from "../../src/transport/https/aws-gateway.ts";
+import { bodyLimitBytes } from "../../src/core/transport/https/aws-gateway.ts";
 import {
   decodeRequest,
   decodeResponse,

@@ -1,6 +1,6 @@
 // The program of `npm run fuzz`.
 import { Command, Option } from "commander";
-import { grpcServers, type GrpcServer } from "../../src/transport/grpc/server.ts";
+import { grpcServers, type GrpcServer } from "../../src/core/transport/grpc/server.ts";
 import { wholeNumber } from "../support/number-options.ts";
 import { fuzzedFleet } from "./fuzzed-fleet.ts";
 import { describeFailure, describeSummary } from "./run-fuzz.ts";

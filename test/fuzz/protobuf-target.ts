@@ -4,7 +4,7 @@ import type { MethodDefinition } from "@grpc/grpc-js";
 import { fromWire, toWire } from "../../src/base/message-shape.ts";
 import { publicService } from "../../src/contract/public-services.ts";
 import { messageShapes } from "../../src/generated/public-contract.ts";
-import { RefusedMessage, strict } from "../../src/transport/grpc/methods.ts";
+import { RefusedMessage, strict } from "../../src/core/transport/grpc/methods.ts";
 import { decodeRequest } from "../../src/contract/codec.ts";
 import type { DraftOf, SecretOperationName } from "../../src/contract/operations.ts";
 import { join, mutateBytes, type Bytes } from "./byte-mutator.ts";

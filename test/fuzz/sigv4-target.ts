@@ -1,8 +1,8 @@
 // Signed requests, changed: each is refused, or says to the letter what somebody signed.
 import { createHash } from "node:crypto";
 import { epochMs } from "../../src/base/ids.ts";
-import { administratorCredentials, type CredentialStore } from "../../src/api/auth/credentials.ts";
-import { readSignatureClaim, verifySignature, readHeaders } from "../../src/api/auth/sigv4.ts";
+import { administratorCredentials, type CredentialStore } from "../../src/core/api/auth/credentials.ts";
+import { readSignatureClaim, verifySignature, readHeaders } from "../../src/core/api/auth/sigv4.ts";
 import {
   accessKeyId,
   administrator,
@@ -11,7 +11,7 @@ import {
   secretAccessKey,
   signedRequest,
   type RawRequest,
-} from "../transport/https/signed-request.ts";
+} from "../core/transport/https/signed-request.ts";
 import { join, mutateBytes, type Bytes } from "./byte-mutator.ts";
 import { corpus } from "./corpus.ts";
 import { Finding, verdictOfError, type Verdict } from "./finding.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect } from "node:http2";
 import { describe, it } from "mocha";
-import { grpcServers } from "../../src/transport/grpc/server.ts";
+import { grpcServers } from "../../src/core/transport/grpc/server.ts";
 import { fuzzedFleet } from "./fuzzed-fleet.ts";
 import { fuzzWires } from "./wire-fuzz.ts";
 

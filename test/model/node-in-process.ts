@@ -1,6 +1,6 @@
 // One node without a wire, a log or a clock of its own: thousands of calls a second.
 import { storedSecretArn } from "../../src/base/arn.ts";
-import { callerOf, serviceNode } from "../services/service-node.ts";
+import { callerOf, serviceNode } from "../core/services/service-node.ts";
 import { callDispatcher, type ServiceUnderTest } from "./service-under-test.ts";
 
 export const smallLimits = { versions: 8, labels: 6, tags: 4 } as const;

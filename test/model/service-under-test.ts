@@ -1,11 +1,11 @@
 // What is compared with the model: somebody who answers calls in AWS JSON.
 import { describeRefusal, RefusedError } from "../../src/contract/errors/errors.ts";
 import { utf8 } from "../../src/base/bytes.ts";
-import type { Caller } from "../../src/services/authorization/caller.ts";
-import type { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
+import type { Caller } from "../../src/core/services/authorization/caller.ts";
+import type { Dispatcher } from "../../src/core/services/dispatch/dispatcher.ts";
 import { decodeRequest, encodeResponse } from "../../src/contract/codec.ts";
 import { operationNamed } from "../../src/contract/operations.ts";
-import { wireStatus } from "../../src/api/wire-status.ts";
+import { wireStatus } from "../../src/core/api/wire-status.ts";
 import type { AwsAnswer, AwsReply } from "../conformance/aws-answer.ts";
 import type { ModelLimits } from "./model-state.ts";
 

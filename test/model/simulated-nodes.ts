@@ -1,16 +1,16 @@
 // Three nodes in one thread and in virtual time: the production driver, store, forwarding and
 // services over the disks and ways of the simulator. As threeNodes, but no machine is too busy.
 import { nodeId, type NodeId } from "../../src/base/ids.ts";
-import { compactionLimits } from "../../src/consensus/runtime/compaction.ts";
-import type { ForwardedResponse, ReceivedRequest } from "../../src/consensus/raft-group.ts";
-import { SecretKey } from "../../src/crypto/secret-key.ts";
-import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
-import { votersOnly } from "../../src/raft/configuration.ts";
-import { Dispatcher } from "../../src/services/dispatch/dispatcher.ts";
-import { KeyringService } from "../../src/services/unsealing/keyring-service.ts";
-import { serviceHandlers } from "../../src/services/dispatch/handlers.ts";
+import { compactionLimits } from "../../src/core/consensus/runtime/compaction.ts";
+import type { ForwardedResponse, ReceivedRequest } from "../../src/core/consensus/raft-group.ts";
+import { SecretKey } from "../../src/core/crypto/secret-key.ts";
+import { ownFeatureLevel } from "../../src/core/machine/feature-level.ts";
+import { votersOnly } from "../../src/core/raft/configuration.ts";
+import { Dispatcher } from "../../src/core/services/dispatch/dispatcher.ts";
+import { KeyringService } from "../../src/core/services/unsealing/keyring-service.ts";
+import { serviceHandlers } from "../../src/core/services/dispatch/handlers.ts";
 import type { AwsAnswer } from "../conformance/aws-answer.ts";
-import { administrator } from "../services/service-node.ts";
+import { administrator } from "../core/services/service-node.ts";
 import { servicePartsOf } from "../support/service-parts.ts";
 import { SimDisk } from "../simulation/node-disk.ts";
 import { SimGroup } from "../simulation/node-group.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import type { AuditEvent } from "../../src/audit/audit-event.ts";
+import type { AuditEvent } from "../../src/core/audit/audit-event.ts";
 import { checkAudit } from "./audit-check.ts";
 import type { Call } from "./history.ts";
 

@@ -1,7 +1,7 @@
 // Compares a node's audit log with the values that its clients received.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { AuditEvent } from "../../src/audit/audit-event.ts";
+import type { AuditEvent } from "../../src/core/audit/audit-event.ts";
 import type { Call } from "./history.ts";
 
 /** The records of reads of the secrets below `prefix`. A kill may leave an incomplete line. */

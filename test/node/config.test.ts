@@ -10,7 +10,7 @@ import {
   type Configuration,
 } from "../../src/node/config/config.ts";
 import { serviceLimits } from "../../src/node/config/sections.ts";
-import { defaultRequestRates } from "../../src/services/rate-limits.ts";
+import { defaultRequestRates } from "../../src/core/services/rate-limits.ts";
 
 const named = ["server.pem", "server.key", "ca.pem", "peer.pem", "peer.key", "root.key", "admin"];
 

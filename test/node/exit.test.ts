@@ -1,8 +1,8 @@
 import { ConfigurationError } from "../../src/base/configuration-error.ts";
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
-import { DiskError } from "../../src/storage/leveldb/database.ts";
+import { CorruptionError } from "../../src/core/storage/codecs/corruption.ts";
+import { DiskError } from "../../src/core/storage/leveldb/database.ts";
 import { exitCodeFor } from "../../src/node/exit.ts";
 
 function systemError(code: string): Error {

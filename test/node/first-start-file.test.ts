@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { systemEntropy } from "../../src/base/entropy.ts";
-import { mintAccessKey, mintToken } from "../../src/crypto/credential-text.ts";
+import { mintAccessKey, mintToken } from "../../src/core/crypto/credential-text.ts";
 import { loadBootstrapFile } from "../../src/node/config/config.ts";
 
 const accessKey = mintAccessKey(systemEntropy);

@@ -8,10 +8,10 @@ import { regenerate } from "../../scripts/docs/pages.ts";
 import { sections } from "../../scripts/docs/sections.ts";
 import { hex } from "../../src/base/bytes.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { limitNames } from "../../src/observability/limit-names.ts";
+import { limitNames } from "../../src/contract/limit-names.ts";
 import { limitsSection, markOfLimits, serviceLimits } from "../../src/node/config/sections.ts";
 import { callNames, operations } from "../../src/contract/operations.ts";
-import { defaultRequestRates } from "../../src/services/rate-limits.ts";
+import { defaultRequestRates } from "../../src/core/services/rate-limits.ts";
 import { startWholeNode } from "../conformance/one-node-region.ts";
 
 const page = regenerate(readFileSync(join(packageFolder(), "docs/limits.md"), "utf8"), sections);

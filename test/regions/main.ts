@@ -1,8 +1,8 @@
 // The program of `npm run test:regions`.
 import { Argument, Command } from "commander";
-import { FleetPlay } from "../replication/fleet-play.ts";
-import { judge } from "../replication/oracle/oracle.ts";
-import { scriptOf } from "../replication/oracle/script.ts";
+import { FleetPlay } from "../features/replication/fleet-play.ts";
+import { judge } from "../features/replication/oracle/oracle.ts";
+import { scriptOf } from "../features/replication/oracle/script.ts";
 import { anyNumber, positiveNumber, wholeNumber } from "../support/number-options.ts";
 import { drill } from "./drill.ts";
 import { measureCut, measureLag } from "./measure-link.ts";

@@ -2,7 +2,7 @@
 // remembers a principal.
 import { generateKeyPairSync } from "node:crypto";
 import type { HoldfastClient } from "../../src/client/client.ts";
-import { policyText } from "../access/example-policy.ts";
+import { policyText } from "../core/access/example-policy.ts";
 import { dueSecret, issuer, type Credentials } from "./observations.ts";
 
 export interface Writer {

@@ -13,8 +13,8 @@ import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
-import { since, ownFeatureLevel } from "../../src/machine/feature-level.ts";
-import { policyText } from "../access/example-policy.ts";
+import { since, ownFeatureLevel } from "../../src/core/machine/feature-level.ts";
+import { policyText } from "../core/access/example-policy.ts";
 import { installedFromTarball } from "../support/installed-package.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { ownHost, startNode } from "./initialized-node.ts";

@@ -1,6 +1,6 @@
 // Chance that repeats itself: the same seed makes the same choices.
 import { assert } from "../../src/base/assert.ts";
-import { nextRandom, type Prng } from "../../src/raft/state.ts";
+import { nextRandom, type Prng } from "../../src/core/raft/state.ts";
 
 export class Chance {
   #seed: Prng;

@@ -1,7 +1,7 @@
 // What a group comes to once its faults have ended: one leader, one log, applied by every member.
-import { Dismissals } from "../../src/consensus/peers/peer-link.ts";
-import { isJoint } from "../../src/raft/membership-change.ts";
-import { knownLeader } from "../../src/raft/state.ts";
+import { Dismissals } from "../../src/core/consensus/peers/peer-link.ts";
+import { isJoint } from "../../src/core/raft/membership-change.ts";
+import { knownLeader } from "../../src/core/raft/state.ts";
 import type { ModelNode } from "./model-node.ts";
 import type { Witness } from "./witness.ts";
 

@@ -1,7 +1,7 @@
 // What may happen next in a simulation, how likely, and what the record of events calls it.
 import type { NodeId } from "../../src/base/ids.ts";
-import type { Input } from "../../src/raft/input.ts";
-import type { MembershipChange } from "../../src/raft/membership-change.ts";
+import type { Input } from "../../src/core/raft/input.ts";
+import type { MembershipChange } from "../../src/core/raft/membership-change.ts";
 import type { Chance } from "./chance.ts";
 
 export interface Happening {

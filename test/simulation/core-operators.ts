@@ -1,9 +1,9 @@
 // People who change who is in the group, at any moment and not always wisely: they add nodes that
 // nobody knows yet, promote learners that have nothing, remove nodes that are dead, and the leader.
 import type { NodeId } from "../../src/base/ids.ts";
-import { isVoter, members, type Configuration } from "../../src/raft/configuration.ts";
-import type { MembershipChange } from "../../src/raft/membership-change.ts";
-import type { RaftState } from "../../src/raft/state.ts";
+import { isVoter, members, type Configuration } from "../../src/core/raft/configuration.ts";
+import type { MembershipChange } from "../../src/core/raft/membership-change.ts";
+import type { RaftState } from "../../src/core/raft/state.ts";
 import type { Chance } from "./chance.ts";
 import type { ModelNode } from "./model-node.ts";
 

@@ -2,10 +2,10 @@
 // that loses, repeats, reorders and is cut, nodes that crash between any two effects and that
 // pause, and clients that propose and read. After every event a witness looks at all of it.
 import { nodeId } from "../../src/base/ids.ts";
-import { members, votersOnly, type Configuration } from "../../src/raft/configuration.ts";
-import type { Input } from "../../src/raft/input.ts";
-import { mayChangeMembership } from "../../src/raft/membership.ts";
-import type { RaftSettings } from "../../src/raft/state.ts";
+import { members, votersOnly, type Configuration } from "../../src/core/raft/configuration.ts";
+import type { Input } from "../../src/core/raft/input.ts";
+import { mayChangeMembership } from "../../src/core/raft/membership.ts";
+import type { RaftSettings } from "../../src/core/raft/state.ts";
 import { Chance } from "./chance.ts";
 import { isAgreed, isDismissed } from "./core-agreement.ts";
 import { isolate, partition } from "./core-cuts.ts";

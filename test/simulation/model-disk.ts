@@ -3,10 +3,10 @@
 // by then: `log` keeps it, for the witness, and `start` says that the node cannot read it any more.
 import { assert } from "../../src/base/assert.ts";
 import { term } from "../../src/base/ids.ts";
-import type { Configuration } from "../../src/raft/configuration.ts";
-import type { HardState, Persist } from "../../src/raft/effect.ts";
-import type { Entry } from "../../src/raft/input.ts";
-import { beforeLog, type LogPosition } from "../../src/raft/log-terms.ts";
+import type { Configuration } from "../../src/core/raft/configuration.ts";
+import type { HardState, Persist } from "../../src/core/raft/effect.ts";
+import type { Entry } from "../../src/core/raft/input.ts";
+import { beforeLog, type LogPosition } from "../../src/core/raft/log-terms.ts";
 
 /** What a snapshot brings. */
 export interface ModelState {

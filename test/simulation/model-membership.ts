@@ -1,12 +1,12 @@
 // What the state machine does with the entries that change who counts: the same on every node.
-import type { Configuration } from "../../src/raft/configuration.ts";
-import type { Entry } from "../../src/raft/input.ts";
+import type { Configuration } from "../../src/core/raft/configuration.ts";
+import type { Entry } from "../../src/core/raft/input.ts";
 import {
   enterChange,
   leaveJoint,
   problemWith,
   type MembershipChange,
-} from "../../src/raft/membership-change.ts";
+} from "../../src/core/raft/membership-change.ts";
 
 export const nobody: Configuration = {
   voters: new Set(),

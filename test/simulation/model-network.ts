@@ -1,6 +1,6 @@
 // A network as bad as its faults: it loses, repeats and reorders, and is cut one way or both.
 import type { NodeId } from "../../src/base/ids.ts";
-import type { Message } from "../../src/raft/input.ts";
+import type { Message } from "../../src/core/raft/input.ts";
 import type { Chance } from "./chance.ts";
 
 export interface Packet {

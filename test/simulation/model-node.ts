@@ -2,13 +2,13 @@
 // real network, and with a crash between any two effects.
 import { assert, unreachable } from "../../src/base/assert.ts";
 import { logIndex, type NodeId, type Term } from "../../src/base/ids.ts";
-import type { Configuration } from "../../src/raft/configuration.ts";
-import type { Effect, Persist, SendEntries } from "../../src/raft/effect.ts";
-import type { Entry, Input, Message } from "../../src/raft/input.ts";
-import { extend, positionAt, type LogPosition, type LogTerms } from "../../src/raft/log-terms.ts";
-import { startAsFollower, type RaftSettings, type RaftState } from "../../src/raft/state.ts";
-import { step } from "../../src/raft/step.ts";
-import { isMembershipEntry } from "../../src/raft/membership-change.ts";
+import type { Configuration } from "../../src/core/raft/configuration.ts";
+import type { Effect, Persist, SendEntries } from "../../src/core/raft/effect.ts";
+import type { Entry, Input, Message } from "../../src/core/raft/input.ts";
+import { extend, positionAt, type LogPosition, type LogTerms } from "../../src/core/raft/log-terms.ts";
+import { startAsFollower, type RaftSettings, type RaftState } from "../../src/core/raft/state.ts";
+import { step } from "../../src/core/raft/step.ts";
+import { isMembershipEntry } from "../../src/core/raft/membership-change.ts";
 import type { Chance } from "./chance.ts";
 import { ModelDisk, type ModelState } from "./model-disk.ts";
 import { configurationAfter, describeConfiguration } from "./model-membership.ts";

@@ -2,8 +2,8 @@
 // durably applied, offered, staged for as long as it takes, broken and made again, and installed at
 // last, whatever has become of both nodes by then.
 import type { Term } from "../../src/base/ids.ts";
-import type { LogPosition } from "../../src/raft/log-terms.ts";
-import { holdsUpTo } from "../../src/raft/snapshot.ts";
+import type { LogPosition } from "../../src/core/raft/log-terms.ts";
+import { holdsUpTo } from "../../src/core/raft/snapshot.ts";
 import type { Chance } from "./chance.ts";
 import type { ModelState } from "./model-disk.ts";
 import type { ModelNode } from "./model-node.ts";

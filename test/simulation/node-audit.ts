@@ -1,10 +1,10 @@
 // A simulated read behind the production audit gate, which may record it before its barrier.
-import { AuditGate } from "../../src/api/audit-gate.ts";
-import type { AuditEvent } from "../../src/audit/audit-event.ts";
+import { AuditGate } from "../../src/core/api/audit-gate.ts";
+import type { AuditEvent } from "../../src/core/audit/audit-event.ts";
 import { epochMs } from "../../src/base/ids.ts";
-import { isReadPredictable } from "../../src/consensus/runtime/read-rounds.ts";
+import { isReadPredictable } from "../../src/core/consensus/runtime/read-rounds.ts";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
-import type { SecretRecord } from "../../src/secrets/secret.ts";
+import type { SecretRecord } from "../../src/core/secrets/secret.ts";
 import type { SimNode } from "./node-machine.ts";
 import { must } from "./node-world.ts";
 

@@ -1,8 +1,8 @@
 // What a node believes, held against its own disk and against what it has said itself. Most of what
 // goes wrong here does harm only when others rely on it at the wrong moment: it is found at once.
 import type { NodeId } from "../../src/base/ids.ts";
-import type { Message } from "../../src/raft/input.ts";
-import type { RaftState } from "../../src/raft/state.ts";
+import type { Message } from "../../src/core/raft/input.ts";
+import type { RaftState } from "../../src/core/raft/state.ts";
 import type { SimNode } from "./node-machine.ts";
 import { must } from "./node-world.ts";
 

@@ -7,7 +7,7 @@ import { RefusedError } from "../../src/contract/errors/errors.ts";
 import { failureOf, type Failure, type Repeatability } from "../../src/client/call-errors.ts";
 import { Routes } from "../../src/client/routes.ts";
 import { hasSameBytes } from "../../src/base/bytes.ts";
-import { wireStatus } from "../../src/api/wire-status.ts";
+import { wireStatus } from "../../src/core/api/wire-status.ts";
 import { CallError, type Calls } from "./node-calls.ts";
 import type { SimNode } from "./node-machine.ts";
 import type { Random } from "./node-random.ts";

@@ -1,14 +1,14 @@
 // A node's disk: sorted rows in memory, written batch by batch in virtual time. What has landed
 // stays; what is under way when the process dies comes to anything. It fills up, it fails, it
 // stalls, and at times a row is not what was written.
-import type { Change, Database, DatabaseView, Row } from "../../src/storage/leveldb/database.ts";
-import type { Watermark } from "../../src/storage/watermark-file.ts";
+import type { Change, Database, DatabaseView, Row } from "../../src/core/storage/leveldb/database.ts";
+import type { Watermark } from "../../src/core/storage/watermark-file.ts";
 import {
   decodeHead,
   type Head,
   decodeApplied,
   decodeGeneration,
-} from "../../src/storage/codecs/meta-rows.ts";
+} from "../../src/core/storage/codecs/meta-rows.ts";
 import {
   appliedKey,
   entryKey,
@@ -17,8 +17,8 @@ import {
   headKey,
   type KeyRange,
   keyText,
-} from "../../src/storage/codecs/keys.ts";
-import type { Configuration } from "../../src/raft/configuration.ts";
+} from "../../src/core/storage/codecs/keys.ts";
+import type { Configuration } from "../../src/core/raft/configuration.ts";
 import { logIndex, type LogIndex } from "../../src/base/ids.ts";
 import type { Random } from "./node-random.ts";
 import { must, type Micros, type World } from "./node-world.ts";

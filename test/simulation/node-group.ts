@@ -1,6 +1,6 @@
 // A simulated node as its services see it.
 import type { EpochMs, LogIndex } from "../../src/base/ids.ts";
-import { AppliedListeners } from "../../src/consensus/runtime/applier.ts";
+import { AppliedListeners } from "../../src/core/consensus/runtime/applier.ts";
 import type {
   AppliedOutcome,
   BarrierOptions,
@@ -9,9 +9,9 @@ import type {
   Leadership,
   ProposalOptions,
   RaftGroup,
-} from "../../src/consensus/raft-group.ts";
-import type { Command, ReplyTo } from "../../src/machine/command.ts";
-import type { QueryView } from "../../src/machine/state-view.ts";
+} from "../../src/core/consensus/raft-group.ts";
+import type { Command, ReplyTo } from "../../src/core/machine/command.ts";
+import type { QueryView } from "../../src/core/machine/state-view.ts";
 import type { SimNode } from "./node-machine.ts";
 
 export class SimGroup implements RaftGroup {

@@ -2,19 +2,19 @@
 // one goes on as a new cluster, and a backup of it becomes another. Both have to open as any node's
 // data must, and hold exactly what the region had applied.
 import { clusterId, epochMs, type NodeId } from "../../src/base/ids.ts";
-import { votersOnly } from "../../src/raft/configuration.ts";
-import { fillData } from "../../src/storage/backups/restored-data.ts";
-import { forceOpened } from "../../src/storage/force-new-cluster.ts";
-import type { Database } from "../../src/storage/leveldb/database.ts";
+import { votersOnly } from "../../src/core/raft/configuration.ts";
+import { fillData } from "../../src/core/storage/backups/restored-data.ts";
+import { forceOpened } from "../../src/core/storage/force-new-cluster.ts";
+import type { Database } from "../../src/core/storage/leveldb/database.ts";
 import {
   chainInNewCluster,
   positionInNewCluster,
   rowsInNewCluster,
-} from "../../src/storage/new-cluster.ts";
-import { recoverFrom, type RecoveredData } from "../../src/storage/recovery.ts";
-import { unpackRows, type SnapshotRow } from "../../src/storage/snapshots/snapshot-rows.ts";
-import { SnapshotSource } from "../../src/storage/snapshots/snapshot-source.ts";
-import { StateStore } from "../../src/storage/state/state-store.ts";
+} from "../../src/core/storage/new-cluster.ts";
+import { recoverFrom, type RecoveredData } from "../../src/core/storage/recovery.ts";
+import { unpackRows, type SnapshotRow } from "../../src/core/storage/snapshots/snapshot-rows.ts";
+import { SnapshotSource } from "../../src/core/storage/snapshots/snapshot-source.ts";
+import { StateStore } from "../../src/core/storage/state/state-store.ts";
 import type { SimDisk } from "./node-disk.ts";
 import { simulatedCluster } from "./node-parts.ts";
 import { isSameSecret, type Reference } from "./node-reference.ts";

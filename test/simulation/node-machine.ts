@@ -2,15 +2,15 @@
 // raft-node.ts wires them, over a simulated process, disk and network.
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { epochMs, logIndex, type LogIndex, type NodeId, type Term } from "../../src/base/ids.ts";
-import { RaftDriver } from "../../src/consensus/runtime/driver.ts";
-import { forwardToLeader, type ForwardLink } from "../../src/consensus/peers/forward.ts";
-import type { HandOverReply } from "../../src/consensus/peers/peer-service.ts";
+import { RaftDriver } from "../../src/core/consensus/runtime/driver.ts";
+import { forwardToLeader, type ForwardLink } from "../../src/core/consensus/peers/forward.ts";
+import type { HandOverReply } from "../../src/core/consensus/peers/peer-service.ts";
 import {
   leadershipOf,
   leadOf,
   Proposals,
   type ProposalLimits,
-} from "../../src/consensus/runtime/proposals.ts";
+} from "../../src/core/consensus/runtime/proposals.ts";
 import type {
   AppliedOutcome,
   BarrierOptions,
@@ -18,20 +18,20 @@ import type {
   ForwardedRequest,
   Leadership,
   ProposalOptions,
-} from "../../src/consensus/raft-group.ts";
-import { ReadRounds } from "../../src/consensus/runtime/read-rounds.ts";
-import { SnapshotReceiver } from "../../src/consensus/peers/snapshot-receiver.ts";
-import { SnapshotSender } from "../../src/consensus/peers/snapshot-sender.ts";
-import type { Command } from "../../src/machine/command.ts";
-import type { ChangeMembership } from "../../src/machine/membership.ts";
-import type { Configuration } from "../../src/raft/configuration.ts";
-import type { Message } from "../../src/raft/input.ts";
-import { mayChangeMembership } from "../../src/raft/membership.ts";
-import { holdsUpTo } from "../../src/raft/snapshot.ts";
-import { knownLeader, startAsFollower, type RaftState } from "../../src/raft/state.ts";
-import { encodeEnvelope } from "../../src/storage/codecs/command-codec.ts";
-import { NodeStore } from "../../src/storage/node-store.ts";
-import { recoverFrom, type RecoveredContents } from "../../src/storage/recovery.ts";
+} from "../../src/core/consensus/raft-group.ts";
+import { ReadRounds } from "../../src/core/consensus/runtime/read-rounds.ts";
+import { SnapshotReceiver } from "../../src/core/consensus/peers/snapshot-receiver.ts";
+import { SnapshotSender } from "../../src/core/consensus/peers/snapshot-sender.ts";
+import type { Command } from "../../src/core/machine/command.ts";
+import type { ChangeMembership } from "../../src/core/machine/membership.ts";
+import type { Configuration } from "../../src/core/raft/configuration.ts";
+import type { Message } from "../../src/core/raft/input.ts";
+import { mayChangeMembership } from "../../src/core/raft/membership.ts";
+import { holdsUpTo } from "../../src/core/raft/snapshot.ts";
+import { knownLeader, startAsFollower, type RaftState } from "../../src/core/raft/state.ts";
+import { encodeEnvelope } from "../../src/core/storage/codecs/command-codec.ts";
+import { NodeStore } from "../../src/core/storage/node-store.ts";
+import { recoverFrom, type RecoveredContents } from "../../src/core/storage/recovery.ts";
 import { simulatedCluster, type NodeSettings, type NodeSurroundings } from "./node-parts.ts";
 import type { SimDisk } from "./node-disk.ts";
 import { SimClock, SimProcess } from "./node-process.ts";

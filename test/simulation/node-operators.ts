@@ -1,15 +1,15 @@
 // People who change the membership while everything goes wrong: they let nodes in, promote them,
 // replace and remove others, dead ones first. They have some sense: nobody leaves a region without
 // a majority that has its data.
-import type { Configuration } from "../../src/raft/configuration.ts";
+import type { Configuration } from "../../src/core/raft/configuration.ts";
 import type { NodeId } from "../../src/base/ids.ts";
-import type { Command } from "../../src/machine/command.ts";
+import type { Command } from "../../src/core/machine/command.ts";
 import {
   enterChange,
   problemWith,
   type MembershipChange,
-} from "../../src/raft/membership-change.ts";
-import { mayChangeMembership } from "../../src/raft/membership.ts";
+} from "../../src/core/raft/membership-change.ts";
+import { mayChangeMembership } from "../../src/core/raft/membership.ts";
 import type { SimNode } from "./node-machine.ts";
 import { Random } from "./node-random.ts";
 import type { Region } from "./node-region.ts";

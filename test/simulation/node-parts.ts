@@ -1,14 +1,14 @@
 // What a simulated node is given: its settings, and surroundings that do for it what other nodes
 // and people do for a real one, and hear of everything that happens.
 import { clusterId, type NodeId, type Term } from "../../src/base/ids.ts";
-import type { CompactionLimits } from "../../src/consensus/runtime/compaction.ts";
-import type { ForwardedResponse, ForwardedRequest } from "../../src/consensus/raft-group.ts";
-import type { SnapshotStream } from "../../src/consensus/peers/snapshot-sender.ts";
-import type { CommandOutcome } from "../../src/machine/command.ts";
-import type { Entry, Message } from "../../src/raft/input.ts";
-import type { FlowLimits } from "../../src/raft/progress.ts";
-import type { RecoveredContents } from "../../src/storage/recovery.ts";
-import type { SnapshotMeta } from "../../src/storage/snapshots/snapshot-rows.ts";
+import type { CompactionLimits } from "../../src/core/consensus/runtime/compaction.ts";
+import type { ForwardedResponse, ForwardedRequest } from "../../src/core/consensus/raft-group.ts";
+import type { SnapshotStream } from "../../src/core/consensus/peers/snapshot-sender.ts";
+import type { CommandOutcome } from "../../src/core/machine/command.ts";
+import type { Entry, Message } from "../../src/core/raft/input.ts";
+import type { FlowLimits } from "../../src/core/raft/progress.ts";
+import type { RecoveredContents } from "../../src/core/storage/recovery.ts";
+import type { SnapshotMeta } from "../../src/core/storage/snapshots/snapshot-rows.ts";
 import type { SimNode } from "./node-machine.ts";
 
 export const simulatedCluster = clusterId("simulated");

@@ -2,22 +2,22 @@
 // is measured by. Here are the invariants on secrets (17 to 20), and the history of each.
 import { isDeepStrictEqual } from "node:util";
 import { hasSameBytes } from "../../src/base/bytes.ts";
-import { applyCommand } from "../../src/machine/apply.ts";
-import type { Command, CommandOutcome } from "../../src/machine/command.ts";
-import { leaveJointChanges } from "../../src/machine/membership.ts";
+import { applyCommand } from "../../src/core/machine/apply.ts";
+import type { Command, CommandOutcome } from "../../src/core/machine/command.ts";
+import { leaveJointChanges } from "../../src/core/machine/membership.ts";
 import { MemoryState } from "../support/memory-state.ts";
-import type { RowChange } from "../../src/machine/state-view.ts";
+import type { RowChange } from "../../src/core/machine/state-view.ts";
 import type { NodeId } from "../../src/base/ids.ts";
-import type { Configuration } from "../../src/raft/configuration.ts";
-import type { Entry } from "../../src/raft/input.ts";
+import type { Configuration } from "../../src/core/raft/configuration.ts";
+import type { Entry } from "../../src/core/raft/input.ts";
 import {
   currentLabel,
   previousLabel,
   type SecretRecord,
   type SealedValue,
   type VersionRecord,
-} from "../../src/secrets/secret.ts";
-import { decodeEnvelope } from "../../src/storage/codecs/command-codec.ts";
+} from "../../src/core/secrets/secret.ts";
+import { decodeEnvelope } from "../../src/core/storage/codecs/command-codec.ts";
 import { planOf } from "./node-service.ts";
 import { must } from "./node-world.ts";
 

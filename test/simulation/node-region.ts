@@ -1,12 +1,12 @@
 // A whole region in one thread: nodes, disks, ways between them and clients, with an observer that
 // looks at all of it. What goes wrong here goes wrong because faults.ts says so.
 import { nodeId, type NodeId } from "../../src/base/ids.ts";
-import { votersOnly, type Configuration } from "../../src/raft/configuration.ts";
+import { votersOnly, type Configuration } from "../../src/core/raft/configuration.ts";
 import { RefusedError } from "../../src/contract/errors/errors.ts";
-import type { ForwardedResponse, ForwardedRequest } from "../../src/consensus/raft-group.ts";
-import type { Message } from "../../src/raft/input.ts";
-import { CorruptionError } from "../../src/storage/codecs/corruption.ts";
-import { StorageWriteError } from "../../src/storage/node-store.ts";
+import type { ForwardedResponse, ForwardedRequest } from "../../src/core/consensus/raft-group.ts";
+import type { Message } from "../../src/core/raft/input.ts";
+import { CorruptionError } from "../../src/core/storage/codecs/corruption.ts";
+import { StorageWriteError } from "../../src/core/storage/node-store.ts";
 import { Calls } from "./node-calls.ts";
 import { drawTemper, SimClient, type Acknowledged } from "./node-client.ts";
 import { SimDisk, SimDiskError } from "./node-disk.ts";

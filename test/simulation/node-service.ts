@@ -8,11 +8,11 @@ import type {
   ForwardedRequest,
   RaftGroup,
   WaitOptions,
-} from "../../src/consensus/raft-group.ts";
-import type { Command, CommandOutcome } from "../../src/machine/command.ts";
-import { defaultSecretLimits } from "../../src/secrets/limits.ts";
-import type { NewVersion, SealedValue, SecretRecord } from "../../src/secrets/secret.ts";
-import { provenByEntry } from "../../src/services/dispatch/group-in-call.ts";
+} from "../../src/core/consensus/raft-group.ts";
+import type { Command, CommandOutcome } from "../../src/core/machine/command.ts";
+import { defaultSecretLimits } from "../../src/core/secrets/limits.ts";
+import type { NewVersion, SealedValue, SecretRecord } from "../../src/core/secrets/secret.ts";
+import { provenByEntry } from "../../src/core/services/dispatch/group-in-call.ts";
 import { AuditedRead } from "./node-audit.ts";
 import { SimGroup } from "./node-group.ts";
 import type { SimNode } from "./node-machine.ts";

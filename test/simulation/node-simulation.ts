@@ -2,8 +2,8 @@
 // everything that must happen does. A failure tells the seed, the event and what led to it.
 import { drawSwarm, type FaultClass, type Swarm } from "./node-swarm.ts";
 import { Faults } from "./node-faults.ts";
-import { isJoint } from "../../src/raft/membership-change.ts";
-import { knownLeader } from "../../src/raft/state.ts";
+import { isJoint } from "../../src/core/raft/membership-change.ts";
+import { knownLeader } from "../../src/core/raft/state.ts";
 import type { SimNode } from "./node-machine.ts";
 import { Region } from "./node-region.ts";
 import { outliveRegion } from "./node-last-resorts.ts";

@@ -1,9 +1,9 @@
 // The way of a snapshot: a stream of its own beside the others, as grpc-js gives it to the sender,
 // with the production receiver at its end. It breaks with a process, with a cut way, or just so.
 import type { NodeId } from "../../src/base/ids.ts";
-import type { SnapshotFrame, SnapshotReply } from "../../src/consensus/peers/peer-service.ts";
-import { encodeOffer } from "../../src/consensus/peers/peer-codec.ts";
-import type { SnapshotStream } from "../../src/consensus/peers/snapshot-sender.ts";
+import type { SnapshotFrame, SnapshotReply } from "../../src/core/consensus/peers/peer-service.ts";
+import { encodeOffer } from "../../src/core/consensus/peers/peer-codec.ts";
+import type { SnapshotStream } from "../../src/core/consensus/peers/snapshot-sender.ts";
 import type { SimNode } from "./node-machine.ts";
 import { simulatedCluster, type Offer } from "./node-parts.ts";
 import type { Random } from "./node-random.ts";

@@ -1,6 +1,6 @@
 // Which faults a seed has, and how strong. With everything at once one fault hides behind another,
 // so most seeds have few.
-import { compactionLimits } from "../../src/consensus/runtime/compaction.ts";
+import { compactionLimits } from "../../src/core/consensus/runtime/compaction.ts";
 import type { DiskFaults } from "./node-disk.ts";
 import type { NodeSettings } from "./node-parts.ts";
 import type { NetworkFaults } from "./node-network.ts";

@@ -1,5 +1,5 @@
 // What an event was about, for a person who reads a failure.
-import type { Message } from "../../src/raft/input.ts";
+import type { Message } from "../../src/core/raft/input.ts";
 
 export function describeDetail(detail: unknown): string {
   if (detail === undefined) return "";

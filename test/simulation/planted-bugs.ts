@@ -15,11 +15,11 @@ export interface PlantedBug extends PlantedEdit {
   readonly also?: PlantedEdit;
 }
 
-const driver = "src/consensus/runtime/driver.ts";
-const readIndex = "src/raft/read-index.ts";
-const follow = "src/raft/follow.ts";
-const nodeStore = "src/storage/node-store.ts";
-const recovery = "src/storage/recovery.ts";
+const driver = "src/core/consensus/runtime/driver.ts";
+const readIndex = "src/core/raft/read-index.ts";
+const follow = "src/core/raft/follow.ts";
+const nodeStore = "src/core/storage/node-store.ts";
+const recovery = "src/core/storage/recovery.ts";
 
 export const plantedBugs: readonly PlantedBug[] = [
   {
@@ -30,13 +30,13 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "vote sent before it is saved",
-    file: "src/consensus/runtime/durable-outbox.ts",
+    file: "src/core/consensus/runtime/durable-outbox.ts",
     find: "if (hardState !== undefined) this.#hardStateIssued = sequence;",
     replace: "if (hardState === null) this.#hardStateIssued = sequence;",
   },
   {
     name: "vote not persisted",
-    file: "src/storage/codecs/meta-rows.ts",
+    file: "src/core/storage/codecs/meta-rows.ts",
     find: "votedFor: hardState.votedFor,",
     replace: "votedFor: undefined,",
   },
@@ -48,7 +48,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "answer speaks of entries that were replaced before they landed",
-    file: "src/consensus/runtime/durable-outbox.ts",
+    file: "src/core/consensus/runtime/durable-outbox.ts",
     find: 'return message.kind === "append_response" && message.term < inTerm;',
     replace: 'return message.kind === "append_response" && message.term < 0 * inTerm;',
   },
@@ -66,19 +66,19 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "entry of an old term committed by counting",
-    file: "src/raft/commit.ts",
+    file: "src/core/raft/commit.ts",
     find: "if (reached <= state.commitIndex || termAt(state.log, reached) !== state.term) {",
     replace: "if (reached <= state.commitIndex) {",
   },
   {
     name: "leader counts its own copy too early",
-    file: "src/raft/commit.ts",
+    file: "src/core/raft/commit.ts",
     find: "node === state.self ? state.durability.index :",
     replace: "node === state.self ? state.log.lastIndex :",
   },
   {
     name: "one copy less is enough to commit",
-    file: "src/raft/quorum.ts",
+    file: "src/core/raft/quorum.ts",
     find: "return descending[quorumSize(voters) - 1] ?? 0;",
     replace: "return descending[Math.max(0, quorumSize(voters) - 2)] ?? 0;",
   },
@@ -116,25 +116,25 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "read does not wait until it is applied",
-    file: "src/consensus/runtime/read-rounds.ts",
+    file: "src/core/consensus/runtime/read-rounds.ts",
     find: "this.#applying.push({ index, readers: round.readers });",
     replace: "this.#applying.push({ index: 0 as LogIndex, readers: round.readers });",
   },
   {
     name: "answer of a leader without an entry or a round",
-    file: "src/services/dispatch/group-in-call.ts",
+    file: "src/core/services/dispatch/group-in-call.ts",
     find: "if (this.#readIn === undefined) return;",
     replace: "if (options.deadlineMs > 0) return;",
   },
   {
     name: "early audit record kept for another version",
-    file: "src/api/audit-gate.ts",
+    file: "src/core/api/audit-gate.ts",
     find: "early.expected.versionId === response.versionId &&",
     replace: "response.versionId !== undefined &&",
   },
   {
     name: "early audit record kept after a failure",
-    file: "src/api/audit-gate.ts",
+    file: "src/core/api/audit-gate.ts",
     find: "recordFailure(this.#described(undefined), error)",
     replace: "recordFailure(this.#request, error)",
   },
@@ -152,19 +152,19 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "two votes in a term",
-    file: "src/raft/election.ts",
+    file: "src/core/raft/election.ts",
     find: "const isFree = state.votedFor === undefined || state.votedFor === from;",
     replace: "const isFree = state.self !== from;",
   },
   {
     name: "longer log wins, whatever its term",
-    file: "src/raft/log-terms.ts",
+    file: "src/core/raft/log-terms.ts",
     find: "if (ours.term !== theirs.term) return ours.term > theirs.term;",
     replace: "if (ours.index !== theirs.index) return ours.index > theirs.index;",
   },
   {
     name: "vote never forgotten",
-    file: "src/raft/election.ts",
+    file: "src/core/raft/election.ts",
     find: "const votedFor = inTerm === state.term ? state.votedFor : undefined;",
     replace:
       "const votedFor = inTerm === state.term ? state.votedFor : (state.votedFor ?? undefined);",
@@ -183,7 +183,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     // Alone it does nothing: a leader never begins before the last entry on which two logs agree,
     // so that its first entry has replaced what differs before the commit index is looked at.
     also: {
-      file: "src/raft/election.ts",
+      file: "src/core/raft/election.ts",
       find: "progress: new Map(others.map((peer) => [peer, newProgress(lastIndex)])),",
       replace:
         "progress: new Map(others.map((peer) => [peer, " +
@@ -198,64 +198,64 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "heartbeat tells more than is known to match",
-    file: "src/raft/replicate.ts",
+    file: "src/core/raft/replicate.ts",
     find: "commitIndex: logIndex(Math.min(progress.matchIndex, state.commitIndex)),",
     replace: "commitIndex: logIndex(state.commitIndex + 0 * progress.matchIndex),",
   },
   {
     name: "old write vouches for what replaced it",
-    file: "src/raft/durability.ts",
+    file: "src/core/raft/durability.ts",
     find: "...durability.pending.map(({ sequence, last: end }) => ({ sequence, last: clip(end) })),",
     replace: "...durability.pending,",
   },
   {
     name: "matched from what was sent",
-    file: "src/raft/progress.ts",
+    file: "src/core/raft/progress.ts",
     find: "matchIndex: logIndex(Math.max(progress.matchIndex, index)),",
     replace: "matchIndex: logIndex(Math.max(progress.matchIndex, index, progress.nextIndex - 1)),",
   },
   {
     name: "lost probe never sent again",
-    file: "src/raft/responses.ts",
+    file: "src/core/raft/responses.ts",
     find: "    isProbeOut: false,\n    ackedRound",
     replace: "    ackedRound",
   },
   {
     name: "what is in flight is never freed",
-    file: "src/raft/progress.ts",
+    file: "src/core/raft/progress.ts",
     find: "inFlight: progress.inFlight.filter((message) => message.last > index),",
     replace: "inFlight: progress.inFlight.filter((message) => message.last > index - 1),",
   },
   {
     name: "truncated entries stay on the disk",
-    file: "src/storage/log-store.ts",
+    file: "src/core/storage/log-store.ts",
     find: "      this.#unwritten.set(dropped, undefined);\n      this.#sizeBytes -= this.#sizes.pop() ?? 0;",
     replace:
       "      this.#unwritten.delete(dropped);\n      this.#sizeBytes -= this.#sizes.pop() ?? 0;",
   },
   {
     name: "applied index not in the batch of its rows",
-    file: "src/storage/state/state-store.ts",
+    file: "src/core/storage/state/state-store.ts",
     find: "batch.put(applied, frame(applied, encodeApplied(this.#applied)));",
     replace:
       "if (this.#rows.unflushedCount === 0) batch.put(applied, frame(applied, encodeApplied(this.#applied)));",
   },
   {
     name: "applied twice after a restart",
-    file: "src/storage/codecs/meta-rows.ts",
+    file: "src/core/storage/codecs/meta-rows.ts",
     find: "    index: position.index,\n    term: position.term,\n    digest",
     replace: "    index: Math.max(0, position.index - 1),\n    term: position.term,\n    digest",
   },
   {
     name: "row forgotten before its newer version has landed",
-    file: "src/storage/state/overlaid-rows.ts",
+    file: "src/core/storage/state/overlaid-rows.ts",
     find: "this.#landing = noRows;",
     replace:
       "for (const text of this.#landing.keys()) this.#waiting.delete(text); this.#landing = noRows;",
   },
   {
     name: "list forgets rows on their way to the disk",
-    file: "src/storage/state/overlaid-rows.ts",
+    file: "src/core/storage/state/overlaid-rows.ts",
     find: "const unflushed = this.#overlayIn(range);",
     replace: "const unflushed = this.#overlayIn({ gte: range.lt, lt: range.lt });",
   },
@@ -273,7 +273,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "snapshot acknowledged before it is installed",
-    file: "src/consensus/peers/snapshot-receiver.ts",
+    file: "src/core/consensus/peers/snapshot-receiver.ts",
     find: "await this.#deps.install(stage);",
     replace: "void this.#deps.install(stage).catch(() => undefined);",
   },
@@ -285,61 +285,61 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "incomplete snapshot installed",
-    file: "src/consensus/peers/snapshot-receiver.ts",
+    file: "src/core/consensus/peers/snapshot-receiver.ts",
     find: 'if ((number ?? 0) !== stage.nextChunk) throw outOfPlace("a chunk is missing");\n      await stage.add(rows ?? new Uint8Array());',
     replace: "if ((number ?? 0) % 7 !== 3) await stage.add(rows ?? new Uint8Array());",
   },
   {
     name: "token executed twice",
-    file: "src/secrets/write-value.ts",
+    file: "src/core/secrets/write-value.ts",
     find: 'if (existing === undefined) return "unseen";',
     replace: 'if (existing === undefined || content !== undefined) return "unseen";',
   },
   {
     name: "previous version does not follow",
-    file: "src/secrets/labels.ts",
+    file: "src/core/secrets/labels.ts",
     find: "if (former !== undefined && former !== versionId) labels.set(previousLabel, former);",
     replace: "if (former === undefined) labels.delete(previousLabel);",
   },
   {
     name: "waiter answered with another's outcome",
-    file: "src/consensus/runtime/proposals.ts",
+    file: "src/core/consensus/runtime/proposals.ts",
     find: "if (waiter.term === term && outcome !== undefined)",
     replace: "if (outcome !== undefined)",
   },
   {
     name: "unknown outcome called definite",
-    file: "src/consensus/runtime/proposals.ts",
+    file: "src/core/consensus/runtime/proposals.ts",
     find: 'reject(refuseCall("outcome_unknown", { reason: "timed_out" }));',
     replace: 'reject(refuseCall("no_leader", {}));',
   },
   {
     name: "index given twice after a restoration",
-    file: "src/storage/new-cluster.ts",
+    file: "src/core/storage/new-cluster.ts",
     find: "logIndex(index + indexLeap)",
     replace: "logIndex(index)",
   },
   {
     name: "time of the state goes back",
-    file: "src/machine/apply.ts",
+    file: "src/core/machine/apply.ts",
     find: "lastAt: at > before.lastAt ? at : before.lastAt",
     replace: "lastAt: at",
   },
   {
     name: "clock read while applying",
-    file: "src/machine/apply.ts",
+    file: "src/core/machine/apply.ts",
     find: "lastAt: at > before.lastAt ? at : before.lastAt",
     replace: "lastAt: (before.lastAt + (performance.now() % 2 > 1 ? 1 : 2)) as EpochMs",
   },
   {
     name: "checksum of a row not checked",
-    file: "src/storage/codecs/frame.ts",
+    file: "src/core/storage/codecs/frame.ts",
     find: "if (stored !== checksumOf(key, payload)) throw",
     replace: "if (stored !== checksumOf(key, payload) && payload.length === 0) throw",
   },
   {
     name: "digest not checked at the start",
-    file: "src/storage/state/checked-rows.ts",
+    file: "src/core/storage/state/checked-rows.ts",
     find: "if (rowCount === applied.rowCount && digest === applied.digest) return rowCount;",
     replace: "if (rowCount >= 0 || digest === applied.digest) return rowCount;",
   },
@@ -351,37 +351,37 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "two changes of the membership in flight",
-    file: "src/raft/membership.ts",
+    file: "src/core/raft/membership.ts",
     find: "return commitIndex >= role.firstOwnIndex && unappliedMemberships.length === 0;",
     replace: "return commitIndex >= role.firstOwnIndex && unappliedMemberships.length < 3;",
   },
   {
     name: "change of the membership before an own entry is committed",
-    file: "src/raft/membership.ts",
+    file: "src/core/raft/membership.ts",
     find: "return commitIndex >= role.firstOwnIndex && unappliedMemberships.length === 0;",
     replace: "return commitIndex >= 0 && unappliedMemberships.length === 0;",
   },
   {
     name: "voters changed without a joint configuration",
-    file: "src/raft/membership-change.ts",
+    file: "src/core/raft/membership-change.ts",
     find: "return { voters, outgoingVoters: isSameVoters ? new Set() : configuration.voters, learners };",
     replace: "return { voters, outgoingVoters: isSameVoters ? new Set() : new Set(), learners };",
   },
   {
     name: "joint decisions by the new voters alone",
-    file: "src/raft/quorum.ts",
+    file: "src/core/raft/quorum.ts",
     find: "return outgoingVoters.size === 0 ? [voters] : [voters, outgoingVoters];",
     replace: "return outgoingVoters.size === 0 ? [voters] : [voters, voters];",
   },
   {
     name: "joint configuration never left",
-    file: "src/raft/membership.ts",
+    file: "src/core/raft/membership.ts",
     find: "if (!isJoint(state.configuration) || !mayAppendChange(state)) return { state, effects: [] };",
     replace: "if (state.term > 0 || !mayAppendChange(state)) return { state, effects: [] };",
   },
   {
     name: "stands with a committed change unapplied",
-    file: "src/raft/membership.ts",
+    file: "src/core/raft/membership.ts",
     find: "return isVoter(state.configuration, state.self) && !hasCommittedChange(state);",
     replace: "return isVoter(state.configuration, state.self) || hasCommittedChange(state);",
   },
@@ -394,7 +394,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "removed leader leads on",
-    file: "src/raft/membership.ts",
+    file: "src/core/raft/membership.ts",
     find: "  if (!isVoter(configuration, state.self)) {",
     replace: "  if (!isVoter(configuration, state.self) && state.term === 0) {",
   },

@@ -1,6 +1,6 @@
 // Which faults a seed has, and how strong. Swarm testing: with everything at once, a fault hides
 // behind another, so most seeds have few.
-import type { FlowLimits } from "../../src/raft/progress.ts";
+import type { FlowLimits } from "../../src/core/raft/progress.ts";
 import type { Chance } from "./chance.ts";
 
 export interface Swarm {

@@ -1,12 +1,12 @@
 // Sees all nodes at once, remembers everything that ever left one of them, and knows what must
 // never happen (thesis figure 3.2, and the durability contract of effect.ts).
 import type { NodeId } from "../../src/base/ids.ts";
-import { isVoter, members, type Configuration } from "../../src/raft/configuration.ts";
-import type { AppendResponse, Entry } from "../../src/raft/input.ts";
-import { lastPosition, termAt } from "../../src/raft/log-terms.ts";
-import { reachedByQuorum } from "../../src/raft/quorum.ts";
-import type { Leader, RaftState } from "../../src/raft/state.ts";
-import { isMembershipEntry } from "../../src/raft/membership-change.ts";
+import { isVoter, members, type Configuration } from "../../src/core/raft/configuration.ts";
+import type { AppendResponse, Entry } from "../../src/core/raft/input.ts";
+import { lastPosition, termAt } from "../../src/core/raft/log-terms.ts";
+import { reachedByQuorum } from "../../src/core/raft/quorum.ts";
+import type { Leader, RaftState } from "../../src/core/raft/state.ts";
+import { isMembershipEntry } from "../../src/core/raft/membership-change.ts";
 import { configurationAfter, describeConfiguration } from "./model-membership.ts";
 import type { Letter, ModelNode } from "./model-node.ts";
 

@@ -1,20 +1,20 @@
 // A real gRPC listener over TLS on loopback, whose operations are whatever the test says.
 import { after, before, describe, type Suite } from "mocha";
-import type { Principal } from "../../src/access/principal.ts";
+import type { Principal } from "../../src/core/access/principal.ts";
 import type {
   CreateBackupResponse,
   StatusResponse,
   WatchRequest,
   WatchResponse,
 } from "../../src/generated/public-contract.ts";
-import { grpcServers, type GrpcServer } from "../../src/transport/grpc/server.ts";
-import { listenGrpc, type GrpcListener } from "../../src/transport/grpc/listen.ts";
-import type { ConnectionLimits } from "../../src/transport/tls-connections.ts";
-import type { Caller } from "../../src/services/authorization/caller.ts";
+import { grpcServers, type GrpcServer } from "../../src/core/transport/grpc/server.ts";
+import { listenGrpc, type GrpcListener } from "../../src/core/transport/grpc/listen.ts";
+import type { ConnectionLimits } from "../../src/core/transport/tls-connections.ts";
+import type { Caller } from "../../src/core/services/authorization/caller.ts";
 import { loopbackCertificate, type TestCertificate } from "./test-certificates.ts";
-import { ClientCertificates } from "../../src/api/auth/client-certificates.ts";
-import type { FailedRequest, PipelineDeps } from "../../src/api/pipeline.ts";
-import type { OnLimit } from "../../src/observability/limit-names.ts";
+import { ClientCertificates } from "../../src/core/api/auth/client-certificates.ts";
+import type { FailedRequest, PipelineDeps } from "../../src/core/api/pipeline.ts";
+import type { OnLimit } from "../../src/contract/limit-names.ts";
 import { definedOf, grpcDefaults, testPipeline, type PipelineChoices } from "./test-pipeline.ts";
 
 export const token = "hft_for-tests-only";

@@ -1,8 +1,8 @@
 // A state as it was at some moment, to begin a new one from: what a backup is, without its file.
 import type { ClusterId, EpochMs } from "../../src/base/ids.ts";
 import { MemoryState } from "./memory-state.ts";
-import type { ForgottenTime, RowChange } from "../../src/machine/state-view.ts";
-import type { Configuration } from "../../src/raft/configuration.ts";
+import type { ForgottenTime, RowChange } from "../../src/core/machine/state-view.ts";
+import type { Configuration } from "../../src/core/raft/configuration.ts";
 
 export interface KeptState {
   /** All but those that speak of the nodes of its cluster. */

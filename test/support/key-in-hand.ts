@@ -1,8 +1,8 @@
 // What a key service needs besides its region, for tests: an unseal key as if from a file, and
 // timers that go off when they are told to.
-import type { KeyringServiceDeps } from "../../src/services/unsealing/keyring-service.ts";
-import type { UnsealKeySource } from "../../src/services/unsealing/unseal-key-sources.ts";
-import { SecretKey } from "../../src/crypto/secret-key.ts";
+import type { KeyringServiceDeps } from "../../src/core/services/unsealing/keyring-service.ts";
+import type { UnsealKeySource } from "../../src/core/services/unsealing/unseal-key-sources.ts";
+import { SecretKey } from "../../src/core/crypto/secret-key.ts";
 import { SetTimers } from "./set-timers.ts";
 
 export function keyInHand(

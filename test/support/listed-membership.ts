@@ -3,13 +3,13 @@
 import type { Clock } from "../../src/base/clock.ts";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { clusterId, epochMs, logIndex, nodeId, type NodeId } from "../../src/base/ids.ts";
-import type { RaftGroup } from "../../src/consensus/raft-group.ts";
+import type { RaftGroup } from "../../src/core/consensus/raft-group.ts";
 import type {
   JoinTicket,
   Member,
   MembersView,
   RegionMembership,
-} from "../../src/consensus/membership/region-membership.ts";
+} from "../../src/core/consensus/membership/region-membership.ts";
 
 export class ListedMembership implements RegionMembership {
   list: readonly Member[] = [];

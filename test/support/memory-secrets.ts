@@ -5,11 +5,11 @@ import type {
   SecretsPort,
   StageChange,
   VersionSelection,
-} from "../../src/rotation/functions/rotation-function.ts";
+} from "../../src/features/rotation/functions/rotation-function.ts";
 import {
   randomPassword,
   defaultPasswordRequest,
-} from "../../src/secrets/queries/random-password.ts";
+} from "../../src/core/secrets/queries/random-password.ts";
 
 interface Version {
   text: string | undefined;

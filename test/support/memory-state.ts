@@ -1,19 +1,19 @@
 // The replicated state in memory: what tests and the simulator apply commands to.
 import { utf8 } from "../../src/base/bytes.ts";
 import { logIndex, type LogIndex, type NodeId, epochMs } from "../../src/base/ids.ts";
-import type { KeyringRecord } from "../../src/keys/keyring-record.ts";
+import type { KeyringRecord } from "../../src/core/keys/keyring-record.ts";
 import type {
   JoinTokenRecord,
   MemberRecord,
   RemovedNode,
-} from "../../src/machine/member-record.ts";
+} from "../../src/core/machine/member-record.ts";
 import {
   recordKey,
   type FoundRecord,
   type RecordPlace,
   type RecordRange,
   type StoredRecord,
-} from "../../src/machine/record-place.ts";
+} from "../../src/core/machine/record-place.ts";
 import type {
   Counters,
   EventPage,
@@ -25,14 +25,14 @@ import type {
   OrderRange,
   QueryView,
   RowChange,
-} from "../../src/machine/state-view.ts";
-import { votersOnly, type Configuration } from "../../src/raft/configuration.ts";
+} from "../../src/core/machine/state-view.ts";
+import { votersOnly, type Configuration } from "../../src/core/raft/configuration.ts";
 import {
   termIn,
   type IndexEntry,
   type IndexName,
-} from "../../src/secrets/queries/index-entries.ts";
-import type { SealedValue, SecretRecord, VersionId } from "../../src/secrets/secret.ts";
+} from "../../src/core/secrets/queries/index-entries.ts";
+import type { SealedValue, SecretRecord, VersionId } from "../../src/core/secrets/secret.ts";
 
 /** Everything a state holds, as plain maps: to compare two states, or to look inside one. */
 export interface StateContents {

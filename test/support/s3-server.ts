@@ -4,7 +4,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Context } from "mocha";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
-import { sendToS3, xmlOf, type S3Access } from "../../src/node/backups/s3-store.ts";
+import { sendToS3, xmlOf, type S3Access } from "../../src/features/backups/s3-store.ts";
 import { requireProgram, startServer } from "./private-server.ts";
 import { temporaryFolder } from "./temporary-folder.ts";
 import { until } from "./waiting.ts";

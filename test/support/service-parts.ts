@@ -1,15 +1,15 @@
 // What services in tests are given besides the node that they serve on.
 import { randomUUID } from "node:crypto";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
-import { builtInFunctionNames } from "../../src/rotation/function-at.ts";
-import type { SecretLimits } from "../../src/secrets/secret.ts";
-import { AccessNotes } from "../../src/services/usage/access-notes.ts";
-import { accessOn } from "../../src/services/authorization/authorization.ts";
-import type { ServiceDeps } from "../../src/services/deps.ts";
+import { builtInFunctionNames } from "../../src/features/rotation/function-at.ts";
+import type { SecretLimits } from "../../src/core/secrets/secret.ts";
+import { AccessNotes } from "../../src/core/services/notes/access-notes.ts";
+import { accessOn } from "../../src/core/services/authorization/authorization.ts";
+import type { ServiceDeps } from "../../src/core/services/deps.ts";
 import { withReadingAdministrator } from "./reading-administrator.ts";
 import { ToldTrail } from "./told-trail.ts";
-import { CallCounts } from "../../src/services/usage/call-counts.ts";
-import type { ServicesWithUsage } from "../../src/services/usage/access-report.ts";
+import { CallCounts } from "../../src/core/services/notes/call-counts.ts";
+import type { ServicesWithUsage } from "../../src/core/services/notes/access-report.ts";
 
 type Own = "group" | "membership" | "keys" | "clock" | "entropy" | "identity";
 

@@ -2,7 +2,7 @@
 // to, and then hands over to whomever the test names.
 import type { Clock } from "../../src/base/clock.ts";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
-import { AppliedListeners } from "../../src/consensus/runtime/applier.ts";
+import { AppliedListeners } from "../../src/core/consensus/runtime/applier.ts";
 import { logIndex, nodeId, term, type EpochMs, type LogIndex } from "../../src/base/ids.ts";
 import type {
   AppliedOutcome,
@@ -12,11 +12,11 @@ import type {
   ProposalOptions,
   RaftGroup,
   ReceivedRequest,
-} from "../../src/consensus/raft-group.ts";
-import { StateClock } from "../../src/consensus/runtime/region-clock.ts";
-import { applyCommand } from "../../src/machine/apply.ts";
-import type { Command, ReplyTo } from "../../src/machine/command.ts";
-import { historyStamp } from "../../src/machine/history.ts";
+} from "../../src/core/consensus/raft-group.ts";
+import { StateClock } from "../../src/core/consensus/runtime/region-clock.ts";
+import { applyCommand } from "../../src/core/machine/apply.ts";
+import type { Command, ReplyTo } from "../../src/core/machine/command.ts";
+import { historyStamp } from "../../src/core/machine/history.ts";
 import { MemoryState } from "./memory-state.ts";
 
 export type Leader = (request: ReceivedRequest) => Promise<ForwardedResponse>;

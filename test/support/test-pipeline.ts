@@ -1,16 +1,16 @@
 // The real pipeline, with permissive stand-ins for whichever dependencies a test does not name.
-import type { Principal } from "../../src/access/principal.ts";
-import { AuditGate } from "../../src/api/audit-gate.ts";
-import { administratorCredentials } from "../../src/api/auth/credentials.ts";
-import { Pipeline, type Handlers, type PipelineDeps } from "../../src/api/pipeline.ts";
+import type { Principal } from "../../src/core/access/principal.ts";
+import { AuditGate } from "../../src/core/api/audit-gate.ts";
+import { administratorCredentials } from "../../src/core/api/auth/credentials.ts";
+import { Pipeline, type Handlers, type PipelineDeps } from "../../src/core/api/pipeline.ts";
 import { CallEnd } from "../../src/base/call-end.ts";
 import { systemClock } from "../../src/base/clock.ts";
 import { systemEntropy } from "../../src/base/entropy.ts";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
 import type { DraftOf, PublicOperationName, ResponseOf } from "../../src/contract/operations.ts";
-import type { Caller } from "../../src/services/authorization/caller.ts";
-import { TrustedProxies } from "../../src/api/auth/client-address.ts";
-import { ClientCertificates } from "../../src/api/auth/client-certificates.ts";
+import type { Caller } from "../../src/core/services/authorization/caller.ts";
+import { TrustedProxies } from "../../src/core/api/auth/client-address.ts";
+import { ClientCertificates } from "../../src/core/api/auth/client-certificates.ts";
 
 export interface PipelineChoices extends Partial<Omit<PipelineDeps, "handlers" | "authenticator">> {
   readonly call?: Handlers["dispatcher"]["call"];

@@ -1,7 +1,7 @@
 // A trail that only remembers what it was told.
-import type { AuditFields, ServiceEventName } from "../../src/audit/audit-event.ts";
-import type { Caller } from "../../src/services/authorization/caller.ts";
-import type { NodeTrail } from "../../src/services/deps.ts";
+import type { AuditFields, ServiceEventName } from "../../src/core/audit/audit-event.ts";
+import type { Caller } from "../../src/core/services/authorization/caller.ts";
+import type { NodeTrail } from "../../src/core/services/deps.ts";
 import type { DraftOf, PublicOperationName, ResponseOf } from "../../src/contract/operations.ts";
 
 export class ToldTrail implements NodeTrail {

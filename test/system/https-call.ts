@@ -1,6 +1,6 @@
 // Requests to the AWS endpoint of a node, signed by AWS's own signer, and sent as they are.
 import { connect } from "node:tls";
-import { signedRequest, type RawRequest } from "../transport/https/signed-request.ts";
+import { signedRequest, type RawRequest } from "../core/transport/https/signed-request.ts";
 import { regionName, type TestRegion } from "./test-region.ts";
 import { hangMs } from "../support/waiting.ts";
 

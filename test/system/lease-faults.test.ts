@@ -8,7 +8,7 @@ import { regionPlaces } from "../../cluster/local/places.ts";
 import { reviveRegion } from "../../cluster/local/revive.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";
-import { connect, query, usersOf, type LeasedLogin } from "../leases/leased-region.ts";
+import { connect, query, usersOf, type LeasedLogin } from "../features/leases/leased-region.ts";
 import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
 import { clientOf, killLeader } from "./rotated-secrets.ts";
 import { regionName, TestRegion, untilCaughtUp } from "./test-region.ts";

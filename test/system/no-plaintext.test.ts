@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
-import { withHeader } from "../transport/https/signed-request.ts";
+import { withHeader } from "../core/transport/https/signed-request.ts";
 import { forGrpc, token, type AwsRequest } from "./aws-names.ts";
 import { sendRaw, signedCall } from "./https-call.ts";
 import { formsOf, searchFiles, searchText, type Hit, type Sought } from "./leak-search.ts";

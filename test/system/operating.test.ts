@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { packageVersion } from "../../src/base/package-folder.ts";
-import { ownFeatureLevel } from "../../src/machine/feature-level.ts";
+import { ownFeatureLevel } from "../../src/core/machine/feature-level.ts";
 import { runHoldfast, type Run } from "../cli/run-holdfast.ts";
 import { regionName, TestRegion } from "./test-region.ts";
 import { until } from "../support/waiting.ts";

@@ -10,9 +10,9 @@ import type { HoldfastClient } from "../../src/client/client.ts";
 import type {
   RotationFunction,
   SecretsPort,
-} from "../../src/rotation/functions/rotation-function.ts";
-import type { RotationStep } from "../../src/secrets/rotation.ts";
-import type { Point } from "../rotation/scripted-rotation.ts";
+} from "../../src/features/rotation/functions/rotation-function.ts";
+import type { RotationStep } from "../../src/core/secrets/rotation.ts";
+import type { Point } from "../features/rotation/scripted-rotation.ts";
 
 interface StepEvent {
   readonly Step: `${RotationStep}Secret`;

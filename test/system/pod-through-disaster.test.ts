@@ -11,7 +11,7 @@ import { createInterface } from "node:readline";
 import { SignJWT } from "jose";
 import { after, before, describe, it } from "mocha";
 import { readEnvFile } from "../../cluster/local/env-file.ts";
-import { policyText } from "../access/example-policy.ts";
+import { policyText } from "../core/access/example-policy.ts";
 import { holdfastProgram, runHoldfast, type Run } from "../cli/run-holdfast.ts";
 import { ownHost } from "../release/initialized-node.ts";
 import { requireCondaProgram } from "../support/private-server.ts";

@@ -1,7 +1,7 @@
 // The program of `npm run test:rotation`.
 import type { Context } from "mocha";
 import { Command, Option } from "commander";
-import { playRotations } from "../rotation/rotation-play.ts";
+import { playRotations } from "../features/rotation/rotation-play.ts";
 import { wholeNumber } from "../support/number-options.ts";
 import { rotateByAwsFunctions } from "./aws-functions.ts";
 import { mariadbDatabase, postgresDatabase, type RotatedDatabase } from "./rotated-database.ts";

@@ -2,12 +2,12 @@
 // still, each at another point, and one death of the leader, of the database or of both hits all.
 import assert from "node:assert/strict";
 import { HoldfastError } from "../../src/client/call-errors.ts";
-import { alternatingUsers } from "../../src/rotation/strategies/alternating-users.ts";
-import { enginesByName } from "../../src/rotation/engines/engines-by-name.ts";
-import type { RotationFunction } from "../../src/rotation/functions/rotation-function.ts";
-import { singleUser } from "../../src/rotation/strategies/single-user.ts";
-import { maxTurns } from "../../src/rotation/turns.ts";
-import { points, type Point } from "../rotation/scripted-rotation.ts";
+import { alternatingUsers } from "../../src/features/rotation/strategies/alternating-users.ts";
+import { enginesByName } from "../../src/features/rotation/engines/engines-by-name.ts";
+import type { RotationFunction } from "../../src/features/rotation/functions/rotation-function.ts";
+import { singleUser } from "../../src/features/rotation/strategies/single-user.ts";
+import { maxTurns } from "../../src/features/rotation/turns.ts";
+import { points, type Point } from "../features/rotation/scripted-rotation.ts";
 import { PausingFunctions } from "./pausing-function.ts";
 import type { RotatedDatabase } from "./rotated-database.ts";
 import {

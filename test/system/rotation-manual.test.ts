@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import { parseSchedule } from "../../src/secrets/schedule-expression.ts";
+import { parseSchedule } from "../../src/core/secrets/schedule-expression.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
 import { oauthProvider } from "../support/oauth-provider.ts";
 import { isShown, stepsBelow } from "./readme-walk.ts";

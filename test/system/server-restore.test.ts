@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { describe, it } from "mocha";
-import { policyText } from "../access/example-policy.ts";
+import { policyText } from "../core/access/example-policy.ts";
 import { clientOf, fails, useMachines } from "./server-machines.ts";
 import { eventually } from "../support/waiting.ts";
 

@@ -4,17 +4,17 @@ import assert from "node:assert/strict";
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Level } from "level";
-import { contextOf, purposes } from "../../src/crypto/purpose.ts";
-import { loadUnsealKeyFile } from "../../src/crypto/unseal-key-file.ts";
-import { keyRefOf, open } from "../../src/crypto/sealed-blob.ts";
-import { SecretKey } from "../../src/crypto/secret-key.ts";
-import { recordTables } from "../../src/storage/codecs/record-table.ts";
+import { contextOf, purposes } from "../../src/core/crypto/purpose.ts";
+import { loadUnsealKeyFile } from "../../src/core/crypto/unseal-key-file.ts";
+import { keyRefOf, open } from "../../src/core/crypto/sealed-blob.ts";
+import { SecretKey } from "../../src/core/crypto/secret-key.ts";
+import { recordTables } from "../../src/core/storage/codecs/record-table.ts";
 import {
   decodeKeyring,
   decodeRecord,
   decodeSecret,
   decodeValue,
-} from "../../src/storage/codecs/row-codec.ts";
+} from "../../src/core/storage/codecs/row-codec.ts";
 import { nodePlaces, regionPlaces } from "../../cluster/local/places.ts";
 import type { Sought } from "./leak-search.ts";
 import { regionName, type TestRegion } from "./test-region.ts";

@@ -9,12 +9,12 @@ import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { after, before, describe, it, type Context } from "mocha";
 import { Client } from "pg";
-import { policyText } from "../access/example-policy.ts";
+import { policyText } from "../core/access/example-policy.ts";
 import { startKubeApiServer, type KubeApiServer } from "../support/kube-apiserver.ts";
 import { requireOpenTofu, startOpenTofu, type OpenTofu } from "../support/opentofu.ts";
 import { sharedPostgres, type PostgresServer } from "../support/postgres-server.ts";
 import { isSigned, WebhookReceiver } from "../support/webhook-receiver.ts";
-import { startAwsNode, type AwsNode } from "../transport/https/aws-clients.ts";
+import { startAwsNode, type AwsNode } from "../core/transport/https/aws-clients.ts";
 import type { SdkAnswer } from "./sdk-program.ts";
 
 const root = join(import.meta.dirname, "../../..");

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import * as z from "zod";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
-import { authoritiesIn } from "../../crypto/certificate-text.ts";
+import { authoritiesIn } from "../../core/crypto/certificate-text.ts";
 
 const historySchema = z.object({
   format: z.literal(1),

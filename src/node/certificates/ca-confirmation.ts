@@ -1,10 +1,10 @@
 // A member confirms a phase of a CA rotation by the certificates that it has in use.
 import { textOf } from "../../base/bytes.ts";
 import type { Clock } from "../../base/clock.ts";
-import type { ForwardedResponse, ReceivedRequest } from "../../consensus/raft-group.ts";
-import { certificatesIn, hasIssued } from "../../crypto/certificate-text.ts";
-import type { KeyringHolder } from "../../services/deps.ts";
-import { responseOf } from "../../services/reports/member-queries.ts";
+import type { ForwardedResponse, ReceivedRequest } from "../../core/consensus/raft-group.ts";
+import { certificatesIn, hasIssued } from "../../core/crypto/certificate-text.ts";
+import type { KeyringHolder } from "../../core/services/deps.ts";
+import { responseOf } from "../../core/services/reports/member-queries.ts";
 import type { Configuration } from "../config/config.ts";
 import { ownCertificate, validityOf } from "./certificate-check.ts";
 import type { NodeCertificates } from "./live-certificates.ts";

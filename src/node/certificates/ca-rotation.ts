@@ -3,7 +3,7 @@
 // of them trust it, and is dropped only after no member presents a certificate from it.
 import { assert } from "../../base/assert.ts";
 import { epochMs } from "../../base/ids.ts";
-import type { PeerCertificates } from "../../consensus/peers/peer-identity.ts";
+import type { PeerCertificates } from "../../core/consensus/peers/peer-identity.ts";
 import {
   caPhase,
   caTransitions,
@@ -15,8 +15,8 @@ import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { withoutPeriod } from "../../contract/health/finding.ts";
 import type { CaLaggard } from "../../generated/public-contract.ts";
 import type { KnownRegion, RegionAuthority } from "../../generated/record-types.ts";
-import { knownRegions, requireKnown } from "../../replication/known-regions.ts";
-import { isLinkError, type RegionWire } from "../../replication/region-wire.ts";
+import { knownRegions, requireKnown } from "../../features/replication/known-regions.ts";
+import { isLinkError, type RegionWire } from "../../features/replication/region-wire.ts";
 import {
   BackgroundJob,
   jobCall,
@@ -24,20 +24,20 @@ import {
   minIntervalMs,
   onLeader,
   type ServiceJobDeps,
-} from "../../services/background-job.ts";
-import { changeRecords } from "../../services/change-records.ts";
+} from "../../core/services/background-job.ts";
+import { changeRecords } from "../../core/services/change-records.ts";
 import {
   authorityPlace,
   bundleOf,
   generateAuthority,
   generationOf,
   readAuthority,
-} from "../../services/cluster/region-authority.ts";
-import type { ServiceDeps } from "../../services/deps.ts";
-import type { Handlers, OperationCall } from "../../services/operation-call.ts";
-import { memberIds, queryMember } from "../../services/reports/member-queries.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import { isOnHold } from "../../storage/recovery-hold.ts";
+} from "../../core/services/cluster/region-authority.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
+import type { Handlers, OperationCall } from "../../core/services/operation-call.ts";
+import { memberIds, queryMember } from "../../core/services/reports/member-queries.ts";
+import { recordTables } from "../../core/storage/codecs/record-table.ts";
+import { isOnHold } from "../../core/storage/recovery-hold.ts";
 
 interface Deps extends ServiceJobDeps {
   readonly certificates: Pick<PeerCertificates, "ca">;

@@ -4,8 +4,8 @@ import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { assert } from "../../base/assert.ts";
 import type { EpochMs } from "../../base/ids.ts";
-import { certificatesIn, hasIssued } from "../../crypto/certificate-text.ts";
-import type { Log } from "../../observability/log.ts";
+import { certificatesIn, hasIssued } from "../../core/crypto/certificate-text.ts";
+import type { Log } from "../../core/observability/log.ts";
 
 /** PEM strings. `cert` has the node's own certificate first, then optionally its issuers. */
 export interface CertificateTexts {

@@ -11,31 +11,31 @@ import * as z from "zod";
 import { hasSameBytes, hex, textOf, utf8 } from "../../base/bytes.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { SealKind } from "../../contract/local/node-order.ts";
-import { tokenDigest } from "../../consensus/membership/join-admission.ts";
-import type { ForwardedResponse, ForwardedRequest } from "../../consensus/raft-group.ts";
-import { KeyringError } from "../../crypto/keyring-fields.ts";
-import { openRootKey } from "../../crypto/open-keyring.ts";
+import { tokenDigest } from "../../core/consensus/membership/join-admission.ts";
+import type { ForwardedResponse, ForwardedRequest } from "../../core/consensus/raft-group.ts";
+import { KeyringError } from "../../core/crypto/keyring-fields.ts";
+import { openRootKey } from "../../core/crypto/open-keyring.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
-import { loadUnsealKeyFile, UnsealKeyFileError } from "../../crypto/unseal-key-file.ts";
-import type { KeyringRecord } from "../../keys/keyring-record.ts";
-import type { JoinTokenRecord } from "../../machine/member-record.ts";
-import type { StateView } from "../../machine/state-view.ts";
-import type { LinkCallReceived } from "../../replication/receiving/serve-link-call.ts";
-import { changeRecords } from "../../services/change-records.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import type { OperationCall } from "../../services/operation-call.ts";
-import type { ServiceDeps } from "../../services/deps.ts";
+import { loadUnsealKeyFile, UnsealKeyFileError } from "../../core/crypto/unseal-key-file.ts";
+import type { KeyringRecord } from "../../core/keys/keyring-record.ts";
+import type { JoinTokenRecord } from "../../core/machine/member-record.ts";
+import type { StateView } from "../../core/machine/state-view.ts";
+import type { LinkCallReceived } from "../../features/replication/receiving/serve-link-call.ts";
+import { changeRecords } from "../../core/services/change-records.ts";
+import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
 import {
   bundleOf,
   generationOf,
   openRegionAuthority,
   readAuthority,
-} from "../../services/cluster/region-authority.ts";
-import { nodeCaller } from "../../services/node-caller.ts";
+} from "../../core/services/cluster/region-authority.ts";
+import { nodeCaller } from "../../core/services/node-caller.ts";
 import type { Configuration, ConfigurationFile } from "../config/config.ts";
 import { copiedSettings, sharedHostNames } from "../config/region-settings.ts";
 import { certificateProfiles } from "./managed-certificates.ts";
-import { requireLiveJoinToken } from "../../services/cluster/join-tokens.ts";
+import { requireLiveJoinToken } from "../../core/services/cluster/join-tokens.ts";
 
 const requestSchema = z.object({
   /** The join token without its addresses. */
@@ -118,7 +118,7 @@ export async function enrollNode(
   const identity = { clusterId, region, account, nodeId: token.nodeId };
   const hostNames = [...new Set([...request.hostNames, ...sharedHostNames(configuration)])];
   const profiles = certificateProfiles({ ...identity, hostNames }, configuration.tls);
-  const { signRequest } = await import("../../crypto/certificate-authority.ts");
+  const { signRequest } = await import("../../core/crypto/certificate-authority.ts");
   const authority = await openRegionAuthority(keys, record);
   const peerCertificate = await signRequest(authority, request.peerCsr, profiles.peer);
   const serverCertificate = await signRequest(authority, request.serverCsr, profiles.server);

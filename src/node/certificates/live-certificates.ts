@@ -4,7 +4,7 @@ import { ConfigurationError } from "../../base/configuration-error.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
-import type { Log } from "../../observability/log.ts";
+import type { Log } from "../../core/observability/log.ts";
 import {
   expiresSoon,
   replacementProblem,
@@ -16,9 +16,9 @@ import {
   type Validity,
   type CertificateTexts,
 } from "./certificate-check.ts";
-import { nodeUri, type PeerCertificates } from "../../consensus/peers/peer-identity.ts";
+import { nodeUri, type PeerCertificates } from "../../core/consensus/peers/peer-identity.ts";
 import type { Configuration } from "../config/config.ts";
-import type { ServerIdentity } from "../../transport/tls-connections.ts";
+import type { ServerIdentity } from "../../core/transport/tls-connections.ts";
 
 /** What the certificate is for: `server` for callers, `peer` for nodes and other regions. */
 export type CertificateUse = "server" | "peer";

@@ -4,12 +4,12 @@
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { writeDurableFile } from "../../base/whole-file.ts";
-import { nodeUri } from "../../consensus/peers/peer-identity.ts";
-import type { CertificateProfile, PemPair } from "../../crypto/certificate-authority.ts";
-import { certificatesIn, hasIssued, isFromBundle } from "../../crypto/certificate-text.ts";
+import { nodeUri } from "../../core/consensus/peers/peer-identity.ts";
+import type { CertificateProfile, PemPair } from "../../core/crypto/certificate-authority.ts";
+import { certificatesIn, hasIssued, isFromBundle } from "../../core/crypto/certificate-text.ts";
 import type { RegionAuthority } from "../../generated/record-types.ts";
-import { members } from "../../raft/configuration.ts";
-import type { ServiceDeps } from "../../services/deps.ts";
+import { members } from "../../core/raft/configuration.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
 import {
   authorityPlace,
   bundleOf,
@@ -17,16 +17,16 @@ import {
   generationOf,
   openRegionAuthority,
   readAuthority,
-} from "../../services/cluster/region-authority.ts";
-import { nodeCaller } from "../../services/node-caller.ts";
-import type { NodeIdentity } from "../../storage/recovery.ts";
+} from "../../core/services/cluster/region-authority.ts";
+import { nodeCaller } from "../../core/services/node-caller.ts";
+import type { NodeIdentity } from "../../core/storage/recovery.ts";
 import type { Configuration } from "../config/config.ts";
 import { installBundle, installedGeneration } from "./bundle-file.ts";
 import { ownCertificate, validityOf } from "./certificate-check.ts";
 import type { CertificateUse, NodeCertificates } from "./live-certificates.ts";
 import type { Clock } from "../../base/clock.ts";
-import type { Log } from "../../observability/log.ts";
-import { BackgroundJob, maxIntervalMs, type JobDeps } from "../../services/background-job.ts";
+import type { Log } from "../../core/observability/log.ts";
+import { BackgroundJob, maxIntervalMs, type JobDeps } from "../../core/services/background-job.ts";
 
 const defaultLifetimeSeconds = 90 * 86_400;
 /** While the region has no CA yet. */
@@ -144,7 +144,7 @@ export class ManagedCertificates {
     const issuing = this.#profiles
       .filter((profile) => this.#isDue(profile, record))
       .map(async (profile) => {
-        const { issueCertificate } = await import("../../crypto/certificate-authority.ts");
+        const { issueCertificate } = await import("../../core/crypto/certificate-authority.ts");
         const authority = await openRegionAuthority(this.#deps.services.keys, record);
         return [profile.use, await issueCertificate(authority, profile)] as const;
       });

@@ -1,5 +1,5 @@
 // The variables of an admin.env, for the command line and the AWS SDKs.
-import type { AccessKeyPair } from "../../crypto/credential-text.ts";
+import type { AccessKeyPair } from "../../core/crypto/credential-text.ts";
 
 type FirstCredentials = AccessKeyPair & { readonly token: string };
 

@@ -1,7 +1,7 @@
 // The configuration's sections for the audit log and for backups, which share their destinations.
 import * as z from "zod";
 import { durationMs } from "../../base/time-text.ts";
-import { parseS3Url } from "../../storage/backups/s3-url.ts";
+import { parseS3Url } from "../../core/storage/backups/s3-url.ts";
 import { filePath, wholeNumber } from "./sections.ts";
 
 export const auditSection = z.strictObject({

@@ -3,12 +3,12 @@
 // finish bootstrapping.
 import { entityNamePattern } from "../../contract/limits.ts";
 import * as z from "zod";
-import { compilePolicy } from "../../access/compiled-policy.ts";
-import { malformedFindings } from "../../access/policy-findings.ts";
-import type { PolicyKind } from "../../access/policy-parse.ts";
-import { readToken } from "../../crypto/credential-text.ts";
-import { checkNewAlias } from "../../keys/key-name.ts";
-import type { BootstrapData } from "../../services/access/bootstrap.ts";
+import { compilePolicy } from "../../core/access/compiled-policy.ts";
+import { malformedFindings } from "../../core/access/policy-findings.ts";
+import type { PolicyKind } from "../../core/access/policy-parse.ts";
+import { readToken } from "../../core/crypto/credential-text.ts";
+import { checkNewAlias } from "../../core/keys/key-name.ts";
+import type { BootstrapData } from "../../core/services/access/bootstrap.ts";
 
 const entityName = z.string().regex(new RegExp(`^${entityNamePattern}$`), {
   error: "must be 1 to 128 letters, digits and any of +=,.@-_",

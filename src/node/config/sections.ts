@@ -2,14 +2,14 @@
 import { createHash } from "node:crypto";
 import * as z from "zod";
 import type { RateGroup } from "../../contract/errors/requests.ts";
-import { defaultRegionSecretLimit, defaultSecretLimits } from "../../secrets/limits.ts";
-import type { ServiceLimits } from "../../services/deps.ts";
-import { defaultRequestRates } from "../../services/rate-limits.ts";
-import { defaultThrottle } from "../../api/auth/login-throttle.ts";
-import { defaultConnectionLimits } from "../../transport/tls-connections.ts";
-import { builtInFunctionNames } from "../../rotation/function-at.ts";
-import type { FunctionRules, HostRules } from "../../services/outbound-hosts.ts";
-import { usualWatchLimits, type WatchLimits } from "../../services/watch/watch-secrets.ts";
+import { defaultRegionSecretLimit, defaultSecretLimits } from "../../core/secrets/limits.ts";
+import type { ServiceLimits } from "../../core/services/deps.ts";
+import { defaultRequestRates } from "../../core/services/rate-limits.ts";
+import { defaultThrottle } from "../../core/api/auth/login-throttle.ts";
+import { defaultConnectionLimits } from "../../core/transport/tls-connections.ts";
+import { builtInFunctionNames } from "../../features/rotation/function-at.ts";
+import type { FunctionRules, HostRules } from "../../core/services/outbound-hosts.ts";
+import { usualWatchLimits, type WatchLimits } from "../../features/watch/watch-secrets.ts";
 
 /** An integer in a range. The error message names both bounds. */
 export function wholeNumber({

@@ -3,7 +3,7 @@
 // An empty directory may be new or may have lost its data, and a member that does not respond may
 // hold the region's last copy. So a timeout never bootstraps a region: only the first member does,
 // and only when every other member has proved that it is empty too.
-import type { MembersView } from "../../consensus/membership/region-membership.ts";
+import type { MembersView } from "../../core/consensus/membership/region-membership.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { EmptyState, MemberState, RunningState } from "./protocol.ts";
 

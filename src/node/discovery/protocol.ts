@@ -13,8 +13,8 @@ import { systemEntropy } from "../../base/entropy.ts";
 import { hostAndPort } from "../../base/host-and-port.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { ClusterSecret, minClusterSecretLength } from "../../crypto/cluster-secret.ts";
-import type { LinkCallReceived } from "../../replication/receiving/serve-link-call.ts";
+import { ClusterSecret, minClusterSecretLength } from "../../core/crypto/cluster-secret.ts";
+import type { LinkCallReceived } from "../../features/replication/receiving/serve-link-call.ts";
 import { addressesAt } from "../config/node-directory.ts";
 import { post, RejectedCall, trustingNodesOf } from "./region-port.ts";
 

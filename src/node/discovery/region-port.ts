@@ -2,7 +2,7 @@
 import { request, type RequestOptions } from "node:https";
 import * as z from "zod";
 import { hostAndPort } from "../../base/host-and-port.ts";
-import { peerServerName } from "../../consensus/peers/peer-identity.ts";
+import { peerServerName } from "../../core/consensus/peers/peer-identity.ts";
 import type { Refusal } from "../../contract/errors/errors.ts";
 
 const requestMs = 7_000;

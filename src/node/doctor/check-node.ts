@@ -16,15 +16,15 @@ import type { CheckOf } from "../../contract/health/checks.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { nodeSocketOf } from "../../contract/local/node-order.ts";
-import { commandSource, isKeySourceError } from "../../services/unsealing/unseal-key-sources.ts";
-import { diskSizeAt, spaceLimitsFor } from "../../storage/disk-space.ts";
+import { commandSource, isKeySourceError } from "../../core/services/unsealing/unseal-key-sources.ts";
+import { diskSizeAt, spaceLimitsFor } from "../../core/storage/disk-space.ts";
 import { loadAdministrator, parseAddress, type Configuration } from "../config/config.ts";
 import { TemporaryFailure } from "../exit.ts";
 import { nodeDirectory } from "../config/node-directory.ts";
 import { isListening, requireFreePorts } from "../launch/preflight.ts";
 import { checkKeyFiles } from "../open-keyring-service.ts";
-import { nodeUri } from "../../consensus/peers/peer-identity.ts";
-import { certificatesIn, coversName } from "../../crypto/certificate-text.ts";
+import { nodeUri } from "../../core/consensus/peers/peer-identity.ts";
+import { certificatesIn, coversName } from "../../core/crypto/certificate-text.ts";
 import {
   pemProblem,
   ownCertificate,

@@ -16,8 +16,8 @@ import {
   isMetadataDisabled,
   variablesOf,
   type AwsCredentials,
-} from "../aws/credentials.ts";
-import { signedHeaders } from "../aws/sign.ts";
+} from "../../core/aws/credentials.ts";
+import { signedHeaders } from "../../core/aws/sign.ts";
 
 interface KmsOptions {
   readonly keyId: string;

@@ -9,7 +9,7 @@ import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { withAddresses } from "../../contract/join-token.ts";
 import type { AutoOrder } from "../../contract/local/launch-order.ts";
-import { listenForRegions } from "../../transport/regions/listen-regions.ts";
+import { listenForRegions } from "../../features/replication/transport/listen-regions.ts";
 import { checkConfiguration, type ConfigurationFile } from "../config/config.ts";
 import {
   addressesAt,
@@ -146,7 +146,7 @@ async function listenAsEmpty(
   self: EmptyState,
   notify: (reason: string) => void,
 ): ReturnType<typeof listenForRegions> {
-  const x509 = await import("../../crypto/certificate-authority.ts");
+  const x509 = await import("../../core/crypto/certificate-authority.ts");
   const ca = await x509.createAuthority("Holdfast, until the node has data");
   const profile = { commonName: "empty", lifetimeMs: 0, hostNames: ["holdfast.invalid"] };
   const authority = await x509.openAuthority(ca);

@@ -3,7 +3,7 @@
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { setTimeout as pause } from "node:timers/promises";
 import type { JoinToken } from "../../contract/join-token.ts";
-import { namedAuthorities } from "../../consensus/membership/join-admission.ts";
+import { namedAuthorities } from "../../core/consensus/membership/join-admission.ts";
 import type { Enrolled, EnrollmentRequest } from "../certificates/enrollment.ts";
 import { post, RejectedCall, trustingNodesOf } from "../discovery/region-port.ts";
 import { TemporaryFailure } from "../exit.ts";

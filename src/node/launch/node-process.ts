@@ -6,7 +6,7 @@ import { ConfigurationError } from "../../base/configuration-error.ts";
 import { InvariantViolation } from "../../base/assert.ts";
 import { later, systemClock } from "../../base/clock.ts";
 import type { LaunchEvent, LaunchOrder } from "../../contract/local/launch-order.ts";
-import { createLog, type Log } from "../../observability/log.ts";
+import { createLog, type Log } from "../../core/observability/log.ts";
 import { startNode, type RunningNode } from "../assembly.ts";
 import { loadConfiguration, type Configuration } from "../config/config.ts";
 import { exitCodeFor } from "../exit.ts";

@@ -7,7 +7,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { hostAndPort } from "../../base/host-and-port.ts";
 import { nodeSocketOf } from "../../contract/local/node-order.ts";
-import { peerServerName } from "../../consensus/peers/peer-identity.ts";
+import { peerServerName } from "../../core/consensus/peers/peer-identity.ts";
 import type { ConfigurationFile } from "../config/config.ts";
 import { TemporaryFailure } from "../exit.ts";
 import type { NodeDirectory } from "../config/node-directory.ts";

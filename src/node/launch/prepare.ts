@@ -15,12 +15,12 @@ import type {
   RestoreOrder,
 } from "../../contract/local/launch-order.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
-import { tokenDigest, namedAuthorities } from "../../consensus/membership/join-admission.ts";
-import type { SigningRequest } from "../../crypto/certificate-authority.ts";
-import { certificatesIn } from "../../crypto/certificate-text.ts";
+import { tokenDigest, namedAuthorities } from "../../core/consensus/membership/join-admission.ts";
+import type { SigningRequest } from "../../core/crypto/certificate-authority.ts";
+import { certificatesIn } from "../../core/crypto/certificate-text.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
-import { keyBytes } from "../../crypto/secret-key.ts";
-import { holdsData } from "../../storage/watermark-file.ts";
+import { keyBytes } from "../../core/crypto/secret-key.ts";
+import { holdsData } from "../../core/storage/watermark-file.ts";
 import { everTrusted, installBundle } from "../certificates/bundle-file.ts";
 import type { Enrolled } from "../certificates/enrollment.ts";
 import { certificateProfiles, writeCertificate } from "../certificates/managed-certificates.ts";
@@ -308,7 +308,7 @@ type SigningRequests = Readonly<Record<"peer" | "server", SigningRequest>>;
 /** Kept on disk first: the region lets a token be used again only with the same keys. */
 async function signingRequests(directory: NodeDirectory): Promise<SigningRequests> {
   if (!existsSync(directory.signingRequests)) {
-    const { createSigningRequest } = await import("../../crypto/certificate-authority.ts");
+    const { createSigningRequest } = await import("../../core/crypto/certificate-authority.ts");
     const requests = { peer: await createSigningRequest(), server: await createSigningRequest() };
     mkdirSync(directory.tls, { recursive: true });
     writeDurableFile(directory.signingRequests, JSON.stringify(requests), "owner");
@@ -347,7 +347,7 @@ async function ensureCertificates(
   const isOwn = own?.subjectAltName?.includes(`/${file.clusterId}/`) === true;
   if (isOwn && existsSync(ca) && existsSync(serverCertificate)) return;
 
-  const x509 = await import("../../crypto/certificate-authority.ts");
+  const x509 = await import("../../core/crypto/certificate-authority.ts");
   const pair = await x509.createAuthority("Holdfast, until the node is unsealed");
   const authority = await x509.openAuthority(pair);
   mkdirSync(directory.tls, { recursive: true });

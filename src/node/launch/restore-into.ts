@@ -18,7 +18,7 @@ import {
 import { applicableSettings, missingSettings } from "../config/region-settings.ts";
 import type { CheckedBackup } from "../offline/backup-details.ts";
 import type { UnsealChoice } from "../../contract/local/offline-order.ts";
-import { KeyCommandError } from "../../crypto/key-command.ts";
+import { KeyCommandError } from "../../core/crypto/key-command.ts";
 import type { OpenConverter } from "../offline/restore-backup.ts";
 import { OfflineRefusal } from "../offline/report.ts";
 import { autoConfiguration } from "./auto-start.ts";

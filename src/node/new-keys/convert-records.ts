@@ -2,12 +2,12 @@
 // Use `keep` only if its records hold nothing that the region's keys encrypt, sign or digest.
 import { storedSecretArn } from "../../base/arn.ts";
 import type { AuditHead, FormerAuditKey, Orphan } from "../../generated/record-types.ts";
-import { isBootstrapToken } from "../../services/access/bootstrap.ts";
-import { receiptDigestBytes } from "../../services/secrets/batch-change.ts";
-import { BackupError } from "../../storage/backups/backup-format.ts";
-import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
-import { decodeSecret, encodeSecret } from "../../storage/codecs/row-codec.ts";
-import type { kindOfJournal, TableName } from "../../storage/stored-state.ts";
+import { isBootstrapToken } from "../../core/services/access/bootstrap.ts";
+import { receiptDigestBytes } from "../../core/services/secrets/batch-change.ts";
+import { BackupError } from "../../core/storage/backups/backup-format.ts";
+import { recordTables, type RecordTable } from "../../core/storage/codecs/record-table.ts";
+import { decodeSecret, encodeSecret } from "../../core/storage/codecs/row-codec.ts";
+import type { kindOfJournal, TableName } from "../../contract/stored-state.ts";
 import type { ReEncryption } from "./re-encryption.ts";
 
 /** The keys, and what the conversion collects for the records that it adds at the end. */

@@ -1,13 +1,13 @@
 // Converts a backup's rows to new keys, as a stream. It holds one secret and the KMS keys.
 import { hex } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
-import { OpenError } from "../../crypto/open-error.ts";
-import type { KeyringRecord } from "../../keys/keyring-record.ts";
-import { keyReplacementId } from "../../services/exposure/key-replacement.ts";
-import { labelledVersions } from "../../secrets/labels.ts";
-import { exposedValueIds, valueDigests } from "../../services/exposure/exposed-values.ts";
-import { revocationId } from "../../services/regions/revocation-records.ts";
-import { BackupError } from "../../storage/backups/backup-format.ts";
+import { OpenError } from "../../core/crypto/open-error.ts";
+import type { KeyringRecord } from "../../core/keys/keyring-record.ts";
+import { keyReplacementId } from "../../core/services/exposure/key-replacement.ts";
+import { labelledVersions } from "../../core/secrets/labels.ts";
+import { exposedValueIds, valueDigests } from "../../core/services/exposure/exposed-values.ts";
+import { revocationId } from "../../core/services/regions/revocation-records.ts";
+import { BackupError } from "../../core/storage/backups/backup-format.ts";
 import {
   keyBytes,
   keyText,
@@ -16,8 +16,8 @@ import {
   rowKindOf,
   valueRowKey,
   type RowKind,
-} from "../../storage/codecs/keys.ts";
-import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
+} from "../../core/storage/codecs/keys.ts";
+import { recordTables, type RecordTable } from "../../core/storage/codecs/record-table.ts";
 import {
   decodeCounters,
   decodeRecord,
@@ -28,8 +28,8 @@ import {
   encodeRecord,
   encodeSecret,
   encodeValue,
-} from "../../storage/codecs/row-codec.ts";
-import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
+} from "../../core/storage/codecs/row-codec.ts";
+import type { SnapshotRow } from "../../core/storage/snapshots/snapshot-rows.ts";
 import { ruleFor, type Conversion } from "./convert-records.ts";
 import type { ReEncryption } from "./re-encryption.ts";
 

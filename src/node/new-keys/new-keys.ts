@@ -9,17 +9,17 @@ import { systemEntropy as entropy } from "../../base/entropy.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import type { RestoreOrder } from "../../contract/local/launch-order.ts";
 import type { NextSeal } from "../../contract/local/node-order.ts";
-import { splitKey } from "../../crypto/key-shares.ts";
-import type { KeyringHome } from "../../crypto/keyring-fields.ts";
-import { createKeyring, isUnsealKeyOf, openKeyring } from "../../crypto/open-keyring.ts";
-import { newPassphraseSource, passphraseKey } from "../../crypto/passphrase-key.ts";
-import { keyBytes, SecretKey } from "../../crypto/secret-key.ts";
-import type { KeyringRecord } from "../../keys/keyring-record.ts";
+import { splitKey } from "../../core/crypto/key-shares.ts";
+import type { KeyringHome } from "../../core/crypto/keyring-fields.ts";
+import { createKeyring, isUnsealKeyOf, openKeyring } from "../../core/crypto/open-keyring.ts";
+import { newPassphraseSource, passphraseKey } from "../../core/crypto/passphrase-key.ts";
+import { keyBytes, SecretKey } from "../../core/crypto/secret-key.ts";
+import type { KeyringRecord } from "../../core/keys/keyring-record.ts";
 import {
   commandSource,
   keyFileSource,
   type SealingKey,
-} from "../../services/unsealing/unseal-key-sources.ts";
+} from "../../core/services/unsealing/unseal-key-sources.ts";
 import type { NodeDirectory } from "../config/node-directory.ts";
 import { keyProgramTimeoutMs, openBackupKeys } from "../offline/backup-keys.ts";
 import type { OpenConverter } from "../offline/restore-backup.ts";

@@ -1,13 +1,13 @@
 // Moves values from the old keys to the new ones. Key IDs and version numbers stay, so that key
 // ARNs, policies and rewraps in progress remain valid.
 import { Plaintext } from "../../base/plaintext.ts";
-import type { SealedMaterial } from "../../crypto/key-material.ts";
-import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
-import { keyRefOf } from "../../crypto/sealed-blob.ts";
+import type { SealedMaterial } from "../../core/crypto/key-material.ts";
+import { keyRefFor, type Keyring } from "../../core/crypto/keyring.ts";
+import { keyRefOf } from "../../core/crypto/sealed-blob.ts";
 import type { Key } from "../../generated/record-types.ts";
-import { keyIdOf } from "../../secrets/data-keys.ts";
-import type { NewVersion, SealedValue } from "../../secrets/secret.ts";
-import { sealVersion, type VersionHome } from "../../services/secrets/request-value.ts";
+import { keyIdOf } from "../../core/secrets/data-keys.ts";
+import type { NewVersion, SealedValue } from "../../core/secrets/secret.ts";
+import { sealVersion, type VersionHome } from "../../core/services/secrets/request-value.ts";
 
 export class ReEncryption {
   readonly from: Keyring;

@@ -3,9 +3,9 @@ import { readdirSync, existsSync, statSync } from "node:fs";
 import { open, readFile } from "node:fs/promises";
 import { join, basename, dirname, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import type { AuditEvent } from "../../audit/audit-event.ts";
-import { recordLines } from "../../audit/chain.ts";
-import { SupersededRecords } from "../../audit/superseded-records.ts";
+import type { AuditEvent } from "../../core/audit/audit-event.ts";
+import { recordLines } from "../../core/audit/chain.ts";
+import { SupersededRecords } from "../../core/audit/superseded-records.ts";
 import { auditMatcher, eventLine, plainAction } from "../../contract/audit-search.ts";
 import type {
   SearchAuditOrder,
@@ -16,8 +16,8 @@ import { closestWord } from "../../base/closest-word.ts";
 import { showProgress } from "../../base/progress.ts";
 import { printErr, printOut } from "../../base/terminal.ts";
 import { OfflineRefusal, type Report } from "./report.ts";
-import { filesOfNode, parseTrailFileName, trailFileName } from "../../audit/trail-files.ts";
-import { type TrailText, type VerifyOptions } from "../../audit/verify-trail.ts";
+import { filesOfNode, parseTrailFileName, trailFileName } from "../../core/audit/trail-files.ts";
+import { type TrailText, type VerifyOptions } from "../../core/audit/verify-trail.ts";
 import { yamlText } from "../../base/yaml-text.ts";
 import { findChains, type ArchivedChain } from "./read-archive.ts";
 

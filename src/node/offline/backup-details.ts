@@ -2,20 +2,20 @@
 import { createReadStream } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { hex, textOf } from "../../base/bytes.ts";
-import type { KeyringRecord } from "../../keys/keyring-record.ts";
-import { authorityPlace } from "../../services/cluster/region-authority.ts";
+import type { KeyringRecord } from "../../core/keys/keyring-record.ts";
+import { authorityPlace } from "../../core/services/cluster/region-authority.ts";
 import {
   ChunkReader,
   readBackup,
   type BackupReading,
-} from "../../storage/backups/backup-reader.ts";
-import { BackupError } from "../../storage/backups/backup-format.ts";
-import { recordRowKey, rowKindOf } from "../../storage/codecs/keys.ts";
-import { decodeLineage, type LineageStep } from "../../storage/codecs/lineage-row.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import { decodeKeyring, decodeRecord, decodeSecret } from "../../storage/codecs/row-codec.ts";
-import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
-import { digestBytes } from "../../storage/codecs/state-digest.ts";
+} from "../../core/storage/backups/backup-reader.ts";
+import { BackupError } from "../../core/storage/backups/backup-format.ts";
+import { recordRowKey, rowKindOf } from "../../core/storage/codecs/keys.ts";
+import { decodeLineage, type LineageStep } from "../../core/storage/codecs/lineage-row.ts";
+import { recordTables } from "../../core/storage/codecs/record-table.ts";
+import { decodeKeyring, decodeRecord, decodeSecret } from "../../core/storage/codecs/row-codec.ts";
+import type { SnapshotRow } from "../../core/storage/snapshots/snapshot-rows.ts";
+import { digestBytes } from "../../core/storage/codecs/state-digest.ts";
 import { showProgress } from "../../base/progress.ts";
 import {
   backupTime,
@@ -23,13 +23,13 @@ import {
   parseBackupName,
   type BackupName,
   type BackupStore,
-} from "../backups/backup-store.ts";
-import { checkChunks, openStore, type CheckedBytes } from "../backups/open-store.ts";
+} from "../../features/backups/backup-store.ts";
+import { checkChunks, openStore, type CheckedBytes } from "../../features/backups/open-store.ts";
 import { loadConfiguration } from "../config/config.ts";
 import { decodeSettings, type RecordedSettings } from "../config/region-settings.ts";
 import { OfflineRefusal, time, type Fact } from "./report.ts";
-import { parseS3Url, type S3Url } from "../../storage/backups/s3-url.ts";
-import type { S3Settings } from "../backups/s3-store.ts";
+import { parseS3Url, type S3Url } from "../../core/storage/backups/s3-url.ts";
+import type { S3Settings } from "../../features/backups/s3-store.ts";
 
 export interface CheckedBackup extends CheckedBytes {
   /** The path or URL that was read. */

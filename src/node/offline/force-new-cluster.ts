@@ -6,9 +6,9 @@ import { createInterface } from "node:readline";
 import { systemClock } from "../../base/clock.ts";
 import type { ForceNewClusterOrder, InspectDataOrder } from "../../contract/local/offline-order.ts";
 import { printErr } from "../../base/terminal.ts";
-import { summarizeData, type DataSummary } from "../../storage/data-at-rest.ts";
-import { forceNewCluster } from "../../storage/force-new-cluster.ts";
-import type { NodeIdentity } from "../../storage/recovery.ts";
+import { summarizeData, type DataSummary } from "../../core/storage/data-at-rest.ts";
+import { forceNewCluster } from "../../core/storage/force-new-cluster.ts";
+import type { NodeIdentity } from "../../core/storage/recovery.ts";
 import {
   nodeDirectory,
   storeConfiguration,
@@ -17,9 +17,9 @@ import {
 import { newClusterId, peerName } from "./new-identity.ts";
 import { OfflineRefusal, reportText, time, type Report, type Fact } from "./report.ts";
 import { hex } from "../../base/bytes.ts";
-import type { LogPosition } from "../../raft/log-terms.ts";
-import { holdsData } from "../../storage/watermark-file.ts";
-import { digestBytes } from "../../storage/codecs/state-digest.ts";
+import type { LogPosition } from "../../core/raft/log-terms.ts";
+import { holdsData } from "../../core/storage/watermark-file.ts";
+import { digestBytes } from "../../core/storage/codecs/state-digest.ts";
 
 /**
  * `warn` is given what may be lost, before anything is done. Throws `OfflineRefusal`,

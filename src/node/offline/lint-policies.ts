@@ -1,8 +1,8 @@
 // `holdfast access policy lint`: the region's policy linter, on files and without a region.
 import { readFile } from "node:fs/promises";
-import { lintUpgrade } from "../../access/policy-lint-upgrade.ts";
-import { lintPolicy } from "../../access/policy-lint.ts";
-import type { PolicyKind } from "../../access/policy-parse.ts";
+import { lintUpgrade } from "../../core/access/policy-lint-upgrade.ts";
+import { lintPolicy } from "../../core/access/policy-lint.ts";
+import type { PolicyKind } from "../../core/access/policy-parse.ts";
 import type { LintPolicyOrder, StoredPolicies } from "../../contract/local/offline-order.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";

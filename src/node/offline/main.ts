@@ -15,7 +15,7 @@ import { makeAdministrator } from "./make-administrator.ts";
 import { extractSecret, listBackup } from "./read-secrets.ts";
 import { OfflineRefusal, reportIn, type Report } from "./report.ts";
 import { restoreBackup, verifyBackup } from "./restore-backup.ts";
-import { DataAtRestError } from "../../storage/data-at-rest.ts";
+import { DataAtRestError } from "../../core/storage/data-at-rest.ts";
 import { summarizeArchive } from "./summarize-archive.ts";
 
 function carryOut(order: OfflineOrder, form: string): Promise<Report | undefined> {

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { systemClock } from "../../base/clock.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import type { MakeAdministratorOrder } from "../../contract/local/offline-order.ts";
-import { mintToken } from "../../crypto/credential-text.ts";
+import { mintToken } from "../../core/crypto/credential-text.ts";
 import { OfflineRefusal, type Report } from "./report.ts";
 
 const lifetimeMs = 60 * 60 * 1_000;

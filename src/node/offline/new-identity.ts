@@ -1,7 +1,7 @@
 // The identity of a cluster that replaces another.
 import { systemEntropy } from "../../base/entropy.ts";
 import { clusterId, type ClusterId } from "../../base/ids.ts";
-import type { LineageStep } from "../../storage/codecs/lineage-row.ts";
+import type { LineageStep } from "../../core/storage/codecs/lineage-row.ts";
 import { OfflineRefusal } from "./report.ts";
 
 interface Former {

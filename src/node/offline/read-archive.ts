@@ -1,11 +1,11 @@
 // Finds the chains in an audit archive, and reads their segments as the files of an audit log.
 import { buffer } from "node:stream/consumers";
 import { gunzipSync } from "node:zlib";
-import { recordLines } from "../../audit/chain.ts";
-import type { TrailText } from "../../audit/verify-trail.ts";
+import { recordLines } from "../../core/audit/chain.ts";
+import type { TrailText } from "../../core/audit/verify-trail.ts";
 import { messageOf } from "../../base/errors.ts";
-import type { BackupStore } from "../backups/backup-store.ts";
-import { openStore } from "../backups/open-store.ts";
+import type { BackupStore } from "../../features/backups/backup-store.ts";
+import { openStore } from "../../features/backups/open-store.ts";
 import { OfflineRefusal } from "./report.ts";
 import {
   archiveFolder,
@@ -13,8 +13,8 @@ import {
   segmentName,
   segmentTime,
   subfolder,
-} from "../audit-shipping/archive.ts";
-import type { Segment } from "../audit-shipping/archive.ts";
+} from "../../features/audit-shipping/archive.ts";
+import type { Segment } from "../../features/audit-shipping/archive.ts";
 
 export interface ArchivedChain {
   readonly folder: string;

@@ -8,14 +8,14 @@ import type {
   ListBackupOrder,
 } from "../../contract/local/offline-order.ts";
 import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
-import type { Keyring } from "../../crypto/keyring.ts";
-import { OpenError } from "../../crypto/open-error.ts";
+import type { Keyring } from "../../core/crypto/keyring.ts";
+import { OpenError } from "../../core/crypto/open-error.ts";
 import type { Key } from "../../generated/record-types.ts";
-import { keyIdOf } from "../../secrets/data-keys.ts";
-import { owningServiceOf } from "../../secrets/owning-service.ts";
-import { homeRegionOf, isReplica } from "../../secrets/placement.ts";
-import { currentLabel, type SealedValue, type SecretRecord } from "../../secrets/secret.ts";
-import { materialWithRef } from "../../services/keys/key-material-of.ts";
+import { keyIdOf } from "../../core/secrets/data-keys.ts";
+import { owningServiceOf } from "../../core/secrets/owning-service.ts";
+import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
+import { currentLabel, type SealedValue, type SecretRecord } from "../../core/secrets/secret.ts";
+import { materialWithRef } from "../../core/services/keys/key-material-of.ts";
 import {
   keyBytes,
   keyText,
@@ -24,16 +24,16 @@ import {
   rowKindOf,
   secretRowKey,
   valueRowKey,
-} from "../../storage/codecs/keys.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+} from "../../core/storage/codecs/keys.ts";
+import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import {
   decodePolicy,
   decodeRecord,
   decodeSecret,
   decodeStoredSecret,
   decodeValue,
-} from "../../storage/codecs/row-codec.ts";
-import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
+} from "../../core/storage/codecs/row-codec.ts";
+import type { SnapshotRow } from "../../core/storage/snapshots/snapshot-rows.ts";
 import { detailsOf, readWholeBackup, isStandardInput } from "./backup-details.ts";
 import { openBackupKeys, proveUnsealKey } from "./backup-keys.ts";
 import { OfflineRefusal, time, type Report } from "./report.ts";

@@ -9,26 +9,26 @@ import {
   chainInNewCluster,
   positionInNewCluster,
   rowsInNewCluster,
-} from "../../storage/new-cluster.ts";
-import type { NodeIdentity } from "../../storage/recovery.ts";
+} from "../../core/storage/new-cluster.ts";
+import type { NodeIdentity } from "../../core/storage/recovery.ts";
 import {
   moveIntoPlace,
   directoryProblem,
   proveData,
   writeData,
   restoringPrefix,
-} from "../../storage/backups/restored-data.ts";
+} from "../../core/storage/backups/restored-data.ts";
 import { loadConfiguration, type Configuration } from "../config/config.ts";
 import { missingSettings } from "../config/region-settings.ts";
 import { detailsOf, readWholeBackup, withRows, type CheckedBackup } from "./backup-details.ts";
 import { proveUnsealKey } from "./backup-keys.ts";
 import { isIdentifier, newClusterId, peerName } from "./new-identity.ts";
 import { OfflineRefusal, time, type Report } from "./report.ts";
-import type { OrderedName, StateView } from "../../machine/state-view.ts";
-import type { BackupCounts } from "../../storage/backups/backup-format.ts";
+import type { OrderedName, StateView } from "../../core/machine/state-view.ts";
+import type { BackupCounts } from "../../core/storage/backups/backup-format.ts";
 import { showProgress } from "../../base/progress.ts";
-import type { SnapshotRow } from "../../storage/snapshots/snapshot-rows.ts";
-import type { NodeStore } from "../../storage/node-store.ts";
+import type { SnapshotRow } from "../../core/storage/snapshots/snapshot-rows.ts";
+import type { NodeStore } from "../../core/storage/node-store.ts";
 
 /** The target node of a restore, as far as it is known before the backup is read. */
 interface Place {

@@ -1,6 +1,6 @@
 // Counts the activity in audit archives and saved audit directories that no running node has.
-import { ActivityCounter, type ActivityFilter } from "../../audit/activity.ts";
-import { firstLink, recordLines } from "../../audit/chain.ts";
+import { ActivityCounter, type ActivityFilter } from "../../core/audit/activity.ts";
+import { firstLink, recordLines } from "../../core/audit/chain.ts";
 import { showProgress } from "../../base/progress.ts";
 import { printValue } from "../../base/terminal.ts";
 import { maxActivities, type ArchivedLog } from "../../contract/incidents/activity.ts";

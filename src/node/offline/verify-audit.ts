@@ -1,14 +1,14 @@
 // Verifies audit trails: each record is chained to the previous one, and the chain heads that the
 // region has committed are present.
 import { resolve } from "node:path";
-import { firstLink } from "../../audit/chain.ts";
+import { firstLink } from "../../core/audit/chain.ts";
 import type { AuditHeadDetail, VerifyAuditOrder } from "../../contract/local/offline-order.ts";
 import { showProgress } from "../../base/progress.ts";
 import { printErr } from "../../base/terminal.ts";
 import { OfflineRefusal, type Report, type Fact } from "./report.ts";
-import type { IsSigned } from "../../audit/trail-signature.ts";
-import { verifyTrail, type VerifiedTrail } from "../../audit/verify-trail.ts";
-import { isSignedBy } from "../../crypto/curve-keys.ts";
+import type { IsSigned } from "../../core/audit/trail-signature.ts";
+import { verifyTrail, type VerifiedTrail } from "../../core/audit/verify-trail.ts";
+import { isSignedBy } from "../../core/crypto/curve-keys.ts";
 import { findTrailsAndArchives, type FoundTrail } from "./audit-tools.ts";
 
 /** Throws `OfflineRefusal` with the first problem in each trail. */

@@ -9,7 +9,7 @@ import { text } from "node:stream/consumers";
 import { describe, it } from "mocha";
 import { ampleLimits } from "../../../cluster/local/ample-limits.ts";
 import { RegionDestination } from "../../../src/cli/transfer/region.ts";
-import { policyText } from "../../access/example-policy.ts";
+import { policyText } from "../../core/access/example-policy.ts";
 import { runHoldfast } from "../run-holdfast.ts";
 import { killOnceWritten } from "./killed-import.ts";
 import { startRegion, type TestRegion } from "./stores.ts";

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { after, before, describe, it } from "mocha";
-import { policyText } from "../../access/example-policy.ts";
+import { policyText } from "../../core/access/example-policy.ts";
 import { requireProgram } from "../../support/private-server.ts";
 import { startVault, vaultProgram, type TestVault } from "./stores.ts";
 import { twoEnds } from "./two-ends.ts";

@@ -2,9 +2,9 @@
 import { createHash } from "node:crypto";
 import { clusterId, nodeId } from "../../../src/base/ids.ts";
 import { systemClock } from "../../../src/base/clock.ts";
-import { votersOnly } from "../../../src/raft/configuration.ts";
-import { NodeStore } from "../../../src/storage/node-store.ts";
-import type { StateStore } from "../../../src/storage/state/state-store.ts";
+import { votersOnly } from "../../../src/core/raft/configuration.ts";
+import { NodeStore } from "../../../src/core/storage/node-store.ts";
+import type { StateStore } from "../../../src/core/storage/state/state-store.ts";
 import type { Labels } from "../history.ts";
 import type { SecretState } from "../secret-model.ts";
 

@@ -2,7 +2,7 @@
 // opens it afterwards must be refused, or find everything as it was.
 import { cpSync, rmSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
-import { CorruptionError } from "../../../src/storage/codecs/corruption.ts";
+import { CorruptionError } from "../../../src/core/storage/codecs/corruption.ts";
 import { flipBack, flipOneKind, kindsIn, type Flip } from "../bit-flips.ts";
 import type { Random } from "../random.ts";
 import { openData, secretsIn } from "./contents.ts";

@@ -1,14 +1,14 @@
 // A region of one without wires: the production log, storage, consensus and state machine, and a
 // way to propose.
 import { systemClock, later } from "../../../src/base/clock.ts";
-import type { CompactionLimits } from "../../../src/consensus/runtime/compaction.ts";
-import { RaftDriver } from "../../../src/consensus/runtime/driver.ts";
-import { Proposals, Proposer } from "../../../src/consensus/runtime/proposals.ts";
-import type { AppliedOutcome } from "../../../src/consensus/raft-group.ts";
-import { recoveredState } from "../../../src/consensus/runtime/recovered-state.ts";
-import type { Command } from "../../../src/machine/command.ts";
-import type { NodeStore } from "../../../src/storage/node-store.ts";
-import type { StateStore } from "../../../src/storage/state/state-store.ts";
+import type { CompactionLimits } from "../../../src/core/consensus/runtime/compaction.ts";
+import { RaftDriver } from "../../../src/core/consensus/runtime/driver.ts";
+import { Proposals, Proposer } from "../../../src/core/consensus/runtime/proposals.ts";
+import type { AppliedOutcome } from "../../../src/core/consensus/raft-group.ts";
+import { recoveredState } from "../../../src/core/consensus/runtime/recovered-state.ts";
+import type { Command } from "../../../src/core/machine/command.ts";
+import type { NodeStore } from "../../../src/core/storage/node-store.ts";
+import type { StateStore } from "../../../src/core/storage/state/state-store.ts";
 import { openData, self } from "./contents.ts";
 
 /** Little, so that each start has little to read, and the log is cut in many lives. */

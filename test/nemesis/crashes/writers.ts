@@ -2,14 +2,14 @@
 // so that at most one thing is open of each secret whenever the end comes.
 import { createHash } from "node:crypto";
 import { storedSecretArn } from "../../../src/base/arn.ts";
-import type { Command } from "../../../src/machine/command.ts";
-import { defaultSecretLimits as limits } from "../../../src/secrets/limits.ts";
+import type { Command } from "../../../src/core/machine/command.ts";
+import { defaultSecretLimits as limits } from "../../../src/core/secrets/limits.ts";
 import {
   currentLabel,
   pendingLabel,
   type NewVersion,
   type SecretRecord,
-} from "../../../src/secrets/secret.ts";
+} from "../../../src/core/secrets/secret.ts";
 import type { Operation } from "../history.ts";
 import type { Random } from "../random.ts";
 import { digestOf } from "./contents.ts";

@@ -7,15 +7,15 @@ import {
   publicOperationNames as names,
   type PublicOperationName,
 } from "../../../src/contract/operations.ts";
-import type { Caller } from "../../../src/services/authorization/caller.ts";
+import type { Caller } from "../../../src/core/services/authorization/caller.ts";
 import type { Members, Shape } from "../../../src/contract/shape.ts";
-import { callerOf, serviceNode, stranger, token } from "../../services/service-node.ts";
+import { callerOf, serviceNode, stranger, token } from "../../core/services/service-node.ts";
 import { recordedCalls, RecordedTrail } from "./recorded-trail.ts";
 import { pipelineCalls } from "../../support/test-pipeline.ts";
 import { serveRegion } from "../../support/grpc-region.ts";
-import { PlainCalls, rawMethod } from "../../transport/grpc/plain-call.ts";
-import { signedRequest, wireBytes, withHeader } from "../../transport/https/signed-request.ts";
-import { openEndpoint } from "../../transport/https/test-endpoint.ts";
+import { PlainCalls, rawMethod } from "../../core/transport/grpc/plain-call.ts";
+import { signedRequest, wireBytes, withHeader } from "../../core/transport/https/signed-request.ts";
+import { openEndpoint } from "../../core/transport/https/test-endpoint.ts";
 
 const canary = "canary-7c1f0b9e";
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { nodeId } from "../../../src/base/ids.ts";
-import { votersOnly, type Configuration } from "../../../src/raft/configuration.ts";
+import { votersOnly, type Configuration } from "../../../src/core/raft/configuration.ts";
 import { NodeEvents } from "../../../src/node/node-audit.ts";
 import { ToldTrail } from "../../support/told-trail.ts";
 

@@ -1,7 +1,7 @@
 // A trail that a test can look at, and break.
-import type { AuditEvent } from "../../../src/audit/audit-event.ts";
+import type { AuditEvent } from "../../../src/core/audit/audit-event.ts";
 import { refuseCall } from "../../../src/contract/errors/errors.ts";
-import { AuditGate, type AuditGateDeps } from "../../../src/api/audit-gate.ts";
+import { AuditGate, type AuditGateDeps } from "../../../src/core/api/audit-gate.ts";
 import { numberedEntropy } from "../../support/numbered-entropy.ts";
 import { SetClock } from "../../support/set-clock.ts";
 

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { connect } from "node:http2";
 import { join } from "node:path";
 import { describe, it } from "mocha";
-import { originOf } from "../../../src/api/auth/client-address.ts";
+import { originOf } from "../../../src/core/api/auth/client-address.ts";
 import { openRequest } from "../../../src/base/outbound-http.ts";
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { startWholeNode, untilServing } from "../../conformance/one-node-region.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { after, before, describe, it } from "mocha";
 import { searchAudit } from "../../../src/node/offline/audit-tools.ts";
-import { verifyTrail } from "../../../src/audit/verify-trail.ts";
+import { verifyTrail } from "../../../src/core/audit/verify-trail.ts";
 import type { Face } from "../../conformance/aws-answer.ts";
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { startWholeNode, untilServing, type WholeNode } from "../../conformance/one-node-region.ts";

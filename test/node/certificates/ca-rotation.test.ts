@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { connect } from "node:http2";
 import { after, before, describe, it } from "mocha";
 import { HoldfastClient, optionsFromEnvironment } from "../../../src/client/client.ts";
-import { certificatesIn, isFromBundle } from "../../../src/crypto/certificate-text.ts";
+import { certificatesIn, isFromBundle } from "../../../src/core/crypto/certificate-text.ts";
 import { post, trustingNodesOf } from "../../../src/node/discovery/region-port.ts";
 import { runHoldfast } from "../../cli/run-holdfast.ts";
-import { RunningNode } from "../../health/running-site.ts";
+import { RunningNode } from "../../core/health/running-site.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
 import { eventually, hangMs } from "../../support/waiting.ts";
 

@@ -3,9 +3,9 @@ import { X509Certificate } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
 import { textOf, utf8 } from "../../../src/base/bytes.ts";
 import { nodeId } from "../../../src/base/ids.ts";
-import { tokenDigest } from "../../../src/consensus/membership/join-admission.ts";
-import { createSigningRequest } from "../../../src/crypto/certificate-authority.ts";
-import { OpenError } from "../../../src/crypto/open-error.ts";
+import { tokenDigest } from "../../../src/core/consensus/membership/join-admission.ts";
+import { createSigningRequest } from "../../../src/core/crypto/certificate-authority.ts";
+import { OpenError } from "../../../src/core/crypto/open-error.ts";
 import {
   enrollNode,
   type Enrolled,
@@ -17,9 +17,9 @@ import {
   createRegionAuthority,
   openRegionAuthority,
   readAuthority,
-} from "../../../src/services/cluster/region-authority.ts";
-import { nodeCaller } from "../../../src/services/node-caller.ts";
-import { home, serviceNode, type ServiceNode } from "../../services/service-node.ts";
+} from "../../../src/core/services/cluster/region-authority.ts";
+import { nodeCaller } from "../../../src/core/services/node-caller.ts";
+import { home, serviceNode, type ServiceNode } from "../../core/services/service-node.ts";
 
 const credential = "hfj_secret";
 const file = newConfiguration({

@@ -21,19 +21,19 @@ import {
   peerClient,
   peerService,
   type HandOverReply,
-} from "../../../src/consensus/peers/peer-service.ts";
-import { PeerConnection } from "../../../src/consensus/peers/peer-connection.ts";
-import { credentialsOf, trustInNode } from "../../../src/consensus/peers/peer-identity.ts";
-import { openPeerPort, type PeerPort } from "../../../src/consensus/peers/peer-port.ts";
+} from "../../../src/core/consensus/peers/peer-service.ts";
+import { PeerConnection } from "../../../src/core/consensus/peers/peer-connection.ts";
+import { credentialsOf, trustInNode } from "../../../src/core/consensus/peers/peer-identity.ts";
+import { openPeerPort, type PeerPort } from "../../../src/core/consensus/peers/peer-port.ts";
 import {
   nodeCertificates,
   type NodeCertificates,
 } from "../../../src/node/certificates/live-certificates.ts";
-import { listenTls } from "../../../src/transport/grpc/listen.ts";
-import { listenHttps, type HttpsListener } from "../../../src/transport/https/listen.ts";
-import { defaultConnectionLimits } from "../../../src/transport/tls-connections.ts";
+import { listenTls } from "../../../src/core/transport/grpc/listen.ts";
+import { listenHttps, type HttpsListener } from "../../../src/core/transport/https/listen.ts";
+import { defaultConnectionLimits } from "../../../src/core/transport/tls-connections.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
-import { identityOf } from "../../consensus/running-region.ts";
+import { identityOf } from "../../core/consensus/running-region.ts";
 import { RememberingLog, written } from "./written-certificates.ts";
 import { hangMs } from "../../support/waiting.ts";
 

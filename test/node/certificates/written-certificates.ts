@@ -1,7 +1,7 @@
 // Certificates in files, as a node has them, and a log that remembers what it was told.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Log, LogFields } from "../../../src/observability/log.ts";
+import type { Log, LogFields } from "../../../src/core/observability/log.ts";
 import type { CertificateTexts } from "../../../src/node/certificates/certificate-check.ts";
 
 /** Writes them over those of before, and gives back where they are. */

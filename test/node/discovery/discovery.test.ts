@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import { textOf, utf8 } from "../../../src/base/bytes.ts";
 import { logIndex, nodeId } from "../../../src/base/ids.ts";
-import type { Member } from "../../../src/consensus/membership/region-membership.ts";
+import type { Member } from "../../../src/core/consensus/membership/region-membership.ts";
 import type { AutoOrder } from "../../../src/contract/local/launch-order.ts";
 import {
   createAuthority,
   issueCertificate,
   openAuthority,
-} from "../../../src/crypto/certificate-authority.ts";
-import { ClusterSecret } from "../../../src/crypto/cluster-secret.ts";
+} from "../../../src/core/crypto/certificate-authority.ts";
+import { ClusterSecret } from "../../../src/core/crypto/cluster-secret.ts";
 import { defaults, newConfiguration } from "../../../src/node/config/node-directory.ts";
 import {
   firstStep,
@@ -32,7 +32,7 @@ import { autoConfiguration, requireValidMembers } from "../../../src/node/launch
 import {
   listenForRegions,
   type RegionListenerDeps,
-} from "../../../src/transport/regions/listen-regions.ts";
+} from "../../../src/features/replication/transport/listen-regions.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
 
 const members = ["a:7400", "b:7400", "c:7400"];

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { Sha256 } from "@aws-crypto/sha256-js";
 import { SignatureV4 } from "@smithy/signature-v4";
-import { parseSignedTime } from "../../../src/api/auth/signature.ts";
+import { parseSignedTime } from "../../../src/core/api/auth/signature.ts";
 
 export const keyArn = "arn:aws:kms:eu-central-1:111122223333:key/1234abcd";
 export const awsKey = { accessKeyId: "AKIDEXAMPLE", secretAccessKey: "example/secret+key" };

@@ -10,33 +10,33 @@ import {
   type RefusalCode,
   type ErrorDetailsByCode,
 } from "../../../src/contract/errors/errors.ts";
-import { Proposals, type ProposalLimits } from "../../../src/consensus/runtime/proposals.ts";
-import { limitNames, type LimitName } from "../../../src/observability/limit-names.ts";
-import { LoginThrottle, type FailedLogin } from "../../../src/api/auth/login-throttle.ts";
-import { callsPerConnection } from "../../../src/transport/grpc/server.ts";
+import { Proposals, type ProposalLimits } from "../../../src/core/consensus/runtime/proposals.ts";
+import { limitNames, type LimitName } from "../../../src/contract/limit-names.ts";
+import { LoginThrottle, type FailedLogin } from "../../../src/core/api/auth/login-throttle.ts";
+import { callsPerConnection } from "../../../src/core/transport/grpc/server.ts";
 import {
   listenForRegions,
   type RegionListenerDeps,
-} from "../../../src/transport/regions/listen-regions.ts";
+} from "../../../src/features/replication/transport/listen-regions.ts";
 import { validateRequest } from "../../../src/contract/validate-request.ts";
 import { parseGuardedJson, requestJsonLimits } from "../../../src/contract/guarded-json.ts";
 import {
   defaultRequestRates,
   RateLimits,
   type RatedCall,
-} from "../../../src/services/rate-limits.ts";
+} from "../../../src/core/services/rate-limits.ts";
 import { frame } from "../../fuzz/wire-inputs.ts";
 import { describeOverServers, serveRegion, type RegionOptions } from "../../support/grpc-region.ts";
 import { loopbackCertificate } from "../../support/test-certificates.ts";
 import { SetClock } from "../../support/set-clock.ts";
-import { bearer, PlainCalls } from "../../transport/grpc/plain-call.ts";
-import { FarEnd, fillUp, number32, opened, servePlain } from "../../transport/http2/far-end.ts";
+import { bearer, PlainCalls } from "../../core/transport/grpc/plain-call.ts";
+import { FarEnd, fillUp, number32, opened, servePlain } from "../../core/transport/http2/far-end.ts";
 import {
   signedRequest,
   wireBytes,
   type SigningChoices,
-} from "../../transport/https/signed-request.ts";
-import { openEndpoint, type EndpointChoices } from "../../transport/https/test-endpoint.ts";
+} from "../../core/transport/https/signed-request.ts";
+import { openEndpoint, type EndpointChoices } from "../../core/transport/https/test-endpoint.ts";
 import { operations } from "../../../src/contract/operations.ts";
 import { testPipeline } from "../../support/test-pipeline.ts";
 

@@ -4,18 +4,18 @@ import { status } from "@grpc/grpc-js";
 import { describe, it } from "mocha";
 import assert from "node:assert/strict";
 import type { accessLimitWords } from "../../../src/contract/errors/access.ts";
-import type { ProposalLimits } from "../../../src/consensus/runtime/proposals.ts";
-import { limitNames, type LimitName } from "../../../src/observability/limit-names.ts";
-import type { SecretLimits } from "../../../src/secrets/secret.ts";
-import type { ThrottleSettings } from "../../../src/api/auth/login-throttle.ts";
-import type { messageBytes } from "../../../src/transport/grpc/server.ts";
-import type { BodyRoom } from "../../../src/transport/https/request-body.ts";
-import type { HttpsLimits } from "../../../src/transport/https/listen.ts";
-import { limitOf, limitOfRate } from "../../../src/api/refused-limit.ts";
-import type { RegionListenerDeps } from "../../../src/transport/regions/listen-regions.ts";
-import { wireStatus } from "../../../src/api/wire-status.ts";
+import type { ProposalLimits } from "../../../src/core/consensus/runtime/proposals.ts";
+import { limitNames, type LimitName } from "../../../src/contract/limit-names.ts";
+import type { SecretLimits } from "../../../src/core/secrets/secret.ts";
+import type { ThrottleSettings } from "../../../src/core/api/auth/login-throttle.ts";
+import type { messageBytes } from "../../../src/core/transport/grpc/server.ts";
+import type { BodyRoom } from "../../../src/core/transport/https/request-body.ts";
+import type { HttpsLimits } from "../../../src/core/transport/https/listen.ts";
+import { limitOf, limitOfRate } from "../../../src/contract/refused-limit.ts";
+import type { RegionListenerDeps } from "../../../src/features/replication/transport/listen-regions.ts";
+import { wireStatus } from "../../../src/core/api/wire-status.ts";
 import type { JsonLimits } from "../../../src/contract/guarded-json.ts";
-import type { WatchLimits } from "../../../src/services/watch/watch-secrets.ts";
+import type { WatchLimits } from "../../../src/features/watch/watch-secrets.ts";
 
 type CountersOf<Settings, Other extends keyof Settings = never> = Readonly<
   Record<Exclude<keyof Settings, Other>, LimitName | readonly LimitName[]>

@@ -1,12 +1,12 @@
 // The page that Prometheus reads, of a whole node: what it tells, whom, and what it never says.
 import { describe, it } from "mocha";
 import assert from "node:assert/strict";
-import { NodeMetrics } from "../../../src/observability/node-metrics.ts";
-import { metricsRoute, type MetricsRouteDeps } from "../../../src/transport/https/monitoring.ts";
+import { NodeMetrics } from "../../../src/core/observability/node-metrics.ts";
+import { metricsRoute, type MetricsRouteDeps } from "../../../src/core/transport/https/monitoring.ts";
 import { systemEntropy } from "../../../src/base/entropy.ts";
-import { administrator } from "../../transport/https/signed-request.ts";
+import { administrator } from "../../core/transport/https/signed-request.ts";
 import { noProxies, testPipeline } from "../../support/test-pipeline.ts";
-import { administratorCredentials } from "../../../src/api/auth/credentials.ts";
+import { administratorCredentials } from "../../../src/core/api/auth/credentials.ts";
 
 interface Answered {
   status: number;

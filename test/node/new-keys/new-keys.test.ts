@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
 import { textOf } from "../../../src/base/bytes.ts";
-import { exposureProblem } from "../../../src/health/exposure-check.ts";
-import { requireKeyring } from "../../../src/services/deps.ts";
-import { readRecord, recordTables } from "../../../src/storage/codecs/record-table.ts";
-import type { RegionInProcess } from "../../replication/fleet-in-process.ts";
-import { allow, from, outcomeOf, ProtectedFleet, to } from "../../replication/protected-fleet.ts";
+import { exposureProblem } from "../../../src/features/incidents/exposure-check.ts";
+import { requireKeyring } from "../../../src/core/services/deps.ts";
+import { readRecord, recordTables } from "../../../src/core/storage/codecs/record-table.ts";
+import type { RegionInProcess } from "../../features/replication/fleet-in-process.ts";
+import { allow, from, outcomeOf, ProtectedFleet, to } from "../../features/replication/protected-fleet.ts";
 import { storedRows, underNewKeys } from "./under-new-keys.ts";
 
 const principal = "user/app";

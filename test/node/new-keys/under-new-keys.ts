@@ -3,23 +3,23 @@ import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { systemEntropy as entropy } from "../../../src/base/entropy.ts";
 import { clusterId } from "../../../src/base/ids.ts";
-import { createKeyring, openKeyring } from "../../../src/crypto/open-keyring.ts";
-import type { RowChange } from "../../../src/machine/state-view.ts";
+import { createKeyring, openKeyring } from "../../../src/core/crypto/open-keyring.ts";
+import type { RowChange } from "../../../src/core/machine/state-view.ts";
 import { rowsUnderNewKeys } from "../../../src/node/new-keys/convert-rows.ts";
 import { ReEncryption } from "../../../src/node/new-keys/re-encryption.ts";
-import { requireKeyring } from "../../../src/services/deps.ts";
-import { keyBytes, keyText, rowKindOf } from "../../../src/storage/codecs/keys.ts";
+import { requireKeyring } from "../../../src/core/services/deps.ts";
+import { keyBytes, keyText, rowKindOf } from "../../../src/core/storage/codecs/keys.ts";
 import {
   decodeCounters,
   decodeRecord,
   decodeSecret,
   decodeValue,
-} from "../../../src/storage/codecs/row-codec.ts";
-import type { SnapshotRow } from "../../../src/storage/snapshots/snapshot-rows.ts";
-import { encodeRow, rowKeyOf, type RowOfState } from "../../../src/storage/state/stored-row.ts";
-import type { FleetInProcess, RegionInProcess } from "../../replication/fleet-in-process.ts";
+} from "../../../src/core/storage/codecs/row-codec.ts";
+import type { SnapshotRow } from "../../../src/core/storage/snapshots/snapshot-rows.ts";
+import { encodeRow, rowKeyOf, type RowOfState } from "../../../src/core/storage/state/stored-row.ts";
+import type { FleetInProcess, RegionInProcess } from "../../features/replication/fleet-in-process.ts";
 import type { KeptState } from "../../support/kept-state.ts";
-import { unsealKeyOf } from "../../services/service-node.ts";
+import { unsealKeyOf } from "../../core/services/service-node.ts";
 
 export function storedRows({ rows }: KeptState): SnapshotRow[] {
   return rows

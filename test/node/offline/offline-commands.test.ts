@@ -5,10 +5,10 @@ import { describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { systemEntropy } from "../../../src/base/entropy.ts";
 import { clusterId, epochMs, logIndex, nodeId, term } from "../../../src/base/ids.ts";
-import { createKeyring, openKeyring } from "../../../src/crypto/open-keyring.ts";
-import { loadUnsealKeyFile, UnsealKeyFileError } from "../../../src/crypto/unseal-key-file.ts";
-import { applyCommand } from "../../../src/machine/apply.ts";
-import type { Command } from "../../../src/machine/command.ts";
+import { createKeyring, openKeyring } from "../../../src/core/crypto/open-keyring.ts";
+import { loadUnsealKeyFile, UnsealKeyFileError } from "../../../src/core/crypto/unseal-key-file.ts";
+import { applyCommand } from "../../../src/core/machine/apply.ts";
+import type { Command } from "../../../src/core/machine/command.ts";
 import {
   inspectData,
   forceCluster as forceAloud,
@@ -16,9 +16,9 @@ import {
 import type { ForceNewClusterOrder } from "../../../src/contract/local/offline-order.ts";
 import { OfflineRefusal, reportJson, reportText } from "../../../src/node/offline/report.ts";
 import { restoreBackup, verifyBackup } from "../../../src/node/offline/restore-backup.ts";
-import { BackupWriter } from "../../../src/storage/backups/backup-writer.ts";
-import { encodeEnvelope } from "../../../src/storage/codecs/command-codec.ts";
-import { NodeStore } from "../../../src/storage/node-store.ts";
+import { BackupWriter } from "../../../src/core/storage/backups/backup-writer.ts";
+import { encodeEnvelope } from "../../../src/core/storage/codecs/command-codec.ts";
+import { NodeStore } from "../../../src/core/storage/node-store.ts";
 import { runHoldfast } from "../../cli/run-holdfast.ts";
 import {
   commandAt,
@@ -27,8 +27,8 @@ import {
   nameOf,
   openStore,
   optionsFor,
-} from "../../storage/example-data.ts";
-import { commandTime } from "../../storage/example-records.ts";
+} from "../../core/storage/example-data.ts";
+import { commandTime } from "../../core/storage/example-records.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
 import { createUnsealKeyFile } from "../../support/key-file.ts";
 

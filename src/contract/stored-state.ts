@@ -1,0 +1,299 @@
+// Every kind of state that a region stores, and what a disaster does to it. Replication takes its
+// tables from here, readiness checks the regional kinds that applications need, the simulation's
+// workload covers each row, and the manual prints it.
+import type { RowKind } from "../core/storage/codecs/keys.ts";
+import type { recordTables } from "../core/storage/codecs/record-table.ts";
+
+export interface StateRow {
+  readonly title: string;
+  /**
+   * - `secret`: replicated with each secret that has a replica.
+   * - `identities`: replicated where regions share identities.
+   * - `copied`: regional, with a copy in each region that shares identities.
+   * - `regional`: never leaves the region.
+   */
+  readonly scope: "secret" | "identities" | "copied" | "regional";
+  /** Regional state that applications lack after a failover unless each region has its own. */
+  readonly isNeededInEachRegion?: true;
+  readonly failover: string;
+  readonly failback: string;
+  readonly restore: string;
+  /** In a region that was rebuilt empty, once it follows the survivor. */
+  readonly emptyRegion: string;
+  /** When the other region runs an earlier release. */
+  readonly olderRelease: string;
+}
+
+const withIdentities = {
+  scope: "identities",
+  failover:
+    "The survivor manages them. Access that was taken away stays so; other unreplicated changes are undone and listed",
+  failback: "Management returns",
+  restore: "A follower with later records returns them",
+  emptyRegion: "Received from the survivor",
+} as const;
+
+const regional = {
+  scope: "regional",
+  failover: "Unaffected",
+  failback: "Unaffected",
+  restore: "As in the backup",
+  emptyRegion: "Lost",
+  olderRelease: "Unaffected",
+} as const;
+
+export const storedState = {
+  secrets: {
+    title: "Secrets: values, labels, tags, policies, rotation settings",
+    scope: "secret",
+    failover: "The replica becomes the primary. Unreplicated writes become orphans",
+    failback: "Returned. Those created meanwhile return too, or are named",
+    restore: "A region that took over wins; otherwise the backup does, and leaves orphans",
+    emptyRegion: "Received from the survivor",
+    olderRelease: "Replicated. 0.1.0 has no rules",
+  },
+  batches: {
+    title: "Atomic batches",
+    scope: "secret",
+    failover: "Whole or absent, or named as incomplete. A retry is applied as a new batch",
+    failback: "Returned as their secrets are",
+    restore: "As in the backup",
+    emptyRegion: "Their secrets are received; a retry is applied as a new batch",
+    olderRelease: "Sent by 0.2.0 or earlier, a batch can arrive in part without being named",
+  },
+  deletions: {
+    title: "Deletions",
+    scope: "secret",
+    failover: "A replicated deletion holds. An unreplicated one is undone, and leaves an orphan",
+    failback: "Scheduled deletions return with their date",
+    restore: "A later permanent deletion wins; the restored values become orphans",
+    emptyRegion: "Scheduled deletions are received",
+    olderRelease: "With 0.2.0 or earlier, a restore can undo a permanent deletion",
+  },
+  history: {
+    title: "History of secrets",
+    scope: "secret",
+    failover: "Undo gives the same result, or says what it does not know",
+    failback: "The same",
+    restore: "The same",
+    emptyRegion: "The same",
+    olderRelease: "Undo says what it does not know",
+  },
+  identities: {
+    title: "Users, roles, groups, policies, credentials, identity providers",
+    ...withIdentities,
+    olderRelease: "Replicated",
+  },
+  grants: {
+    title: "Grants, approval rules, access requests, single sign-on clients",
+    ...withIdentities,
+    failover: "The survivor manages them. Grants expire on time, and revocations stay in force",
+    restore: "Grants expire on time. A follower with later records returns them",
+    olderRelease:
+      "0.2.0 or earlier has none, and denies what they allow. 0.3.0 denies what is granted on one secret, or on a folder with exceptions",
+  },
+  people: {
+    title: "People, and who owns an address",
+    ...withIdentities,
+    failover: "Every region records its sign-ins. The records are merged on the next contact",
+    failback: "The same",
+    restore: "Merged with those of the other regions",
+    olderRelease: "0.3.0 or earlier has none, and finds a person only by the name that is given",
+  },
+  breakGlass: {
+    title: "Break-glass access",
+    ...regional,
+    failover: "People break the glass in the survivor",
+    restore: "Ended",
+  },
+  sessions: {
+    title: "Role sessions and revocations",
+    ...withIdentities,
+    failover: "Sessions stay valid, and revocations stay in force",
+    failback: "The same",
+    restore: "Revocations apply again on the first contact",
+    olderRelease: "0.2.0 or earlier accepts only its own sessions",
+  },
+  keys: {
+    title: "KMS keys: IDs, aliases, policies, states",
+    ...withIdentities,
+    emptyRegion: "Received from the survivor, with new material",
+    olderRelease: "0.2.0 or earlier keeps its own state of each key",
+  },
+  services: {
+    title: "Managing services and rotation functions",
+    ...withIdentities,
+    olderRelease: "0.1.0 has none; the regions that have them keep them",
+  },
+  rules: {
+    title: "Protection rules and stand-ins",
+    scope: "copied",
+    failover: "The survivor's own apply",
+    failback: "The lost region's own apply again",
+    restore: "Brought up to date from the other region's copy",
+    emptyRegion: "Received from the survivor",
+    olderRelease: "0.2.0 or earlier keeps no copy",
+  },
+  leases: {
+    title: "Leased logins",
+    scope: "regional",
+    failover:
+      "They stay valid, and the new primary finds them in the database. Readers get new ones",
+    failback: "The same",
+    restore: "The same, once the region is resumed. `--new-keys` revokes them all",
+    emptyRegion: "Found in the database, once the region is the secret's primary",
+    olderRelease: "0.2.0 or earlier creates none, and returns the settings as the value",
+  },
+  orphans: { title: "Orphans", ...regional, failover: "Retained when the lost region returns" },
+  followUps: {
+    title: "What a disaster has left to do",
+    ...regional,
+    failover: "`holdfast doctor` lists it, in the region where it arose",
+    restore: "As in the backup, with what the restore adds",
+  },
+  webhooks: {
+    title: "Webhooks and their cursors",
+    ...regional,
+    isNeededInEachRegion: true,
+    failover: "The survivor's own webhooks take over",
+    restore: "As in the backup; the gap is announced",
+    emptyRegion: "Lost: create them again",
+  },
+  settings: {
+    title: "Settings: host names, limits, allow-lists, single sign-on",
+    ...regional,
+    isNeededInEachRegion: true,
+    failover: "The survivor's own apply",
+    restore: "Applied from the backup, or named",
+    emptyRegion: "Lost: configure them again",
+  },
+  backups: {
+    title: "Backup schedule",
+    ...regional,
+    isNeededInEachRegion: true,
+    failover: "The survivor's own schedule covers the secrets",
+    restore: "Starts again once the region is resumed",
+    emptyRegion: "Lost: configure it again",
+  },
+  signIns: {
+    title: "Console sign-ins",
+    ...regional,
+    failover: "People sign in again",
+    failback: "People sign in again",
+  },
+  usage: { title: "Usage, last-access dates, rotation logs, audit chains", ...regional },
+  keyMaterial: {
+    title: "Root key and key material",
+    ...regional,
+    restore: "As in the backup, under the same unseal key; replaced with `--new-keys`",
+    emptyRegion: "Generated",
+  },
+  cluster: {
+    title: "Members, certificates, join tokens, links to other regions",
+    ...regional,
+    restore: "A new cluster, on hold: resume it and link it again",
+    emptyRegion: "A new cluster: link it again",
+  },
+} as const satisfies Readonly<Record<string, StateRow>>;
+
+export type StateKind = keyof typeof storedState;
+export type TableName = keyof typeof recordTables;
+
+/** A record table without a kind does not compile. Replicated tables are sent in this order. */
+export const kindOfTable = {
+  policy: "identities",
+  group: "identities",
+  principal: "identities",
+  identityProvider: "identities",
+  identityIssuer: "identities",
+  accessToken: "identities",
+  accessKey: "identities",
+  firstStart: "identities",
+  key: "keys",
+  keyAlias: "keys",
+  rotationFunction: "services",
+  managingService: "services",
+  revocation: "sessions",
+  sessionKey: "sessions",
+  grants: "grants",
+  approvalRules: "grants",
+  accessRequest: "grants",
+  signOn: "grants",
+  person: "people",
+
+  protectionRules: "rules",
+  protectionCopy: "rules",
+  standIn: "rules",
+  orphan: "orphans",
+  lease: "leases",
+  leaseRevocation: "leases",
+  leaseStatus: "leases",
+  breakGlassGrants: "breakGlass",
+  breakGlassRequest: "breakGlass",
+  webhook: "webhooks",
+  webhookNames: "webhooks",
+  webhookProgress: "webhooks",
+  webhookConditions: "webhooks",
+  backupSchedule: "backups",
+  consoleRevocations: "signIns",
+  personName: "signIns",
+  personUnsent: "signIns",
+  usageCalls: "usage",
+  usageSecrets: "usage",
+  auditHead: "usage",
+  rotationHistory: "usage",
+  closedKeyVersion: "keyMaterial",
+  keyReplacement: "keyMaterial",
+  keyRewrap: "keyMaterial",
+  exposedValue: "keyMaterial",
+  followUp: "followUps",
+  accessChange: "followUps",
+  authority: "cluster",
+  enrollment: "cluster",
+  expiringCertificates: "cluster",
+  identityHome: "cluster",
+  readinessReport: "cluster",
+  recoveryHold: "cluster",
+  region: "cluster",
+  "region-announcement": "cluster",
+  "region-cursor": "cluster",
+  "region-identity": "cluster",
+  "region-listener": "cluster",
+  "region-ticket": "cluster",
+  takeover: "cluster",
+  timeGaps: "cluster",
+  tokenCreator: "cluster",
+} as const satisfies Readonly<Record<TableName, StateKind>>;
+
+/** The rows that are not records. */
+export const kindOfRow: Readonly<Record<Exclude<RowKind, "record">, StateKind>> = {
+  secret: "secrets",
+  value: "secrets",
+  policy: "secrets",
+  order: "secrets",
+  keyring: "keyMaterial",
+  counters: "cluster",
+  member: "cluster",
+  removed: "cluster",
+  joinTokens: "cluster",
+  lineage: "cluster",
+};
+
+/** The tables without a codec in `recordTables`, by stored name. A queue also has `NAME-order`. */
+export const kindOfJournal = {
+  "journal-batch": "batches",
+  "journal-history": "history",
+  "journal-purged": "history",
+  "journal-last-policy": "history",
+} as const satisfies Readonly<Record<string, StateKind>>;
+
+/** The tables of the kinds whose scope is `identities`. */
+export type SharedTableName = {
+  [
+    Name in TableName
+  ]: (typeof storedState)[(typeof kindOfTable)[Name]]["scope"] extends "identities" ? Name : never;
+}[TableName];
+
+export const sharedTableNames = (Object.keys(kindOfTable) as TableName[]).filter(
+  (name): name is SharedTableName => storedState[kindOfTable[name]].scope === "identities",
+);

@@ -1,0 +1,64 @@
+// Selects the fields of a request that the audit log records. The `audit` column of the
+// operation's row is an allowlist: a new field is not recorded until it is listed there.
+import { hash } from "node:crypto";
+import type { AuditFields } from "../audit/audit-event.ts";
+import { beginningOf, wellFormed } from "../../base/bytes.ts";
+import { operations, type PublicOperationName } from "../../contract/operations.ts";
+import { withoutTokens } from "../../contract/token-text.ts";
+
+/** An oversized request is rejected but still recorded, truncated to these limits. */
+const textBytes = 2_048;
+const listItems = 20;
+
+/** Fields that are recorded in a reduced form instead of verbatim. */
+const reductions: ReadonlyMap<string, (field: unknown) => unknown> = new Map([
+  ["tags", tagKeys],
+  ...["url", "keysUrl"].map((name) => [name, withoutQuery] as const),
+  ...["authorities", "keys", "policy", "policyDocument", "resourcePolicy", "trustPolicy"].map(
+    (name) => [name, digestOfText] as const,
+  ),
+]);
+
+/** Drops the URL's query and user information, which may contain a credential. */
+function withoutQuery(url: unknown): unknown {
+  if (typeof url !== "string" || !URL.canParse(url)) return null;
+  const { protocol, host, pathname } = new URL(url);
+  return fittingText(`${protocol}//${host}${pathname}`);
+}
+
+/** A digest identifies a document that may be too long to record. "" (removal) is kept as is. */
+function digestOfText(text: unknown): unknown {
+  if (typeof text !== "string") return null;
+  return text === "" ? "" : `sha256:${hash("sha256", text)}`;
+}
+
+/** Returns the fields to record from a request that has not been validated yet. */
+export function auditedRequest(operation: PublicOperationName, draft: object): AuditFields {
+  const fields: Record<string, unknown> = {};
+  for (const name of operations[operation].audit) {
+    const member: unknown = Object.hasOwn(draft, name) ? Reflect.get(draft, name) : undefined;
+    if (member === undefined) continue;
+    fields[name] = (reductions.get(name) ?? fitting)(member);
+  }
+  return fields;
+}
+
+/** Records only the keys: tag values are free text and may be sensitive. */
+function tagKeys(tags: unknown): unknown {
+  if (!Array.isArray(tags)) return null;
+  return tags.slice(0, listItems).map(({ key }: { readonly key?: unknown }) => ({
+    key: fitting(key),
+  }));
+}
+
+export function fittingText(text: string): string {
+  return withoutTokens(beginningOf(wellFormed(text), textBytes));
+}
+
+function fitting(member: unknown): unknown {
+  if (typeof member === "string") return fittingText(member);
+  if (Array.isArray(member)) return member.slice(0, listItems).map(fitting);
+  if (typeof member === "number" || typeof member === "boolean") return member;
+  if (typeof member !== "object" || member === null || member instanceof Uint8Array) return null;
+  return Object.fromEntries(Object.entries(member).map(([name, inner]) => [name, fitting(inner)]));
+}

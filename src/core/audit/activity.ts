@@ -1,0 +1,201 @@
+// Reduces audit records to who did what, how often and when last.
+import {
+  activityKey,
+  valueReads,
+  valueWrites,
+  type Activity,
+} from "../../contract/incidents/activity.ts";
+import { secretNameIn } from "../../contract/audit-search.ts";
+import type { AuditEvent, UserIdentity } from "./audit-event.ts";
+import { SupersededRecords } from "./superseded-records.ts";
+
+export interface ActivityFilter {
+  readonly view: "reads" | "exposure" | "calls";
+  readonly secretName?: string | undefined;
+  /** A user or role, such as `user/alice`. */
+  readonly principal?: string | undefined;
+  /** A person of an identity provider, who has this subject or this name. */
+  readonly person?: Readonly<Record<"issuer" | "subject" | "name", string>> | undefined;
+  /** ISO 8601. */
+  readonly since?: string | undefined;
+}
+
+/** The operations whose result outlives its caller, and the response field that identifies it. */
+const creations: ReadonlyMap<string, string> = new Map([
+  ["CreateAccessKey", "accessKeyId"],
+  ["CreateToken", "tokenId"],
+  ["BindIdentity", "identityId"],
+  ["CreateBackup", ""],
+  ["RotateSecret", ""],
+  ["RegisterRotationFunction", ""],
+  ["CreateLeasedSecret", ""],
+  ["UpdateLeasedSecret", ""],
+]);
+
+/** The request fields that no permission depends on, and that would make every call a new row. */
+const incidental =
+  /^(clientRequestToken|.*[vV]ersionId|sessionName|sourceIdentity|filters|secretIdList|maxResults|since|until|policy|.*Policy|policyDocument)$/;
+
+export class ActivityCounter {
+  /** The reader notes later records here before it adds a line. */
+  readonly superseded: SupersededRecords = new SupersededRecords();
+  readonly #filter: ActivityFilter;
+  /** What the line of a matching record contains. Most lines then need no parsing. */
+  readonly #needle: RegExp;
+  readonly #rows = new Map<string, Activity & { count: number; lastDate: number }>();
+  /** About the size of `rows` as JSON. */
+  bytes = 0;
+
+  constructor(filter: ActivityFilter) {
+    const { secretName, principal, person } = filter;
+    const names = person ? [person.subject, person.name] : [principal?.slice(4) ?? secretName];
+    const patterns = names.map((name = "") =>
+      JSON.stringify(name)
+        .slice(1, -1)
+        .replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"),
+    );
+    this.#filter = filter;
+    this.#needle = new RegExp(patterns.join("|"), person && "i");
+  }
+
+  get rows(): readonly Activity[] {
+    return [...this.#rows.values()];
+  }
+
+  /** False for a damaged line that may match. */
+  add(line: string): boolean {
+    try {
+      if (this.#needle.test(line)) this.#count(JSON.parse(line) as AuditEvent);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  #count(event: AuditEvent): void {
+    const activity = activityOf(event, this.#filter);
+    if (activity === undefined || this.superseded.has(event)) return;
+    const key = activityKey(activity);
+    const row = this.#rows.get(key) ?? { ...activity, count: 0, lastDate: 0 };
+    if (row.count === 0) this.bytes += key.length + 120;
+    row.count += 1;
+    row.lastDate = Math.max(row.lastDate, Date.parse(event.eventTime));
+    this.#rows.set(key, row);
+  }
+}
+
+function activityOf(event: AuditEvent, filter: ActivityFilter): Activity | undefined {
+  const { userIdentity: identity, eventName: operation } = event;
+  const principal = principalOf(identity);
+  if (principal === "" || event.eventTime < (filter.since ?? "")) return undefined;
+  const detail = isBy(identity, principal, filter) ? views[filter.view](event) : undefined;
+  if (detail === undefined) return undefined;
+  const { target, id, request } = detail;
+  if ((filter.secretName ?? target) !== target) return undefined;
+  const { personName } = identity;
+  return { person: personOf(identity), personName, principal, operation, target, id, request };
+}
+
+/** Empty unless it is a user, a role or a session. */
+function principalOf({ arn = "", sessionContext }: UserIdentity): string {
+  const [, kind, name] =
+    /:(user|role)\/(?:.*\/)?(.+)$/.exec(sessionContext?.sessionIssuer.arn ?? arn) ?? [];
+  return name === undefined ? "" : `${kind ?? ""}/${name}`;
+}
+
+/** Records of 0.2.0 and earlier have no `person`. */
+function personOf(identity: UserIdentity): string {
+  return identity.person ?? principalOf(identity);
+}
+
+function isBy(identity: UserIdentity, caller: string, filter: ActivityFilter): boolean {
+  const { principal = caller, person, view } = filter;
+  const starters = identity.sessionContext?.startedBy ?? [];
+  // A call in an assumed role uses that role's permissions.
+  if (person !== undefined) {
+    return isPerson(identity, person) && (view !== "calls" || starters.length === 0);
+  }
+  return principal === caller || (view !== "calls" && starters.includes(principal));
+}
+
+function isPerson(
+  { person = "", personName = "" }: UserIdentity,
+  { issuer, subject, name }: NonNullable<ActivityFilter["person"]>,
+): boolean {
+  if (!person.startsWith(`${issuer}#`)) return false;
+  const folded = (text: string): string => (text.includes("@") ? text.toLowerCase() : text);
+  const isSubject = folded(person.slice(issuer.length + 1)) === folded(subject);
+  return isSubject || folded(personName) === folded(name);
+}
+
+type View = (event: AuditEvent) => Pick<Activity, "target" | "id" | "request"> | undefined;
+
+const views: Readonly<Record<ActivityFilter["view"], View>> = {
+  reads: readIn,
+  // Any other record still tells under which names the person is known.
+  exposure: (event) =>
+    readIn(event) ?? writeIn(event) ?? creationIn(event) ?? accessChangeIn(event) ?? {},
+  calls: callIn,
+};
+
+function readIn(event: AuditEvent): ReturnType<View> {
+  if (!valueReads.includes(event.eventName) || event.errorCode !== undefined) return undefined;
+  return versionIn(event, event.additionalEventData?.["versionId"]);
+}
+
+function writeIn(event: AuditEvent): ReturnType<View> {
+  const { eventName, errorCode, requestParameters, responseElements } = event;
+  if (!valueWrites.includes(eventName)) return undefined;
+  // A write whose outcome is unknown may have been applied.
+  return errorCode === "InternalServiceError"
+    ? versionIn(event, requestParameters?.["clientRequestToken"])
+    : versionIn(event, responseElements?.["versionId"]);
+}
+
+/** A rotation reads and writes as the principal that configured it, which sees nothing. */
+function versionIn(event: AuditEvent, id: unknown): ReturnType<View> {
+  const target = secretIn(event);
+  const isSeen = event.userIdentity.invokedBy === undefined && target !== undefined;
+  return isSeen && typeof id === "string" ? { target, id } : undefined;
+}
+
+function secretIn({ resources, requestParameters }: AuditEvent): string | undefined {
+  const { secretId, name } = requestParameters ?? {};
+  const named = resources?.[0]?.ARN ?? textOr(secretId ?? name);
+  return named && secretNameIn(named);
+}
+
+function creationIn(event: AuditEvent): ReturnType<View> {
+  const field = creations.get(event.eventName);
+  if (field === undefined || event.errorCode !== undefined) return undefined;
+  const target = textOr(event.requestParameters?.["principal"]) ?? secretIn(event);
+  return { target: target ?? event.awsRegion, id: textOr(event.responseElements?.[field]) };
+}
+
+/** The delegation guard marks every change of access but these, which rest on a resource. */
+const sharing = /^Put(Grant|ApprovalRule|ResourcePolicy|KeyPolicy)$/;
+const subjectFields =
+  "holder principal group policyName provider level prefix secretId keyId region";
+
+function accessChangeIn(event: AuditEvent): ReturnType<View> {
+  const { eventName, errorCode, additionalEventData, requestParameters } = event;
+  const isChange = sharing.test(eventName) || additionalEventData?.["grantsAccessTo"] !== undefined;
+  if (!isChange || errorCode !== undefined) return undefined;
+  const words = subjectFields.split(" ").flatMap((name) => textOr(requestParameters?.[name]) ?? []);
+  return words.length === 0 ? undefined : { target: words.join(" ") };
+}
+
+/** A call that found nothing, or found that its work was done, needed its permission too. */
+function callIn(event: AuditEvent): ReturnType<View> {
+  const { errorCode, requestParameters } = event;
+  if (errorCode !== undefined && !/NotFound|NoSuch|Exists/.test(errorCode)) return undefined;
+  const fields = Object.entries(requestParameters ?? {})
+    .filter(([name]) => !incidental.test(name))
+    .map(([name, value]) => [name, name === "secretId" ? secretIn(event) : value]);
+  const id = textOr(event.additionalEventData?.["allowedBy"]);
+  return { id, request: JSON.stringify(Object.fromEntries(fields)) };
+}
+
+function textOr(value: unknown): string | undefined {
+  return typeof value === "string" ? value : undefined;
+}

@@ -1,0 +1,205 @@
+// Audit events, for requests and for a node's own actions. They use CloudTrail's field and event
+// names where those exist, so that tools for CloudTrail can read them. Only the fields listed here
+// are written: never a value, token or key.
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock } from "../../base/clock.ts";
+
+/** Fields are declared in the order in which they are written. */
+export interface AuditEvent {
+  /** ISO 8601, with milliseconds. */
+  readonly eventTime: string;
+  /** Such as `secretsmanager.amazonaws.com`. */
+  readonly eventSource: string;
+  /** The operation, or what the node did. */
+  readonly eventName: string;
+  readonly eventType: "AwsApiCall" | "AwsServiceEvent";
+  readonly awsRegion: string;
+  readonly recipientAccountId: string;
+  readonly sourceIPAddress: string;
+  readonly userAgent: string;
+  readonly userIdentity: UserIdentity;
+  /** Filtered by a per-operation allow-list. Null if the request was rejected before that step. */
+  readonly requestParameters: AuditFields | null;
+  readonly responseElements: AuditFields | null;
+  readonly additionalEventData?: AuditFields | undefined;
+  /** Absent if the request succeeded. */
+  readonly errorCode?: string | undefined;
+  readonly errorMessage?: string | undefined;
+  readonly requestID: string | null;
+  readonly traceparent?: string | undefined;
+  readonly eventID: string;
+  readonly resources?: readonly AuditedResource[] | undefined;
+  readonly readOnly: boolean;
+  /** Present if the caller presented a client certificate. */
+  readonly tlsDetails?: { readonly clientCertificate: string } | undefined;
+}
+
+export type AuditFields = Readonly<Record<string, unknown>>;
+
+export interface UserIdentity {
+  /** `Unknown` for an unauthenticated caller. */
+  readonly type: string;
+  /** For a session: its role's unique ID, a colon, and the session name. */
+  readonly principalId?: string | undefined;
+  readonly arn?: string | undefined;
+  readonly accountId?: string | undefined;
+  /** As the request gave it. Not secret, and verified only if authentication succeeded. */
+  readonly accessKeyId?: string | undefined;
+  /** The region that the request was signed for, if this one is that region's stand-in. */
+  readonly signedForRegion?: string | undefined;
+  readonly invokedBy?: string | undefined;
+  /** Who began the chain of sessions: a principal such as `user/alice`, or `ISSUER#SUBJECT`. */
+  readonly person?: string | undefined;
+  /** The person's name from single sign-on. */
+  readonly personName?: string | undefined;
+  readonly sessionContext?: SessionContext | undefined;
+  /** For a `WebIdentityUser`: the token's subject, and its provider's ARN. */
+  readonly userName?: string | undefined;
+  readonly identityProvider?: string | undefined;
+}
+
+/** The role that the caller assumed, and when the session began. */
+export interface SessionContext {
+  readonly sessionIssuer: {
+    readonly type: "Role";
+    readonly principalId: string;
+    readonly arn: string;
+    readonly accountId: string;
+    readonly userName: string;
+  };
+  readonly attributes: { readonly creationDate: string; readonly mfaAuthenticated: "false" };
+  readonly sourceIdentity?: string | undefined;
+  /** The principals through which the session was started, the nearest first. */
+  readonly startedBy?: readonly string[] | undefined;
+  /** The token that started the session, or the first of its chain. */
+  readonly webIdFederationData?:
+    | { readonly federatedProvider: string; readonly attributes: AuditFields }
+    | undefined;
+}
+
+export interface AuditedResource {
+  readonly ARN: string;
+  readonly accountId: string;
+  readonly type: "AWS::SecretsManager::Secret";
+}
+
+/** The node, region and account that an audit log belongs to. */
+export interface TrailHome {
+  readonly nodeId: NodeId;
+  readonly region: string;
+  readonly account: string;
+}
+
+const secretsManager = "secretsmanager.amazonaws.com";
+const keyManagement = "kms.amazonaws.com";
+const holdfast = "holdfast";
+
+/** The `eventSource` of each service event. */
+const sources = {
+  StartNode: holdfast,
+  StopNode: holdfast,
+  UnsealNode: holdfast,
+  // The node's operator requested an operation that involves the region's keys.
+  OperateNode: holdfast,
+  CreateKeyring: holdfast,
+  // The node now presents another certificate, or trusts other CAs.
+  ReplaceCertificate: holdfast,
+  CreateCertificateAuthority: holdfast,
+  // A linked region sent a new CA bundle.
+  ReplaceRegionCa: holdfast,
+  // A joining node received its certificates, and the unseal key if the region uses a key file.
+  EnrollNode: holdfast,
+  // A new region imported the principals and policies of its bootstrap file.
+  TakeUpFirstStart: holdfast,
+  BecomeLeader: holdfast,
+  // Membership changes, recorded by every node that sees them.
+  AddNode: holdfast,
+  PromoteNode: holdfast,
+  RemoveNode: holdfast,
+  // Deletion of versions: see AWS's "Log entries for deletion".
+  StartSecretVersionDelete: secretsManager,
+  CancelSecretVersionDelete: secretsManager,
+  EndSecretVersionDelete: secretsManager,
+  SecretVersionDeletion: secretsManager,
+  RotationStarted: secretsManager,
+  RotationSucceeded: secretsManager,
+  RotationFailed: secretsManager,
+  RotationAbandoned: secretsManager,
+  TestRotationStarted: secretsManager,
+  TestRotationSucceeded: secretsManager,
+  TestRotationFailed: secretsManager,
+  TestRotationAbandoned: secretsManager,
+  // A KMS key's rotation period, or its waiting period before deletion, has elapsed.
+  RotateKey: keyManagement,
+  DeleteKey: keyManagement,
+  // All data keys were rewrapped after a rotation; retired key versions may have been destroyed.
+  RewrapDataKeys: holdfast,
+  // Replication to another region, and its outcome.
+  ReplicationStarted: secretsManager,
+  ReplicationSucceeded: secretsManager,
+  ReplicationFailed: secretsManager,
+  // Changes replicated between this region and another.
+  ReceiveSecret: holdfast,
+  SendIdentities: holdfast,
+  ReceiveIdentities: holdfast,
+  ReceiveProtection: holdfast,
+  // Another region presented this region's peering token, became unreachable, or is reachable
+  // again.
+  AdmitRegion: holdfast,
+  LoseRegion: holdfast,
+  ReachRegion: holdfast,
+  // The database user of a lease was created, or dropped.
+  CreateLease: holdfast,
+  DropLease: holdfast,
+  // A scheduled backup was stored and verified, or removed by retention.
+  StoreBackup: holdfast,
+  RemoveBackup: holdfast,
+  // Events about the audit log itself.
+  ContinueAuditTrail: holdfast,
+  RecallAuditHead: holdfast,
+  SignAuditTrail: holdfast,
+  RemoveAuditFiles: holdfast,
+  MissAuditRecords: holdfast,
+  LoseAuditFile: holdfast,
+  // Records were deleted before they were shipped.
+  SkipAuditRecords: holdfast,
+  // Sent only to the collector, in place of a record that it rejects.
+  RejectAuditRecord: holdfast,
+} as const;
+
+export type ServiceEventName = keyof typeof sources;
+
+export interface ServiceEventDeps extends TrailHome {
+  readonly clock: Pick<Clock, "now">;
+  readonly uuid: () => string;
+}
+
+/** Optional CloudTrail fields that a service event may set. */
+export type ServiceEventMembers = Partial<Pick<AuditEvent, "errorMessage" | "requestID">>;
+
+export function serviceEvent(
+  { nodeId, region, account, clock, uuid }: ServiceEventDeps,
+  eventName: ServiceEventName,
+  additionalEventData?: AuditFields,
+  { errorMessage, requestID = null }: ServiceEventMembers = {},
+): AuditEvent {
+  const source = sources[eventName];
+  return {
+    eventTime: new Date(clock.now()).toISOString(),
+    eventSource: source,
+    eventName,
+    eventType: "AwsServiceEvent",
+    awsRegion: region,
+    recipientAccountId: account,
+    sourceIPAddress: source === holdfast ? nodeId : source,
+    userAgent: source,
+    userIdentity: { type: "AWSService", accountId: account, invokedBy: source },
+    requestParameters: null,
+    responseElements: null,
+    additionalEventData,
+    errorMessage,
+    requestID,
+    eventID: uuid(),
+    readOnly: false,
+  };
+}

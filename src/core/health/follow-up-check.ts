@@ -1,0 +1,75 @@
+// The health check of what a disaster has left to do. It reads a bounded number of records.
+import { errorOf, warningOf, type Problem } from "../../contract/health/finding.ts";
+import type { QueryView } from "../machine/state-view.ts";
+import { identityHome } from "../../features/replication/identity-source.ts";
+import { knownRegions } from "../../features/replication/known-regions.ts";
+import { dismissCommand } from "../services/cluster/follow-ups.ts";
+import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+
+const { followUp: table, takeover } = recordTables;
+/** Of each kind. The rest share one finding. */
+const maxNamed = 5;
+const maxExamined = 1_000;
+
+export async function followUpProblems(view: QueryView, here: string): Promise<Problem[]> {
+  const problems: Problem[] = [];
+  for (let after: string | undefined; ;) {
+    const [first] = await view.records({
+      table: table.name,
+      prefix: "",
+      after,
+      limit: 1,
+    });
+    if (first === undefined) break;
+    const [kind = ""] = first.id.split(":");
+    const range = { table: table.name, prefix: `${kind}:`, after: undefined, limit: maxExamined };
+    const found = kind === first.id ? [first] : await view.records(range);
+    problems.push(...problemsOf(kind, found));
+    // The semicolon follows the colon.
+    after = kind === first.id ? kind : `${kind};`;
+  }
+  return [...problems, ...(await unfinishedTakeovers(view, here))];
+}
+
+function problemsOf(
+  kind: string,
+  found: readonly { readonly id: string; readonly content: Uint8Array }[],
+): Problem[] {
+  const all = found
+    .map(({ id, content }) => ({ id, ...table.decode(content) }))
+    .sort((one, other) => Number(other.isError) - Number(one.isError));
+  if (kind === "undone") {
+    const remedy = `"holdfast region identities show" lists the commands that repeat them. Then run "${dismissCommand(kind)}".`;
+    return [
+      warningOf(
+        `Changes of identities that a failover or a restore has undone: ${all.length}.`,
+        remedy,
+      ),
+    ];
+  }
+  const named = all.slice(0, maxNamed).map(({ id, message, remedy, isError, secret }): Problem => {
+    const dismissal = `To close this yourself, run "${dismissCommand(id)}".`;
+    return {
+      ...(isError ? errorOf : warningOf)(message, `${remedy} ${dismissal}`),
+      ...(secret && { secret }),
+    };
+  });
+  if (all.length === named.length) return named;
+  const more = `At least ${all.length - named.length} more follow-ups are of the kind ${kind}.`;
+  return [...named, warningOf(more, "They are shown as these are closed.")];
+}
+
+/** A later failover has moved on, and only this region knows what was created here meanwhile. */
+async function unfinishedTakeovers(view: QueryView, here: string): Promise<Problem[]> {
+  const home = identityHome(view);
+  return (await knownRegions(view))
+    .filter(
+      ({ region }) => home?.region === region && readRecord(view, takeover, region) !== undefined,
+    )
+    .map(({ region }) =>
+      warningOf(
+        `${here} had taken over from ${region}, and has not finished its failback.`,
+        `Run "holdfast region failback" in ${here}.`,
+      ),
+    );
+}

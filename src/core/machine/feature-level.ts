@@ -1,0 +1,120 @@
+// Feature levels: a region uses a command or stored field only once every member's release supports
+// it. A node stops on an unknown command, because it must never skip what the others apply.
+import { members } from "../raft/configuration.ts";
+import type { StateView } from "./state-view.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+
+/** The highest feature level that this release supports. */
+export const ownFeatureLevel = 15;
+
+/** The level of the first release, 0.1.0. Every member supports it, announced or not. */
+export const firstFeatureLevel = 12;
+
+/** The first level that supports each feature. */
+export const since = {
+  /** Storing which principal let a replica overwrite another secret. */
+  overwriter: 13,
+  /** Replicas created by rules, and standing in for other regions. */
+  protection: 13,
+  /** Recording that a failback returned a secret. */
+  return: 13,
+  /** Findings in a forwarded response to PutPolicy. */
+  lint: 13,
+  /** Atomic batches and the history of secrets. */
+  batch: 13,
+  /** Webhooks, and journal records written by `change_records`. */
+  webhook: 13,
+  usage: 13,
+  /** OIDC discovery; sessions with managed policies, transitive tags, a source or web identity. */
+  federation: 13,
+  /** Secrets that a service manages. */
+  ownership: 13,
+  /** Stopping on data of a higher level. */
+  selfChecking: 13,
+  /** Persons, creators of join tokens, deactivations of tokens, and purged secrets' policies. */
+  accountability: 14,
+  /** Replicating history, and webhook events together with a secret. */
+  sharedHistory: 14,
+  /** Sharing role sessions and the states of keys with other regions. */
+  sharedSessions: 14,
+  /** Replacing the CA bundle of a linked region. */
+  caRotation: 14,
+  leases: 14,
+  /** History entries that are derived from versions. */
+  derivedHistory: 14,
+  /** Takeovers, copies of other regions' rules, and torn (partly replicated) atomic batches. */
+  recovery: 14,
+  /** Records of people, and whether a provider's addresses are trusted. */
+  people: 15,
+  /** Grants on one secret, and on a folder without some of the folders inside it. */
+  narrowGrants: 15,
+  /** The access under which a login was issued, and revocations that are done. */
+  leaseAccess: 15,
+  /** Keeping the schedule of a key through a rotation on demand. */
+  keySchedule: 15,
+  /** What a disaster has left to do, where a secret began, and narrowed access as revocations. */
+  followUps: 15,
+} as const;
+
+type MembersView = Pick<StateView, "configuration" | "member">;
+
+export function supports(view: MembersView, feature: keyof typeof since): boolean {
+  return featureLevel(view) >= since[feature];
+}
+
+/** Throws `upgrade_under_way`. */
+export function requireSupport(view: MembersView, feature: keyof typeof since): void {
+  if (!supports(view, feature)) throw refuseCall("upgrade_under_way", {});
+}
+
+/** The level that every member is known to support: the lowest that any has announced. */
+export function featureLevel(view: MembersView): number {
+  const levels = [...members(view.configuration())].map(
+    (node) => view.member(node)?.featureLevel ?? firstFeatureLevel,
+  );
+  return Math.min(ownFeatureLevel, ...levels);
+}
+
+/**
+ * The level that the stored data may use, given each member's announced level. Unlike
+ * `featureLevel`, it never decreases: a new member counts only once it is announced, and a leader
+ * announces no member below this level.
+ */
+export function dataLevelOf(announced: readonly (number | undefined)[]): number {
+  const levels = announced.filter((level) => level !== undefined);
+  return levels.length === 0 ? firstFeatureLevel : Math.max(firstFeatureLevel, Math.min(...levels));
+}
+
+export function dataFeatureLevel(view: MembersView): number {
+  return dataLevelOf(announcedLevels(view));
+}
+
+export function announcedLevels(view: MembersView): readonly (number | undefined)[] {
+  return [...members(view.configuration())].map((node) => view.member(node)?.featureLevel);
+}
+
+/**
+ * Why data with these announced levels is too old to open, if it is. Data without any level passes:
+ * a cluster that was just bootstrapped or restored has announced none yet.
+ */
+export function preReleaseReason(announced: readonly (number | undefined)[]): string | undefined {
+  const levels = announced.filter((level) => level !== undefined);
+  if (levels.length === 0 || Math.max(...levels) >= firstFeatureLevel) return undefined;
+  return `was written by a development build at feature level ${Math.max(...levels)}, and this release of Holdfast needs level ${firstFeatureLevel} or higher. Upgrade it with Holdfast 0.1.0 first`;
+}
+
+/** The data is intact, but its feature level is too high or too low for this node. */
+export class UnsupportedDataError extends Error {
+  override readonly name = "UnsupportedDataError";
+}
+
+/** Throws `UnsupportedDataError`. `supported` is lower if `maxFeatureLevel` limits it. */
+export function requireSupportedData(view: MembersView, supported: number = ownFeatureLevel): void {
+  const level = dataFeatureLevel(view);
+  if (level <= supported) return;
+  throw new UnsupportedDataError(
+    level <= ownFeatureLevel
+      ? `The region's data is at feature level ${level}, but maxFeatureLevel is ${supported}. The level cannot be lowered: remove that key from the configuration`
+      : `The region's data is at feature level ${level}, but this release of Holdfast supports only up to level ${ownFeatureLevel}. Run the newer release on this node; to go back, restore a backup from before the upgrade`,
+  );
+}

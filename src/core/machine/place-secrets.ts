@@ -1,0 +1,72 @@
+// Changes secrets' replication state together with records, so that received documents and their
+// cursor commit in one batch.
+import { accept, refuse } from "../../contract/errors/errors.ts";
+import { placeSecret, type PlacedSecret } from "../secrets/commands/place-secret.ts";
+import { moveEventOf } from "../secrets/secret-event.ts";
+import type { SecretRecord } from "../secrets/secret.ts";
+import type { AppliedAndCounted } from "./applied.ts";
+import { changedRows, countersAfter } from "./changed-rows.ts";
+import { changeRecords, type ChangeRecords } from "./change-records.ts";
+import { isSealedInTime } from "./data-keys.ts";
+import { since, dataFeatureLevel } from "./feature-level.ts";
+import type { Counters, RowChange, StateView } from "./state-view.ts";
+
+export interface PlaceSecrets extends Pick<ChangeRecords, "expected" | "writes"> {
+  readonly kind: "place_secrets";
+  /** At most one item for each secret name. */
+  readonly secrets: readonly PlacedSecret[];
+}
+
+export interface PlaceSecretsReply {
+  /** Secrets that were skipped, because they or their key changed after the command was planned. */
+  readonly changed: readonly string[];
+}
+
+/** Rejects with `records_changed` if an expectation fails; no secret is changed in that case. */
+export function placeSecrets(
+  view: StateView,
+  command: PlaceSecrets,
+  counters: Counters,
+): AppliedAndCounted {
+  const { expected, writes, secrets } = command;
+  const records = changeRecords(view, { kind: "change_records", expected, writes }, counters);
+  if (!records.outcome.ok) return { ...records, outcome: refuse("records_changed", {}) };
+
+  const changes = [...records.changes];
+  const changed: string[] = [];
+  let counted = writes.length === 0 ? counters : records.counters;
+  for (const placed of secrets) {
+    const { name } = placed;
+    const before = view.secret(name);
+    const change = areSealedInTime(view, placed) ? placeSecret(before, placed, counted) : undefined;
+    if (change === undefined) {
+      changed.push(name);
+      continue;
+    }
+    changes.push(...changedRows({ name, before }, change, counters.lastAt));
+    changes.push(...moveRows(view, before, placed));
+    counted = countersAfter(counted, before, change.secret);
+  }
+  return { changes, counters: counted, outcome: accept(undefined, { changed }) };
+}
+
+function moveRows(
+  view: StateView,
+  before: SecretRecord | undefined,
+  { change }: PlacedSecret,
+): readonly RowChange[] {
+  const placement = change.kind === "document" ? change.secret.placement : undefined;
+  const event =
+    before && moveEventOf(before, change.kind === "placed" ? change.placement : placement);
+  if (event === undefined || dataFeatureLevel(view) < since.sharedHistory) return [];
+  return [{ row: "event", event }];
+}
+
+function areSealedInTime(view: StateView, { name, change }: PlacedSecret): boolean {
+  if (change.kind !== "document") return true;
+  const { secret, values } = change;
+  const keyRefs = new Set(values.map(({ versionId }) => secret.versions.get(versionId)?.keyRef));
+  return [...keyRefs].every(
+    (keyRef) => keyRef === undefined || isSealedInTime(view, { name, version: { keyRef } }),
+  );
+}

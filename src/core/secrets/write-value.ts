@@ -1,0 +1,101 @@
+// Adds a version to a secret: detects retries, moves labels and prunes old versions.
+import { withMembers } from "../../base/objects.ts";
+import { hasSameBytes } from "../../base/bytes.ts";
+import type { EpochMs } from "../../base/ids.ts";
+import { accept, refuse, type Outcome } from "../../contract/errors/errors.ts";
+import { labelledVersions, moveLabels, type Labels } from "./labels.ts";
+import { pruneAgeMs } from "./limits.ts";
+import { withRotation } from "./rotation-progress.ts";
+import type {
+  NewVersion,
+  SecretChange,
+  SecretLimits,
+  SecretRecord,
+  StagingLabel,
+  VersionId,
+  VersionRecord,
+} from "./secret.ts";
+import { withoutVersions, withVersion } from "./versions.ts";
+import { isLeased } from "./owning-service.ts";
+import { parseLeaseVersion } from "../../contract/leases.ts";
+
+export interface ValueWrite {
+  readonly version: NewVersion;
+  /** Absent: move AWSCURRENT here. */
+  readonly stages: readonly StagingLabel[] | undefined;
+  readonly limits: SecretLimits;
+}
+
+/** A change that leaves the secret in place. */
+export interface WrittenValue extends SecretChange {
+  readonly secret: SecretRecord;
+}
+
+/**
+ * Classifies a client request token as new, a retry of an earlier write, or a conflict.
+ *
+ * Compares fingerprints and decrypts nothing. A request without a value is never a retry.
+ */
+export function tokenUse(
+  secret: SecretRecord,
+  token: VersionId,
+  content: Pick<NewVersion, "fingerprint"> | undefined,
+): "unseen" | "retry" | "clash" {
+  const existing = secret.versions.get(token);
+  if (existing === undefined) return "unseen";
+  if (content === undefined) return "clash";
+  return hasSameBytes(existing.fingerprint, content.fingerprint) ? "retry" : "clash";
+}
+
+/**
+ * Adds a version that the secret does not have, moves the labels and prunes excess versions.
+ * Rejects with `too_many_labels` and `too_many_versions`.
+ */
+export function writeValue(
+  secret: SecretRecord,
+  { version, stages, limits }: ValueWrite,
+  at: EpochMs,
+): Outcome<WrittenValue, undefined> {
+  const { versionId, keyRef, fingerprint, value } = version;
+  const moved = moveLabels(secret, { kind: "value_written", versionId, stages }, limits.labels);
+  if (!moved.ok) return moved;
+
+  const { labels, rotation } = withRotation(secret, moved.state, { written: versionId, at });
+  const all = withVersion(secret.versions, versionId, { createdAt: at, keyRef, fingerprint });
+  const dropValues = isLeased(secret)
+    ? pastPeriods([...all.keys()])
+    : prunable({ versions: all, labels }, limits.versions, at);
+  const versions = withoutVersions(all, dropValues);
+  if (versions.size > limits.versions) {
+    return refuse("too_many_versions", { limit: limits.versions });
+  }
+
+  const written = withMembers(secret, { changedAt: at, versions, labels });
+  const successor = rotation === undefined ? written : { ...written, rotation };
+  return accept({ secret: successor, putValues: [{ versionId, value }], dropValues }, undefined);
+}
+
+/**
+ * The oldest unlabelled versions, up to the excess over `limit`. Never one younger than a day: AWS
+ * keeps those and rejects the write instead.
+ */
+function prunable(
+  secret: { versions: ReadonlyMap<VersionId, VersionRecord>; labels: Labels },
+  limit: number,
+  at: EpochMs,
+): readonly VersionId[] {
+  const excess = secret.versions.size - limit;
+  if (excess <= 0) return [];
+  const labelled = labelledVersions(secret.labels);
+  return [...secret.versions]
+    .filter(([id, { createdAt }]) => !labelled.has(id) && at - createdAt >= pruneAgeMs)
+    .slice(0, excess)
+    .map(([id]) => id);
+}
+
+/** A leased secret keeps its last 20 versions, and the last one of each of its last 20 periods. */
+function pastPeriods(ids: readonly VersionId[]): readonly VersionId[] {
+  const lastOfPeriod = new Map(ids.map((id) => [parseLeaseVersion(id)?.expiresAt, id]));
+  const kept = [...lastOfPeriod.values()].slice(-20);
+  return ids.slice(0, -20).filter((id) => !kept.includes(id));
+}

@@ -1,0 +1,275 @@
+// Where regions share identities, the source notes each change that gives access, as the commands
+// that repeat it. If a failover or a restore then undoes the change, it becomes a follow-up.
+import { isWithin } from "../../access/policy-overlap.ts";
+import { prefixText } from "../../access/grant-scope.ts";
+import { isReadyMade } from "../../access/ready-made-policies.ts";
+import { shellWord } from "../../../base/env-file.ts";
+import { digestOf } from "../../crypto/digest.ts";
+import type { Group, IncludedChanges, PrincipalRecord } from "../../../generated/record-types.ts";
+import { supports } from "../../machine/feature-level.ts";
+import type { QueryView } from "../../machine/state-view.ts";
+import {
+  recordsIn,
+  recordTables,
+  type RecordReader,
+  type RecordTable,
+} from "../../storage/codecs/record-table.ts";
+import { rulesFor } from "../authorization/grant-holders.ts";
+import { changeRecords, type PlannedRecords } from "../change-records.ts";
+import { putFollowUp } from "../cluster/follow-ups.ts";
+import { commandWithout } from "../../../features/grants/remaining-rules.ts";
+import type { ProposingCall } from "../operation-call.ts";
+import { identityHomeId } from "../regions/identity-home.ts";
+import { inlinePolicy, isAsStrict, isNarrower, lacking, onlyDenies } from "./narrowings.ts";
+
+const { accessChange: table } = recordTables;
+/** Older changes have reached the followers long ago. */
+const maxKept = 1_000;
+const batchSize = 200;
+
+interface Change<Content> {
+  readonly id: string;
+  readonly before: Content | undefined;
+  readonly after: Content;
+  readonly records: RecordReader;
+  /** The state without the change. */
+  readonly stored: RecordReader;
+}
+
+/** Each is a command without `holdfast`. Words in capitals stand for what is not kept. */
+type Commands = readonly (string | false | undefined)[];
+
+function isChanged<Content>(
+  { before, after }: Change<Content>,
+  ...fields: (keyof Content)[]
+): boolean {
+  return fields.some((field) => JSON.stringify(before?.[field]) !== JSON.stringify(after[field]));
+}
+
+function ofHolder(
+  holder: string,
+  { before, after, records }: Change<Group | PrincipalRecord>,
+): Commands {
+  const attached = lacking(after.attachedPolicies, before?.attachedPolicies);
+  const detached = lacking(before?.attachedPolicies, after.attachedPolicies);
+  const names = new Set([...(before?.policies ?? []), ...after.policies].map(({ name }) => name));
+  return [
+    ...attached.map(
+      (name) => !onlyDenies(records, name) && `access policy attach ${name} ${holder}`,
+    ),
+    ...detached.map(
+      (name) => onlyDenies(records, name) && `access policy detach ${name} ${holder}`,
+    ),
+    ...[...names].map((name) => {
+      const [was, is] = [before && inlinePolicy(before, name), inlinePolicy(after, name)];
+      // A deleted one that allowed something stays deleted.
+      if (is === undefined) {
+        return isWithin(was, undefined) && `access policy delete ${name} --of ${holder}`;
+      }
+      return !isWithin(is, was) && `access policy put ${name} --of ${holder} --file FILE`;
+    }),
+  ];
+}
+
+function ofPrincipal(change: Change<PrincipalRecord>): Commands {
+  const { id, before, after } = change;
+  const { kind, name, boundary = "", trustPolicy } = after;
+  const isUpdated = before && isChanged(change, "tags", "description", "maxSessionSeconds");
+  return [
+    !before && `access ${kind} create ${name}`,
+    before?.disabled === true && !after.disabled && `access ${kind} enable ${name}`,
+    isUpdated && `access ${kind} update ${name} OPTIONS`,
+    isChanged(change, "boundary") &&
+      `access ${kind} update ${name} --boundary ${shellWord(boundary)}`,
+    !isWithin(trustPolicy, before?.trustPolicy) && `access role trust ${name} --file FILE`,
+    ...lacking(after.groups, before?.groups).map((group) => `access group add ${group} ${id}`),
+    ...ofHolder(id, change),
+  ];
+}
+
+function ofCredential(kind: string) {
+  return ({ id, before, after }: Change<{ principal: string; active: boolean }>): Commands => [
+    !before && `access ${kind} create ${after.principal}`,
+    before?.active === false && after.active && `access ${kind} on ${after.principal} ${id}`,
+  ];
+}
+
+function entry<Content>(
+  each: RecordTable<Content>,
+  written: (change: Change<Content>) => Commands,
+  removed?: (id: string, before: Content) => string | false,
+) {
+  const commands = (id: string, records: RecordReader, stored: RecordReader): Commands => {
+    const [before, after] = [stored.get(each, id), records.get(each, id)];
+    if (after !== undefined) return written({ id, before, after, records, stored });
+    return [before !== undefined && removed?.(id, before)];
+  };
+  return [each.name, commands] as const;
+}
+
+const commandsIn = new Map([
+  entry(
+    recordTables.policy,
+    ({ id, before, after }) => [
+      before && !isWithin(after.document, before.document) && `access policy put ${id} --file FILE`,
+    ],
+    (id, before) => !isReadyMade(before) && `access policy delete ${id}`,
+  ),
+  entry(
+    recordTables.group,
+    (change) => [
+      !change.before && `access group create ${change.id}`,
+      ...ofHolder(`group/${change.id}`, change),
+    ],
+    (id) => `access group delete ${id}`,
+  ),
+  entry(recordTables.principal, ofPrincipal),
+  entry(recordTables.accessToken, ofCredential("token")),
+  entry(recordTables.accessKey, ofCredential("key")),
+  entry(recordTables.grants, ({ before, after: { holder, grants } }) =>
+    grants
+      .filter((grant) => before?.grants.some((each) => isNarrower(grant, each)) !== true)
+      .map(({ level, prefix, createdAt, expiresAt }) => {
+        const term =
+          expiresAt === undefined ? "" : ` --for ${Math.ceil((expiresAt - createdAt) / 60_000)}m`;
+        return `access grant ${shellWord(holder)} ${level} ${shellWord(prefixText(prefix))}${term}`;
+      }),
+  ),
+  entry(recordTables.approvalRules, ({ after: { prefix, rules }, records, stored }) =>
+    rules
+      .filter(
+        (rule) =>
+          !rulesFor(stored, prefix, rule.level).rules.some((each) => isAsStrict(rule, each)),
+      )
+      .map((rule) =>
+        commandWithout(records, prefixText(prefix), rule, new Set()).replace("holdfast ", ""),
+      ),
+  ),
+  entry(recordTables.identityProvider, (change) => [
+    isChanged(change, "changedAt", "trustsAddresses") && `access provider put ${change.id} OPTIONS`,
+    ...change.after.identities
+      .filter(({ id }) => change.before?.identities.some((each) => each.id === id) !== true)
+      .map(({ principal }) => `access provider bind ${change.id} ${principal} OPTIONS`),
+  ]),
+  entry(recordTables.signOn, ({ before, after }) =>
+    after.clients
+      .filter(
+        ({ changedAt }) => before?.clients.some((each) => each.changedAt === changedAt) !== true,
+      )
+      .map(({ provider }) => `access provider put ${provider} OPTIONS`),
+  ),
+  entry(
+    recordTables.rotationFunction,
+    ({ id, after }) => [after.scope !== "local" && `rotation function register ${id} OPTIONS`],
+    (id, { scope }) => scope !== "local" && `rotation function remove ${id}`,
+  ),
+  entry(
+    recordTables.managingService,
+    ({ id, after }) => [`service register ${id} ${after.principal}`],
+    (id) => `service deregister ${id}`,
+  ),
+  entry(recordTables.key, (change) => [
+    !change.before && "key create OPTIONS",
+    change.before && isChanged(change, "policy") && `key policy put ${change.id} --file FILE`,
+  ]),
+  entry(
+    recordTables.keyAlias,
+    ({ id, before, after }) => [`key alias ${before ? "move" : "create"} ${id} ${after.keyId}`],
+    (id) => `key alias delete ${id}`,
+  ),
+]);
+
+/** `changeRecords` for shared records. It notes the change if that gives access. */
+export function changeNoted<Reply>(
+  call: ProposingCall,
+  plan: (records: PlannedRecords) => Reply,
+): Promise<Reply> {
+  return changeRecords(call, (records) => {
+    const reply = plan(records);
+    noteChange(records, call.deps);
+    return reply;
+  });
+}
+
+function noteChange(
+  records: PlannedRecords,
+  { group: { view }, identity, clock }: ProposingCall["deps"],
+): void {
+  const home = recordsIn(view).get(recordTables.identityHome, identityHomeId);
+  if (home?.region !== identity.region || !supports(view, "followUps")) return;
+  const at = clock.now();
+  const commands = records.writes
+    .flatMap(({ table: name, id }) => commandsIn.get(name)?.(id, records, recordsIn(view)) ?? [])
+    .flatMap((each) => (each ? `holdfast ${each}` : []))
+    .filter((each, place, all) => all.indexOf(each) === place);
+  if (commands.length === 0) return;
+  const id = `${String(at).padStart(15, "0")}-${digestOf(commands.join()).slice(0, 8)}`;
+  records.put(table, id, { at, commands, restoredAt: view.forgottenTimes().at(-1)?.until ?? 0 });
+}
+
+function oldestChanges(view: QueryView, limit: number) {
+  return view.records({ table: table.name, prefix: "", after: undefined, limit });
+}
+
+export async function pruneAccessChanges(call: ProposingCall): Promise<void> {
+  const found = await oldestChanges(call.deps.group.view, maxKept + batchSize);
+  if (found.length < maxKept + batchSize) return;
+  await changeRecords(call, (records) => {
+    for (const { id } of found.slice(0, batchSize)) records.remove(table, id);
+  });
+}
+
+function isLater(
+  one: Omit<IncludedChanges, "region">,
+  other: IncludedChanges | undefined,
+): boolean {
+  if (other === undefined) return true;
+  return one.restoredAt === other.restoredAt
+    ? one.revision > other.revision
+    : one.restoredAt > other.restoredAt;
+}
+
+interface Replacement {
+  readonly region: string;
+  /** What this region's records included, and what those include that have replaced them. */
+  readonly known: readonly IncludedChanges[];
+  /** Undefined if the sender runs an earlier release. */
+  readonly included: readonly IncludedChanges[] | undefined;
+  readonly replaced: readonly string[];
+}
+
+/** Called when another cluster's records have replaced this region's. */
+export async function noteUndone(
+  { view, records }: { readonly view: QueryView; readonly records: PlannedRecords },
+  { region, known, included, replaced }: Replacement,
+): Promise<void> {
+  if (!supports(view, "followUps")) return;
+  const includedOf = (name: string) => included?.find((each) => each.region === name);
+  const own = await oldestChanges(view, 4 * maxKept);
+  for (const { id, revision, content } of own) {
+    records.remove(table, id);
+    const { at, commands, restoredAt } = table.decode(content);
+    if (included === undefined || !isLater({ restoredAt, revision }, includedOf(region))) continue;
+    putFollowUp(records, `undone:${id}`, {
+      message: `A change of identities of ${new Date(at).toISOString()} was undone.`,
+      remedy: commands.join(" && "),
+    });
+  }
+  // Only the region that made a change knows what it was.
+  const others = known.filter(
+    (each) => each.region !== region && isLater(each, includedOf(each.region)),
+  );
+  const isUnnamed = included === undefined ? own.length > 0 : others.length > 0;
+  if (!isUnnamed || replaced.length === 0) return;
+  putFollowUp(records, "replaced", {
+    message: "Identities that were newer here may have been replaced by another region's.",
+    remedy: 'Review the records that "holdfast region identities show" lists as replaced.',
+  });
+}
+
+/** The commands that repeat the changes that were undone, oldest first. */
+export async function undoneChanges(view: QueryView): Promise<readonly string[]> {
+  const range = { table: recordTables.followUp.name, prefix: "undone:", after: undefined };
+  const found = await view.records({ ...range, limit: maxKept });
+  return found.map(({ content }) => recordTables.followUp.decode(content).remedy);
+}

@@ -1,0 +1,348 @@
+// Revocations of the kind `narrowed`: a change left a record in place, and took access away through
+// one part of it. The revocation only names that part. A source that has not seen it fetches the
+// record from the region that has, and keeps of that part what both allow. So a later change that
+// gave the access back counts too, and nothing is ever added to what the source allows.
+import { compilePolicy } from "../../access/compiled-policy.ts";
+import { rankOf } from "../../access/grant-policy.ts";
+import { isWithin, withinBoth } from "../../access/policy-overlap.ts";
+import { isReadyMade, readyMadePolicy } from "../../access/ready-made-policies.ts";
+import { digestOf } from "../../crypto/digest.ts";
+import type {
+  ApprovalRule,
+  ApprovalRules,
+  Grant,
+  GrantHolder,
+  Group,
+  HolderGrants,
+  PrincipalRecord,
+  Revocation,
+  SharedPolicy,
+  SignOnClients,
+} from "../../../generated/record-types.ts";
+import type { RecordPlace } from "../../machine/record-place.ts";
+import {
+  recordTables,
+  type RecordReader,
+  type RecordTable,
+} from "../../storage/codecs/record-table.ts";
+import { everyPerson, rulesFor } from "../authorization/grant-holders.ts";
+import type { PlannedRecords } from "../change-records.ts";
+import { putFollowUp } from "../cluster/follow-ups.ts";
+import { countUse, withBoundary, withDetached, withoutGroup } from "./plan-entities.ts";
+
+export const narrowedKind = "narrowed";
+
+/** A part of a record, such as `group ops`, with what it was if that is a policy. */
+type Part = readonly [name: string, before?: string | undefined];
+
+interface Merge {
+  readonly records: PlannedRecords;
+  readonly id: string;
+  /** The two words of the part's name. */
+  readonly kind: string;
+  readonly name: string;
+  /** What both versions of a policy allow. */
+  readonly overlap: (own: string | undefined, theirs: string | undefined) => string | undefined;
+}
+
+interface Narrowable<Content> {
+  /** The parts through which a change takes access away. */
+  parts(
+    before: Content | undefined,
+    after: Content | undefined,
+    records: RecordReader,
+  ): readonly Part[];
+  /** Returns this region's record with the part narrowed, or else as it was. */
+  merge(own: Content | undefined, theirs: Content | undefined, merge: Merge): Content | undefined;
+}
+
+export function lacking<Item>(
+  items: readonly Item[] = [],
+  others: readonly Item[] = [],
+): readonly Item[] {
+  return items.filter((each) => !others.includes(each));
+}
+
+function documentOf(records: RecordReader, name: string): string | undefined {
+  return (records.get(recordTables.policy, name) ?? readyMadePolicy(name))?.document;
+}
+
+export function onlyDenies(records: RecordReader, name: string): boolean {
+  const document = documentOf(records, name);
+  return document !== undefined && isWithin(document, undefined);
+}
+
+type Holder = Group | PrincipalRecord;
+
+export function inlinePolicy({ policies }: Holder, name: string): string | undefined {
+  return policies.find((each) => each.name === name)?.document;
+}
+
+function holderParts(before: Holder, after: Holder, records: RecordReader): readonly Part[] {
+  const inline = new Set([...before.policies, ...after.policies].map(({ name }) => name));
+  const detached = lacking(before.attachedPolicies, after.attachedPolicies);
+  const attached = lacking(after.attachedPolicies, before.attachedPolicies);
+  return [
+    ...detached
+      .filter((name) => !onlyDenies(records, name))
+      .map((name): Part => [`detached ${name}`]),
+    ...attached
+      .filter((name) => onlyDenies(records, name))
+      .map((name): Part => [`attached ${name}`]),
+    ...[...inline]
+      .filter((name) => !isWithin(inlinePolicy(before, name), inlinePolicy(after, name)))
+      .map((name): Part => [`inline ${name}`, inlinePolicy(before, name)]),
+  ];
+}
+
+function mergeHolder<Own extends Holder>(own: Own, theirs: Own, merge: Merge): Own {
+  const { records, kind, name, overlap } = merge;
+  const isAttached = theirs.attachedPolicies.includes(name);
+  if (kind === "detached") return isAttached ? own : withDetached(records, own, name);
+  if (kind === "inline") {
+    const document = overlap(inlinePolicy(own, name), inlinePolicy(theirs, name));
+    const others = own.policies.filter((each) => each.name !== name);
+    return { ...own, policies: document === undefined ? others : [...others, { name, document }] };
+  }
+  const isMissing = kind === "attached" && isAttached && !own.attachedPolicies.includes(name);
+  if (!isMissing || !onlyDenies(records, name)) return own;
+  countUse(records, name, 1);
+  return { ...own, attachedPolicies: [...own.attachedPolicies, name] };
+}
+
+const groups: Narrowable<Group> = {
+  parts: (before, after, records) => (before && after ? holderParts(before, after, records) : []),
+  merge: (own, theirs, merge) =>
+    own && own.createdAt === theirs?.createdAt ? mergeHolder(own, theirs, merge) : own,
+};
+
+const principals: Narrowable<PrincipalRecord> = {
+  parts(before, after, records) {
+    if (before === undefined || after === undefined) return [];
+    const isBounded = after.boundary !== undefined && before.boundary === undefined;
+    return [
+      ...holderParts(before, after, records),
+      ...lacking(before.groups, after.groups).map((name): Part => [`group ${name}`]),
+      ...(isBounded ? [["boundary"] as const] : []),
+      ...(isWithin(before.trustPolicy, after.trustPolicy)
+        ? []
+        : [["trust", before.trustPolicy] as const]),
+    ];
+  },
+  merge(own, theirs, merge) {
+    const { records, kind, name, overlap } = merge;
+    if (own === undefined || own.uniqueId !== theirs?.uniqueId) return own;
+    if (kind === "group") {
+      return theirs.groups.includes(name) ? own : withoutGroup(records, own, name);
+    }
+    if (kind === "trust") {
+      return { ...own, trustPolicy: overlap(own.trustPolicy, theirs.trustPolicy) };
+    }
+    if (kind !== "boundary") return mergeHolder(own, theirs, merge);
+    const isSettable = own.boundary === undefined && documentOf(records, theirs.boundary ?? "");
+    return isSettable ? withBoundary(records, own, theirs.boundary) : own;
+  },
+};
+
+/** A policy must have a statement, and every caller may do this anyway. */
+const allowsNothing = JSON.stringify({
+  Version: "2012-10-17",
+  Statement: { Effect: "Allow", Action: "sts:GetCallerIdentity", Resource: "*" },
+});
+
+const policies: Narrowable<SharedPolicy> = {
+  // A new one gives nothing until it is attached, and may be about to become a boundary.
+  parts(before, after) {
+    if (before === undefined) return after && !isReadyMade(after) ? [["document new"]] : [];
+    return after && !isWithin(before.document, after.document)
+      ? [["document", before.document]]
+      : [];
+  },
+  merge(own, theirs, { overlap, name }) {
+    if (own === undefined) return name === "new" && theirs ? { ...theirs, useCount: 0 } : own;
+    if (name === "new" || own.createdAt !== theirs?.createdAt) return own;
+    const document = overlap(own.document, theirs.document) ?? allowsNothing;
+    const changedAt =
+      document === own.document ? own.changedAt : Math.max(own.changedAt, theirs.changedAt);
+    return { ...own, document, changedAt };
+  },
+};
+
+export function isNarrower(grant: Grant, than: Grant): boolean {
+  const isShorter = (grant.expiresAt ?? Infinity) <= (than.expiresAt ?? Infinity);
+  return grant.prefix === than.prefix && isShorter && rankOf(grant.level) <= rankOf(than.level);
+}
+
+/** The wider grant has a revocation of its own. This keeps the one that replaced it. */
+const grants: Narrowable<HolderGrants> = {
+  parts(before, after) {
+    const [was, is] = [before?.grants ?? [], after?.grants ?? []];
+    const only = (some: readonly Grant[], others: readonly Grant[]) =>
+      some.filter(({ id, isRequested }) => !isRequested && !others.some((each) => each.id === id));
+    return only(was, is)
+      .filter((wider) => only(is, was).some((each) => isNarrower(each, wider)))
+      .map(({ id }) => [`grant ${id}`]);
+  },
+  merge(own, theirs, { name }) {
+    const wider = own?.grants.find(({ id }) => id === name);
+    if (own === undefined || wider === undefined) return own;
+    const isNew = ({ id }: Grant): boolean => !own.grants.some((each) => each.id === id);
+    const kept = theirs?.grants.filter(
+      (each) => isNew(each) && !each.isRequested && isNarrower(each, wider),
+    );
+    return { ...own, grants: [...own.grants, ...(kept ?? [])] };
+  },
+};
+
+function inBoth(
+  one: readonly GrantHolder[],
+  other: readonly GrantHolder[],
+): readonly GrantHolder[] {
+  if (other.some(({ id }) => id === everyPerson.id)) return one;
+  if (one.some(({ id }) => id === everyPerson.id)) return other;
+  return one.filter(({ id }) => other.some((each) => each.id === id));
+}
+
+function stricterOf(rule: ApprovalRule, other: ApprovalRule): ApprovalRule {
+  return {
+    ...rule,
+    required: Math.max(rule.required, other.required),
+    maxSeconds: Math.min(rule.maxSeconds, other.maxSeconds),
+    approvers: inBoth(rule.approvers, other.approvers),
+    requesters: inBoth(rule.requesters, other.requesters),
+    breakGlass: inBoth(rule.breakGlass, other.breakGlass),
+  };
+}
+
+export function isAsStrict(rule: ApprovalRule, as: ApprovalRule): boolean {
+  return JSON.stringify(stricterOf(rule, as)) === JSON.stringify(rule);
+}
+
+/** The rules of a folder replace those of the folder around it, so a first one may take access. */
+const approvalRules: Narrowable<ApprovalRules> = {
+  parts(before, after) {
+    if (before === undefined) return after ? [["folder"]] : [];
+    const isKept = (rule: ApprovalRule): boolean =>
+      after?.rules.some((each) => each.level === rule.level && isAsStrict(rule, each)) === true;
+    return before.rules.filter((rule) => !isKept(rule)).map(({ level }) => [`rule ${level}`]);
+  },
+  merge(own, theirs, { records, id, kind, name }) {
+    const prefix = id.slice(1);
+    const outer = prefix === "" ? [] : rulesFor(records, prefix.slice(0, -1), "list").rules;
+    const narrowed = (rule: ApprovalRule | undefined, within: readonly ApprovalRule[]) => {
+      const limit = rule && within.find(({ level }) => rankOf(level) >= rankOf(rule.level));
+      return limit ? [stricterOf(rule, limit)] : [];
+    };
+    if (own === undefined) {
+      const rules = kind === "folder" ? theirs?.rules.flatMap((rule) => narrowed(rule, outer)) : [];
+      return rules?.length ? { prefix, rules } : undefined;
+    }
+    const rules = own.rules.flatMap((rule) => {
+      const other = theirs?.rules.find(({ level }) => level === rule.level);
+      if (kind === "folder") return narrowed(other ?? rule, [rule]);
+      return rule.level === name ? narrowed(other, [rule]) : [rule];
+    });
+    return rules.length > 0 ? { prefix, rules } : undefined;
+  },
+};
+
+const signOn: Narrowable<SignOnClients> = {
+  parts(before, after) {
+    const [was, is] = [before, after].map((each) => each?.clients.map(({ provider }) => provider));
+    return lacking(was, is).map((provider) => [`client ${provider}`]);
+  },
+  merge(own, theirs, { name }) {
+    if (theirs?.clients.some(({ provider }) => provider === name) === true) return own;
+    return own && { clients: own.clients.filter(({ provider }) => provider !== name) };
+  },
+};
+
+function entry<Content>(table: RecordTable<Content>, rules: Narrowable<Content>) {
+  return [
+    table.name,
+    { table, ...rules } as Narrowable<unknown> & { table: RecordTable<unknown> },
+  ] as const;
+}
+
+const narrowables = new Map([
+  entry(recordTables.policy, policies),
+  entry(recordTables.group, groups),
+  entry(recordTables.principal, principals),
+  entry(recordTables.grants, grants),
+  entry(recordTables.approvalRules, approvalRules),
+  entry(recordTables.signOn, signOn),
+]);
+
+/** The record that a revocation's `holder` names, if it is in a table that can be narrowed. */
+export function narrowablePlace(holder: string): RecordPlace | undefined {
+  const [table = ""] = holder.split(" ");
+  return narrowables.has(table) ? { table, id: holder.slice(table.length + 1) } : undefined;
+}
+
+const shortDigest = (text = ""): string => digestOf(text).slice(0, 12);
+
+/** The revocations for a planned write. `before` reads the state without the plan. */
+export function narrowingsIn(
+  { table: name, id }: RecordPlace,
+  {
+    records,
+    before,
+    at,
+  }: { readonly records: RecordReader; readonly before: RecordReader; readonly at: number },
+): readonly Revocation[] {
+  const narrowable = narrowables.get(name);
+  if (narrowable === undefined) return [];
+  const { table } = narrowable;
+  const holder = `${name} ${id}`;
+  return narrowable
+    .parts(before.get(table, id), records.get(table, id), records)
+    .map(([part, was]) => ({
+      kind: narrowedKind,
+      subject: `${at}-${shortDigest(holder)} ${shortDigest(was)} ${part}`,
+      holder,
+      count: 1,
+      at,
+    }));
+}
+
+/** `theirs`: the other region's records by place, empty where it has none. */
+export function applyNarrowing(
+  records: PlannedRecords,
+  { holder, subject }: Revocation,
+  theirs: ReadonlyMap<string, Uint8Array>,
+): void {
+  const [place, content] = [narrowablePlace(holder), theirs.get(holder)];
+  const narrowable = place && narrowables.get(place.table);
+  if (narrowable === undefined || place === undefined || content === undefined) return;
+  const [, was, kind = "", name = ""] = subject.split(" ");
+  const overlap: Merge["overlap"] = (own, other) => {
+    const both = withinBoth(own, other);
+    const isValid =
+      both === undefined || compilePolicy(both, kind === "trust" ? "trust" : "identity").ok;
+    if (both !== own && (!isValid || shortDigest(own) !== was)) {
+      noteConflict(records, holder, { isMerged: isValid });
+    }
+    return isValid ? both : own;
+  };
+  const { table } = narrowable;
+  const own = records.get(table, place.id);
+  const other = content.length === 0 ? undefined : table.decode(content);
+  const merged = narrowable.merge(own, other, { records, id: place.id, kind, name, overlap });
+  if (merged === own) return;
+  if (merged === undefined) records.remove(table, place.id);
+  else records.put(table, place.id, merged);
+}
+
+function noteConflict(
+  records: PlannedRecords,
+  place: string,
+  { isMerged }: { readonly isMerged: boolean },
+): void {
+  const outcome = isMerged
+    ? "It now allows only what both versions allowed."
+    : "The other region's narrower version is not in force.";
+  putFollowUp(records, `conflict:${place.replace(" ", ":")}`, {
+    message: `A policy of the record "${place}" was changed in two regions while they were apart. ${outcome}`,
+    remedy: "Review it, and put the version that you want.",
+  });
+}

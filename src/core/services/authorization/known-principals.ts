@@ -1,0 +1,371 @@
+// The region's access records for authorization, cached and with their policies compiled.
+import { compilePolicy, type CompiledPolicy } from "../../access/compiled-policy.ts";
+import type { AttachedPolicy } from "../../access/decide.ts";
+import type { PolicyKind } from "../../access/policy-parse.ts";
+import { assert } from "../../../base/assert.ts";
+import type { EpochMs } from "../../../base/ids.ts";
+import { LruCache } from "../../../base/lru-cache.ts";
+import type {
+  AccessKeyRecord,
+  AccessTokenRecord,
+  ConsoleRevocations,
+  IdentityProvider,
+  NamedPolicy,
+  Person,
+  PersonAddress,
+  PrincipalRecord,
+  SessionKey,
+  SharedPolicy,
+  Grant,
+} from "../../../generated/record-types.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import {
+  recordTables,
+  readRecord,
+  recordsIn,
+  type RecordReader,
+} from "../../storage/codecs/record-table.ts";
+import { holdPlace, relinkPlace } from "../../storage/new-cluster.ts";
+import { holderOfIdentity, issuerId } from "./outside-identity.ts";
+import { RecordCache, type Cached, type TrackedView } from "./record-cache.ts";
+import { trustedSessionKey } from "./session-key.ts";
+import { personId, type FederatedPerson, foldedAddress } from "../../access/principal.ts";
+import { digestOf } from "../../crypto/digest.ts";
+import { holderId, holderNamed, signOnHolders } from "./grant-holders.ts";
+import {
+  namesOf,
+  ownerOf,
+  personRecord,
+  type PersonIdentity,
+  type PersonNames,
+} from "./persons.ts";
+import { compileGrant } from "../../access/grant-policy.ts";
+import { prefixText, secretOf, withoutExceptions } from "../../access/grant-scope.ts";
+import { readyMadePolicy } from "../../access/ready-made-policies.ts";
+
+type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
+
+export interface KnownPrincipal {
+  readonly record: PrincipalRecord;
+  /** Its inline and attached policies, and those of its groups. */
+  readonly identity: readonly AttachedPolicy[];
+  readonly boundary: AttachedPolicy | undefined;
+  /** Its own and those of its groups, expired ones included. */
+  readonly grants: readonly GrantedPolicy[];
+}
+
+export interface GrantedPolicy extends AttachedPolicy {
+  readonly grant: Grant;
+}
+
+/** The ID of the record in table `first-start` that marks the administrator as replaced. */
+export const administratorReplaced = "handed-over";
+
+/** The id of the only record of table `region-stand-in`. */
+export const standInId = "regions";
+
+const maxCachedRecords = 10_000;
+const maxCompiledPolicies = 10_000;
+const maxCachedProviders = 100;
+
+export class KnownPrincipals {
+  readonly #view: () => RecordsView;
+  readonly #principals: Cached<KnownPrincipal | undefined>;
+  readonly #keys: Cached<AccessKeyRecord | undefined>;
+  readonly #tokens: Cached<AccessTokenRecord | undefined>;
+  readonly #providers: Cached<IdentityProvider | undefined>;
+  readonly #policies: Cached<SharedPolicy | undefined>;
+  readonly #revocations: Cached<ConsoleRevocations | undefined>;
+  readonly #persons: Cached<Person | undefined>;
+  readonly #owners: Cached<string | undefined>;
+  readonly #personCounts: Cached<number>;
+  readonly #signOnGrants: Cached<readonly GrantedPolicy[]>;
+  readonly #grants: Cached<readonly GrantedPolicy[]>;
+  readonly #standsInFor: Cached<readonly string[]>;
+  readonly #isOnHold: Cached<boolean>;
+  readonly #sessionKey: Cached<SessionKey | undefined>;
+  /** By their text, so they outlive a change of their record. */
+  readonly #compiled = new LruCache<string, CompiledPolicy>(maxCompiledPolicies);
+
+  /** The subjects that this node has seen, and not had recorded, by the ID of their address. */
+  readonly unrecordedOwners = new Map<string, string>();
+
+  constructor(view: () => RecordsView) {
+    const cache = new RecordCache(view);
+    this.#view = view;
+    this.#principals = cache.section(maxCachedRecords);
+    this.#keys = cache.section(maxCachedRecords);
+    this.#tokens = cache.section(maxCachedRecords);
+    this.#providers = cache.section(maxCachedProviders);
+    this.#policies = cache.section(maxCachedRecords);
+    this.#revocations = cache.section(maxCachedRecords);
+    this.#persons = cache.section(maxCachedRecords);
+    this.#owners = cache.section(maxCachedRecords);
+    this.#signOnGrants = cache.section(maxCachedRecords);
+    this.#personCounts = cache.section(4 * maxCachedRecords);
+    this.#grants = cache.section(maxCachedRecords);
+    this.#standsInFor = cache.section(2);
+    this.#isOnHold = cache.section(2);
+    this.#sessionKey = cache.section(2);
+  }
+
+  /** Looks up a principal by ID, such as `user/alice`. */
+  principal(id: string): KnownPrincipal | undefined {
+    return this.#principals(id, (view) => {
+      const record = readRecord(view, recordTables.principal, id);
+      return record && this.#known(view, record);
+    });
+  }
+
+  /** For a prediction: see `Principal.memberOf`. */
+  memberOf(group: string): KnownPrincipal {
+    const lists = { tags: [], policies: [], attachedPolicies: [], accessKeys: [], tokens: [] };
+    const record = { kind: "user", name: "", arn: "", uniqueId: "", createdAt: 0, disabled: false };
+    return this.#known(this.#view(), { ...record, ...lists, groups: [group] });
+  }
+
+  accessKey(id: string): AccessKeyRecord | undefined {
+    return this.#keys(id, (view) => readRecord(view, recordTables.accessKey, id));
+  }
+
+  managedPolicy(name: string): SharedPolicy | undefined {
+    return this.#policies(
+      name,
+      (view) => readRecord(view, recordTables.policy, name) ?? readyMadePolicy(name),
+    );
+  }
+
+  /** The grants to one holder, by its name. */
+  grantsOf(name: string): readonly GrantedPolicy[] {
+    const read = (view: TrackedView): readonly GrantedPolicy[] => {
+      const holder = holderNamed(recordsIn(view), name);
+      return holder === undefined ? [] : this.#readGrants(view, holder.id);
+    };
+    return this.#grants(name, read);
+  }
+
+  /** The current records, without a cache. */
+  get records(): RecordReader {
+    return recordsIn(this.#view());
+  }
+
+  identityProvider(name: string): IdentityProvider | undefined {
+    return this.#providers(name, (view) => readRecord(view, recordTables.identityProvider, name));
+  }
+
+  /** Looks up a provider by the issuer that its tokens or certificates name. */
+  identityProviderOf(issuer: string): IdentityProvider | undefined {
+    const found = readRecord(this.#view(), recordTables.identityIssuer, issuerId(issuer));
+    return found && this.identityProvider(found.provider);
+  }
+
+  /** Looks up an OIDC provider by its issuer without the scheme, as a person or an ARN has it. */
+  identityProviderAt(issuer: string): IdentityProvider | undefined {
+    return (
+      this.identityProviderOf(`https://${issuer}`) ?? this.identityProviderOf(`http://${issuer}`)
+    );
+  }
+
+  accessToken(id: string): AccessTokenRecord | undefined {
+    return this.#tokens(id, (view) => readRecord(view, recordTables.accessToken, id));
+  }
+
+  /** The revoked console credentials of a principal. `id` is the principal's `shareOf`. */
+  consoleRevocations(id: string): ConsoleRevocations | undefined {
+    return this.#revocations(id, (view) => readRecord(view, recordTables.consoleRevocations, id));
+  }
+
+  person(identity: PersonIdentity): Person | undefined {
+    return this.#persons(personId(identity), (view) => personRecord(recordsIn(view), identity));
+  }
+
+  /** The subject of the person who owns an address. */
+  ownerOfName(issuer: string, name: string): string | undefined {
+    const id = personId({ issuer, subject: foldedAddress(name) });
+    const owner = this.#owners(id, (view) => ownerOf(recordsIn(view), issuer, name)?.subject);
+    return owner ?? this.unrecordedOwners.get(id);
+  }
+
+  /** The grants that a person has by single sign-on, expired ones included. */
+  signOnGrants(person: FederatedPerson | undefined): readonly GrantedPolicy[] {
+    if (person?.signOn === undefined) return [];
+    const { provider, names, hasRecordedGroups } = person.signOn;
+    const key = JSON.stringify([person.issuer, person.subject, provider, names, hasRecordedGroups]);
+    return this.#signOnGrants(key, (view) => {
+      // A region that was cut off may have granted a request while the person was offboarded.
+      const id = personId({ issuer: person.issuer, subject: foldedAddress(person.subject) });
+      const state = personRevocation(id, "person-disabled");
+      const reinstatedAt = readRecord(view, recordTables.revocation, state.id)?.at ?? 0;
+      return signOnHolders(recordsIn(view), person)
+        .flatMap((name) => this.grantsOf(name))
+        .filter(({ grant }) => !grant.isRequested || grant.createdAt >= reinstatedAt);
+    });
+  }
+
+  /** A counter that increases when a person's sessions are revoked, under any of their names. */
+  sessionsEndedOfPerson(person: PersonNames): number {
+    const { issuer, subject, name, claimed = [] } = person;
+    return [subject, ...(name === undefined ? [] : [name]), ...claimed]
+      .flatMap((each) => [...new Set([each, foldedAddress(each)])])
+      .reduce((sum, each) => sum + this.#personCount("person-sessions-ended", issuer, each), 0);
+  }
+
+  /** Whether the person was offboarded, under any of their names. */
+  isPersonDisabled(person: PersonNames): boolean {
+    const { issuer, subject } = person;
+    const isBlocked = (name: string): boolean =>
+      this.#personCount("person-disabled", issuer, foldedAddress(name)) % 2 === 1;
+    // The region that blocked an address may not have known whose it is.
+    const isOwnBlocked = ({ address }: PersonAddress): boolean =>
+      isBlocked(address) && this.ownerOfName(issuer, address) === foldedAddress(subject);
+    return (
+      namesOf(person).some(isBlocked) || this.person(person)?.addresses.some(isOwnBlocked) === true
+    );
+  }
+
+  #personCount(kind: PersonRevocation, issuer: string, subject: string): number {
+    const id = personId({ issuer, subject });
+    return this.#personCounts(
+      `${kind} ${id}`,
+      (view) =>
+        readRecord(view, recordTables.revocation, personRevocation(id, kind).id)?.count ?? 0,
+    );
+  }
+
+  /** Whether another principal has taken over from the configuration file's administrator. */
+  isAdministratorReplaced(): boolean {
+    return readRecord(this.#view(), recordTables.firstStart, administratorReplaced) !== undefined;
+  }
+
+  /** The other regions for which this region accepts requests, as their stand-in. */
+  standsInFor(): readonly string[] {
+    return this.#standsInFor(
+      "",
+      (view) => readRecord(view, recordTables.standIn, standInId)?.regions ?? [],
+    );
+  }
+
+  /** The shared key with which this region verifies other regions' sessions, if there is one. */
+  sessionKey(): SessionKey | undefined {
+    return this.#sessionKey("", (view) => trustedSessionKey(recordsIn(view)));
+  }
+
+  /**
+   * Whether clients should prefer another region: until the resume, and then until this one has
+   * caught up with the others. Checked for every response, so it is cached with the other records.
+   */
+  isOnHold(): boolean {
+    return this.#isOnHold(
+      "",
+      (view) => (view.record(holdPlace) ?? view.record(relinkPlace)) !== undefined,
+    );
+  }
+
+  /** Looks up a secret by its complete ARN in this region. */
+  secretWithArn(arn: string): SecretRecord | undefined {
+    const secret = this.#view().secret(arn.slice(arn.lastIndexOf(":") + 1, -"-xxxxxx".length));
+    return secret?.arn === arn ? secret : undefined;
+  }
+
+  /** A secret's resource policy. For a deleted secret, pass its last policy as `kept`. */
+  resourcePolicy(secret: SecretRecord, kept: string | undefined): AttachedPolicy | undefined {
+    const { name, hasResourcePolicy, policyPrincipals: named } = secret;
+    if (hasResourcePolicy !== true) return undefined;
+    const text = kept ?? this.#view().resourcePolicy(name);
+    if (text === undefined) return undefined;
+    return { ...this.compiled("resource policy", text, "resource"), named };
+  }
+
+  /**
+   * The ID of the principal that owns a credential, or undefined unless the credential is valid.
+   */
+  holderOf(credential: string, now: EpochMs): string | undefined {
+    const kept = this.accessKey(credential) ?? this.accessToken(credential);
+    if (kept === undefined) {
+      return holderOfIdentity(credential, now, (name) => this.identityProvider(name));
+    }
+    return kept.active && (kept.expiresAt ?? Infinity) > now ? kept.principal : undefined;
+  }
+
+  /**
+   * Policies are validated when they are stored. One that this release cannot compile may contain a
+   * Deny, so it is treated as denying everything.
+   */
+  compiled(name: string, text: string, kind: PolicyKind): AttachedPolicy {
+    const key = `${kind} ${text}`;
+    const known = this.#compiled.get(key);
+    if (known !== undefined) return { name, policy: known };
+    const compilation = compilePolicy(text, kind);
+    const policy = compilation.ok ? compilation.policy : denyingAll(kind);
+    this.#compiled.set(key, policy);
+    return { name, policy };
+  }
+
+  #known(view: TrackedView, record: PrincipalRecord): KnownPrincipal {
+    const groups = record.groups.flatMap(
+      (name) => readRecord(view, recordTables.group, name) ?? [],
+    );
+    const holders = [record, ...groups];
+    const shared = (name: string): AttachedPolicy => {
+      const policy = readRecord(view, recordTables.policy, name);
+      return this.compiled(name, policy?.document ?? "", "identity");
+    };
+    return {
+      record,
+      identity: holders.flatMap(({ policies, attachedPolicies }) => [
+        ...policies.map(({ name, document }: NamedPolicy) =>
+          this.compiled(name, document, "identity"),
+        ),
+        ...attachedPolicies.map(shared),
+      ]),
+      boundary: record.boundary === undefined ? undefined : shared(record.boundary),
+      grants: [
+        ...this.#readGrants(view, holderId(`${record.kind}/${record.name}`, record.uniqueId)),
+        ...groups.flatMap(({ name }) => this.grantsOf(`group/${name}`)),
+      ],
+    };
+  }
+
+  #readGrants(view: TrackedView, id: string): readonly GrantedPolicy[] {
+    const [shared = [], breakGlass = []] = [recordTables.grants, recordTables.breakGlassGrants].map(
+      (table) => readRecord(view, table, id)?.grants,
+    );
+    // Break-glass from a backup may have been ended since. The resume ends it for good.
+    const hold =
+      breakGlass.length > 0 ? readRecord(view, recordTables.recoveryHold, holdPlace.id) : undefined;
+    const current = breakGlass.filter(({ createdAt }) => createdAt > (hold?.backupCreatedAt ?? -1));
+    return [...shared, ...current].flatMap((grant) => this.granted(grant) ?? []);
+  }
+
+  /** Undefined for a level that this release does not know. */
+  granted(grant: Grant): GrantedPolicy | undefined {
+    const { id, level, prefix, expiresAt = "", isRequested } = grant;
+    const key = `grant ${level} ${prefix} ${expiresAt}`;
+    const policy = this.#compiled.get(key) ?? compileGrant(grant);
+    if (policy === undefined) return undefined;
+    this.#compiled.set(key, policy);
+    const name = isRequested ? `request ${id}` : `grant ${level} ${prefixText(prefix)}`;
+    return { name, policy, grant, readsOnly: secretOf(prefix) ?? withoutExceptions(prefix) };
+  }
+}
+
+type PersonRevocation = "person-sessions-ended" | "person-disabled";
+
+/** Identifies the record in table `revocation` that holds one of a person's counters. */
+export function personRevocation(
+  person: string,
+  kind: PersonRevocation = "person-sessions-ended",
+): Readonly<Record<"id" | "kind" | "subject", string>> {
+  const subject = digestOf(person);
+  return { id: `${kind} ${subject}`, kind, subject };
+}
+
+function denyingAll(kind: PolicyKind): CompiledPolicy {
+  const principal = kind === "resource" || kind === "trust" ? { Principal: "*" } : {};
+  const resource = kind === "trust" ? {} : { Resource: "*" };
+  const statement = { Effect: "Deny", ...principal, Action: "*", ...resource };
+  const compilation = compilePolicy(JSON.stringify({ Statement: statement }), kind);
+  assert(compilation.ok, "the policy that denies everything is one");
+  return compilation.policy;
+}

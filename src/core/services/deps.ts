@@ -1,0 +1,116 @@
+// The dependencies of the services. A node passes the real ones, and tests their own.
+import type { AuditFields, ServiceEventMembers, ServiceEventName } from "../audit/audit-event.ts";
+import type { RegionIdentity } from "../../base/arn.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { Entropy } from "../../base/entropy.ts";
+import type { RegionMembership } from "../consensus/membership/region-membership.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { ForwardedResponse, ForwardedRequest, RaftGroup } from "../consensus/raft-group.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type {
+  DraftOf,
+  PublicOperationName,
+  RequestOf,
+  ResponseOf,
+} from "../../contract/operations.ts";
+import type { Keyring } from "../crypto/keyring.ts";
+import type { SecretLimits, SecretRecord, VersionId } from "../secrets/secret.ts";
+import type { AuthorizationDeps, Authorize } from "./authorization/authorization.ts";
+import type { Caller } from "./authorization/caller.ts";
+import type { FunctionRules } from "./outbound-hosts.ts";
+import type { Principal } from "../access/principal.ts";
+import type { ContextTag } from "../access/access-attributes.ts";
+import type { NamedPerson } from "./authorization/persons.ts";
+
+export interface ServiceDeps {
+  readonly group: RaftGroup;
+  readonly membership: RegionMembership;
+  /** Sends a request to one member, which may be this node. Throws `RefusedError`. */
+  readonly sendToMember: (node: NodeId, request: ForwardedRequest) => Promise<ForwardedResponse>;
+  readonly keys: KeyringHolder;
+  readonly accessNotes: {
+    note(secret: SecretRecord, versionId: VersionId): void;
+    /** The secret with the dates that this node has not reported yet. */
+    shown(secret: SecretRecord): SecretRecord;
+  };
+  readonly callCounts: { count(by: Principal, tags: readonly ContextTag[] | undefined): void };
+  /** A function, because the leases are built on these services. */
+  readonly leases?: () => LeasePort;
+  readonly trail: NodeTrail;
+  readonly clock: Clock;
+  readonly entropy: Entropy;
+  readonly identity: RegionIdentity;
+  readonly limits: ServiceLimits;
+  readonly authorize: Authorize;
+  /** Set while a request is only simulated: its denials are not recorded. */
+  readonly isSimulated?: true;
+  /** The state that `authorize` decides on. */
+  readonly access: AuthorizationDeps;
+  /** Which rotation functions are allowed. */
+  readonly functionRules: FunctionRules;
+}
+
+export interface LeasePort {
+  /** Resolves when the leader has committed the holder's login. */
+  issue(caller: Caller, request: RequestOf<"IssueLease">): Promise<void>;
+  /** On the leader: tries to drop every user of a secret that is scheduled for deletion. */
+  clear(caller: Caller, secret: SecretRecord): Promise<unknown>;
+  /** On the leader. */
+  offboard(
+    caller: Caller,
+    who: { readonly holder: string; readonly person?: NamedPerson | undefined },
+    options: { readonly dryRun: boolean },
+  ): Promise<readonly OffboardedLeases[]>;
+}
+
+/** The logins of one secret. */
+export interface OffboardedLeases {
+  readonly name: string;
+  readonly leases: readonly string[];
+  /** What their revocation could not end. */
+  readonly warnings: readonly string[];
+  /** The database has not confirmed it. */
+  readonly isStuck: boolean;
+}
+
+export interface ServiceLimits {
+  readonly secret: SecretLimits;
+  readonly secretsPerRegion: number;
+}
+
+/** The region's keys, once this node is unsealed. */
+export interface KeyringHolder {
+  keyring(): Keyring | undefined;
+  status(): KeyStatus;
+}
+
+export type KeyStatus =
+  | { readonly kind: "open" }
+  /** The reason is shown only to the node's operator. */
+  | { readonly kind: "locked"; readonly reason: string };
+
+/** Throws `node_locked`. */
+export function requireKeyring(keys: KeyringHolder): Keyring {
+  const keyring = keys.keyring();
+  if (keyring !== undefined) return keyring;
+  throw refuseCall("node_locked", {});
+}
+
+// The audit log for background work and internal calls. Requests of callers are audited by the call
+// pipeline.
+
+export interface NodeTrail {
+  /** Does not wait for the record to be durable. */
+  record(name: ServiceEventName, fields?: AuditFields, members?: ServiceEventMembers): void;
+
+  /** Resolves when the records are durable; call it before acting. Throws `audit_unavailable`. */
+  recordFirst(name: ServiceEventName, each: readonly AuditFields[]): Promise<void>;
+
+  /** Runs an operation for an internal caller, audited as if it had come over a transport. */
+  recorded<Name extends PublicOperationName>(
+    operation: Name,
+    caller: Caller,
+    draft: DraftOf<Name>,
+    run: (caller: Caller) => Promise<ResponseOf<Name>>,
+  ): Promise<ResponseOf<Name>>;
+}

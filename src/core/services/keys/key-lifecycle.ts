@@ -1,0 +1,214 @@
+// Enabling, disabling and deleting keys. Each change holds on every node for all requests that
+// start after its response.
+import { inRegion, type RegionIdentity } from "../../../base/arn.ts";
+import { epochMs } from "../../../base/ids.ts";
+import { refuseCall } from "../../../contract/errors/errors.ts";
+import { pendingWindowDays } from "../../../contract/limits.ts";
+import type { Key } from "../../../generated/record-types.ts";
+import { keyArn, aliasArn } from "../../keys/key-name.ts";
+import { doomed, moved, nextStateCount } from "../../keys/key-states.ts";
+import { supports } from "../../machine/feature-level.ts";
+import type { QueryView } from "../../machine/state-view.ts";
+import { keyIdOf } from "../../secrets/data-keys.ts";
+import { copyRegions, isLinkedByRule } from "../../secrets/placement.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { decidingRegion, identityHomeId } from "../regions/identity-home.ts";
+import {
+  accepted,
+  changeKey,
+  requireChangeable,
+  requireOwn,
+  needKey,
+  type KeyPlan,
+} from "./change-key.ts";
+import { keySearch } from "./find-key.ts";
+import { orphansUnder } from "./key-material-of.ts";
+import { putRevocation, revocationCount } from "../regions/revocation-records.ts";
+import type { Handler } from "../operation-call.ts";
+import type { ServiceDeps } from "../deps.ts";
+import { WorkSlices } from "../work-slices.ts";
+import { nameVisibleTo } from "../listing/visible-secrets.ts";
+
+/** AWS: EnableKey. */
+export const enableKey: Handler<"EnableKey"> = async (call, { keyId }) => {
+  await changeKey(call, { action: "EnableKey", keyId }, (plan) => {
+    requireOwn(plan.key);
+    return withSharedState(call.deps, plan, accepted(moved(plan.key, "enable")));
+  });
+  return {};
+};
+
+/** AWS: DisableKey. */
+export const disableKey: Handler<"DisableKey"> = async (call, { keyId }) => {
+  await changeKey(call, { action: "DisableKey", keyId }, (plan) => {
+    requireOwn(plan.key);
+    return withSharedState(call.deps, plan, accepted(moved(plan.key, "disable")));
+  });
+  return {};
+};
+
+/**
+ * Replicates a key's new state to the regions that share identities. In a region that follows the
+ * region managing the key, the change stays local.
+ */
+function withSharedState(
+  { group, identity }: ServiceDeps,
+  { records, now }: KeyPlan,
+  key: Key,
+): Key {
+  if (!supports(group.view, "sharedSessions")) return key;
+  const home = records.get(recordTables.identityHome, identityHomeId);
+  const isFollower = home !== undefined && decidingRegion(home) !== identity.region;
+  if (isFollower && key.linked === true) return key;
+  const name = { kind: "kms-key-disabled", subject: key.id };
+  // Another region may have reached a higher count before a failover.
+  const known = Math.max(key.stateCount ?? 0, revocationCount(records, name));
+  const count = nextStateCount({ ...key, stateCount: known });
+  if (home !== undefined) putRevocation(records, { ...name, holder: "", count, at: now });
+  return { ...key, stateCount: count };
+}
+
+/** AWS: CancelKeyDeletion. */
+export const cancelKeyDeletion: Handler<"CancelKeyDeletion"> = async (call, { keyId }) => {
+  const { id } = await changeKey(call, { action: "CancelKeyDeletion", keyId }, ({ key }) => {
+    requireOwn(key);
+    return accepted(moved(key, "cancel_deletion"));
+  });
+  return { keyId: keyArn(call.deps.identity, id) };
+};
+
+/** The most secrets that an error or a response names. */
+const maxNamed = 20;
+/** The most secrets that are counted, including the named ones. */
+const maxCounted = 1_000;
+
+/**
+ * AWS: ScheduleKeyDeletion. Unlike AWS, it throws `kms_key_in_use` for a key that secrets still
+ * use, unless it is forced.
+ */
+export const scheduleKeyDeletion: Handler<"ScheduleKeyDeletion"> = async (call, request) => {
+  const {
+    keyId,
+    force = false,
+    pendingWindowInDays: windowDays = pendingWindowDays.standard,
+  } = request;
+  const { deps, caller } = call;
+
+  const search = keySearch(deps);
+  const found = needKey(search, keyId);
+  requireChangeable(found, "schedule_deletion");
+  const slices = new WorkSlices(deps.clock, caller.deadlineMs);
+  const names = await secretsUnder(deps, found, { slices, most: maxCounted });
+  const secrets = names.filter(nameVisibleTo(call)).slice(0, maxNamed);
+  const replicas = secrets.flatMap((name) => ruleReplicasOf(deps, name));
+  if (names.length > 0 && !force) {
+    const unnamed = names.length - secrets.length;
+    throw refuseCall("kms_key_in_use", {
+      secrets,
+      unnamed,
+      ...(replicas.length > 0 && { replicas }),
+    });
+  }
+
+  const { id, state, deletion } = await changeKey(
+    call,
+    { action: "ScheduleKeyDeletion", keyId },
+    (plan) => {
+      const { key, now } = plan;
+      // `keyId` is an alias that has moved to another key since the secrets were counted.
+      if (key.id !== found.id) throw refuseCall("records_changed", {});
+      requireOwn(key);
+      return withSharedState(deps, plan, accepted(doomed(key, { now, windowDays })));
+    },
+  );
+  return {
+    keyId: keyArn(deps.identity, id),
+    deletionDate: deletion && epochMs(deletion.scheduledFor),
+    keyState: state,
+    secrets,
+    replicas,
+  };
+};
+
+/**
+ * The ARNs of a secret's replicas that other regions encrypt with their material of the same key.
+ */
+function ruleReplicasOf({ group, identity }: ServiceDeps, name: string): readonly string[] {
+  const secret = group.view.secret(name, "once");
+  if (secret === undefined) return [];
+  return copyRegions(secret)
+    .filter(({ region }) => region !== identity.region && isLinkedByRule(secret, region))
+    .map(({ region }) => inRegion(secret.arn, region));
+}
+
+const pageSize = 200;
+
+/**
+ * The names of the first `most` secrets that would be lost with a key: it is their chosen key, or
+ * encrypts a labelled version or an orphan. Unlabelled versions may be pruned at any time and do
+ * not count. Throws `timed_out` if there is no index and the scan passes the deadline.
+ */
+async function secretsUnder(
+  { group, identity }: Pick<ServiceDeps, "group" | "identity">,
+  key: Key,
+  { slices, most }: { readonly slices: WorkSlices; readonly most: number },
+): Promise<readonly string[]> {
+  const { view } = group;
+  const names = new Set<string>();
+  const choices = waysToChoose(identity, key);
+  const pages = view.isIndexComplete() ? indexedUnder(view, choices) : allSecrets(view);
+  for await (const page of pages) {
+    for (const { name } of page) {
+      const secret = view.secret(name, "once");
+      if (secret !== undefined && isUnder(secret, key.id, choices)) names.add(name);
+      if (names.size >= most) return [...names];
+      if (slices.isOver()) await slices.rest();
+    }
+  }
+  for await (const { name } of orphansUnder(view, key)) {
+    names.add(name);
+    if (names.size >= most) break;
+  }
+  return [...names];
+}
+
+/** Every `KmsKeyId` string that refers to the key. */
+function waysToChoose(identity: RegionIdentity, { id, aliases }: Key): readonly string[] {
+  return [
+    id,
+    keyArn(identity, id),
+    ...aliases.flatMap((alias) => [alias, aliasArn(identity, alias)]),
+  ];
+}
+
+function isUnder(secret: SecretRecord, keyId: string, choices: readonly string[]): boolean {
+  const { kmsKeyId, labels, versions } = secret;
+  if (kmsKeyId !== undefined && choices.includes(kmsKeyId)) return true;
+  return [...new Set(labels.values())].some((versionId) => {
+    const version = versions.get(versionId);
+    return version !== undefined && keyIdOf(version.keyRef) === keyId;
+  });
+}
+
+type Page = readonly { readonly name: string }[];
+
+async function* indexedUnder(view: QueryView, choices: readonly string[]): AsyncGenerator<Page> {
+  for (const prefix of choices) {
+    const range = { index: "key", prefix, direction: "ascending", limit: pageSize } as const;
+    let page = await view.indexed({ ...range, after: undefined });
+    while (page.length > 0) {
+      yield page;
+      page = await view.indexed({ ...range, after: page.at(-1) });
+    }
+  }
+}
+
+async function* allSecrets(view: QueryView): AsyncGenerator<Page> {
+  const range = { direction: "ascending", limit: pageSize } as const;
+  let page = await view.namesByOrder({ ...range, after: undefined });
+  while (page.length > 0) {
+    yield page;
+    page = await view.namesByOrder({ ...range, after: page.at(-1)?.order });
+  }
+}

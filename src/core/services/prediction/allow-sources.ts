@@ -1,0 +1,68 @@
+// Where each Allow statement of a caller comes from.
+import type { AttachedPolicy } from "../../access/decide.ts";
+import type { PolicyStatement } from "../../access/policy-document.ts";
+import type { Principal } from "../../access/principal.ts";
+import type { Grant } from "../../../generated/record-types.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { byAddress, holderNamesOf } from "../authorization/grant-holders.ts";
+import type { ServiceDeps } from "../deps.ts";
+
+export interface AllowSource {
+  /** Equal policies share their statements, so one may have several sources. */
+  readonly statement: PolicyStatement;
+  /** Such as `grant read shop/ to group/leads`. */
+  readonly name: string;
+  /** A person is named by address. */
+  readonly holder: string;
+  readonly from: { readonly grant: Grant } | PolicySource;
+}
+
+export interface PolicySource {
+  readonly policy: string;
+  readonly isManaged: boolean;
+  readonly hasDeny: boolean;
+}
+
+function allowsOf({ policy }: AttachedPolicy) {
+  return policy.statements.filter(({ statement }) => statement.effect === "allow");
+}
+
+export function allowSources(deps: ServiceDeps, principal: Principal): readonly AllowSource[] {
+  const { known } = deps.access;
+  return holderNamesOf(known.records, principal).flatMap((stored) => {
+    const holder = byAddress(known.records, stored);
+    const granted = known
+      .grantsOf(stored)
+      .filter(({ grant }) => (grant.expiresAt ?? Infinity) > deps.clock.now())
+      .flatMap((each) =>
+        allowsOf(each).map(({ statement }) => {
+          return {
+            statement,
+            holder,
+            name: `${each.name} to ${holder}`,
+            from: { grant: each.grant },
+          };
+        }),
+      );
+    return [...written(deps, holder), ...granted];
+  });
+}
+
+function written({ access: { known } }: ServiceDeps, holder: string): readonly AllowSource[] {
+  const record = holder.startsWith("group/")
+    ? known.records.get(recordTables.group, holder.slice("group/".length))
+    : known.principal(holder)?.record;
+  const inline = record?.policies ?? [];
+  const managed = record?.attachedPolicies.flatMap((name) => known.managedPolicy(name) ?? []) ?? [];
+  return [...inline, ...managed].flatMap(({ name: policy, document }, at) => {
+    const compiled = known.compiled(policy, document, "identity");
+    const allows = allowsOf(compiled);
+    const hasDeny = allows.length < compiled.policy.statements.length;
+    return allows.map(({ statement, place }) => ({
+      statement,
+      holder,
+      name: `policy ${policy} of ${holder}, statement ${place + 1}`,
+      from: { policy, isManaged: at >= inline.length, hasDeny },
+    }));
+  });
+}

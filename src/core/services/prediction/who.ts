@@ -1,0 +1,63 @@
+// The user, role or federated person that a question is about.
+import { federatedPersonOf, recordIdOf, type Principal } from "../../access/principal.ts";
+import type { ActivityFilter } from "../../audit/activity.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import { entityOfWho } from "../../../features/incidents/requirements.ts";
+import { allOf } from "../all-records.ts";
+import {
+  addressOf,
+  isNamedBy,
+  personHolder,
+  personNamed,
+  type NamedPerson,
+} from "../authorization/persons.ts";
+import { entityId, notFound, type EntityName } from "../entity-names.ts";
+import type { CallerInState } from "../requirements.ts";
+
+type Deps = Pick<CallerInState, "deps">;
+
+export interface Who {
+  /** As a grant names its holder. */
+  readonly holder: string;
+  readonly entity: EntityName;
+  /** Absent for a user or a role. */
+  readonly person?: NamedPerson | undefined;
+}
+
+/** A user or role may have been deleted. Throws `entity_not_found` for an unknown provider. */
+export function parseWho(call: Deps, text: string): Who {
+  const entity = entityOfWho(call, text);
+  if (entity.kind !== "provider") return { entity, holder: entityId(entity) };
+  const person = personNamed(call.deps.access.known.records, text);
+  if (person === undefined) throw notFound("provider", entity.name);
+  return { entity, person, holder: personHolder(person.provider, person.name) };
+}
+
+/** Selects the audit records of the first person whom the name finds. */
+export function activityFilterOf(
+  { deps }: Deps,
+  { holder, person }: Who,
+): Pick<ActivityFilter, "principal" | "person"> {
+  if (person === undefined) return { principal: holder };
+  const {
+    issuer,
+    name,
+    persons: [first],
+  } = person;
+  const subject = first?.subject ?? name;
+  const address = first && addressOf(deps.access.known.records, first);
+  return { person: { issuer, subject, name: address ?? name } };
+}
+
+/** Whether `who` is the principal, or began its chain of sessions. */
+export function isBehind({ holder, person }: Who, principal: Principal): boolean {
+  if (person !== undefined) return isNamedBy(person, federatedPersonOf(principal));
+  const starters = principal.session?.begunBy ?? [];
+  return recordIdOf(principal.arn) === holder || starters.some((each) => each.id === holder);
+}
+
+/** This region, and then those that are linked with it. */
+export async function allRegions({ deps }: Deps): Promise<readonly string[]> {
+  const linked = await allOf(deps.group.view, recordTables.region);
+  return [deps.identity.region, ...linked.map(([{ region }]) => region)];
+}

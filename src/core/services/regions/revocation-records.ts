@@ -1,0 +1,27 @@
+// The records of table `revocation`. access/revocations.ts says what each kind means.
+import type { Revocation } from "../../../generated/record-types.ts";
+import { recordTables } from "../../storage/codecs/record-table.ts";
+import type { PlannedRecords } from "../change-records.ts";
+import { identityHomeId } from "./identity-home.ts";
+
+const { identityHome, revocation: table } = recordTables;
+
+type RevocationName = Pick<Revocation, "kind" | "subject">;
+
+export function revocationId({ kind, subject }: RevocationName): string {
+  return `${kind} ${subject}`;
+}
+
+export function revocationCount(records: PlannedRecords, name: RevocationName): number {
+  return records.get(table, revocationId(name))?.count ?? 0;
+}
+
+/** Records a revocation that is made in this region. */
+export function putRevocation(records: PlannedRecords, revocation: Revocation): void {
+  if (revocation.count > revocationCount(records, revocation)) {
+    records.put(table, revocationId(revocation), revocation);
+  }
+  // Rewriting this record is a fence: a transfer prepared without this revocation is rejected.
+  const home = records.get(identityHome, identityHomeId);
+  if (home !== undefined) records.put(identityHome, identityHomeId, home);
+}

@@ -1,0 +1,110 @@
+// A region that stands in for another serves requests addressed to that one, by a signature's scope
+// or by a secret's ARN, so that applications survive a failover without a change. Such a request
+// sees only the secrets that the two regions share, under the other region's ARNs.
+import { arnIn, type SecretArn } from "../../../base/arn.ts";
+import {
+  firstPlacement,
+  isHolder,
+  owedCopy,
+  withNewHome,
+  isHiddenTombstone,
+  type Placement,
+} from "../../secrets/placement.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { addressedRegion } from "../authorization/evaluation.ts";
+import type { Caller } from "../authorization/caller.ts";
+import type { OperationCall } from "../operation-call.ts";
+
+/**
+ * The caller of a request for `secretId`. The lost region's ARN addresses the whole request to that
+ * region, the use of keys included, as a signature would.
+ */
+export function addressedCaller(
+  { access }: Pick<OperationCall["deps"], "access">,
+  caller: Caller,
+  secretId: unknown,
+): Caller {
+  if (typeof secretId !== "string" || !secretId.startsWith("arn:")) return caller;
+  const signedFor = addressedRegion(access.known, caller.principal, secretId);
+  if (signedFor === undefined) return caller;
+  return { ...caller, principal: { ...caller.principal, signedFor } };
+}
+
+/** Translates an ARN to this region, if the caller addressed the lost region and used its ARN. */
+export function localArn(
+  { deps, caller }: Pick<OperationCall, "deps"> & { readonly caller: Pick<Caller, "principal"> },
+  arn: string,
+): string {
+  const addressed = addressedRegion(deps.access.known, caller.principal);
+  return addressed === undefined ? arn : arnIn(arn, addressed, deps.identity.region);
+}
+
+/** Whether a secret exists for a request addressed to `addressed` (undefined: this region). */
+export function isVisible(secret: SecretRecord, addressed: string | undefined): boolean {
+  return !isHiddenTombstone(secret) && (addressed === undefined || isHolder(secret, addressed));
+}
+
+/**
+ * The replication state of a secret created by a request for the lost region: as if it had been
+ * taken over from there, so that a failback includes it. `before`: a tombstone with its name.
+ */
+export function standInPlacement(
+  { deps, caller, keyring }: OperationCall,
+  arn: SecretArn,
+  before: SecretRecord | undefined,
+): { readonly placement?: Placement } {
+  const origin = addressedRegion(deps.access.known, caller.principal);
+  if (origin === undefined) return {};
+  return { placement: takenFrom({ deps, keyring }, origin, { arn, placement: before?.placement }) };
+}
+
+/** The replication state of a local secret, as if it had been taken over from `origin`. */
+export function takenFrom(
+  { deps, keyring }: Pick<OperationCall, "deps" | "keyring">,
+  origin: string,
+  { arn, placement }: { readonly arn: SecretArn; readonly placement?: Placement | undefined },
+): Placement {
+  const { region } = deps.identity;
+  const first = { ...firstPlacement(arn), family: keyring.familyOf(arn, 1), generation: 0 };
+  const known = placement ?? { ...first, home: origin, grantedBy: origin };
+  const others = known.copies.filter((copy) => copy.region !== origin);
+  const back = owedCopy({ region: origin, kmsKeyId: undefined }, "copy", deps.clock.now());
+  const taken = { home: region, grantedBy: region, copies: [...others, back] };
+  const regions = [region, ...others.map((copy) => copy.region)];
+  return { ...withNewHome(known, taken), protection: { origin, regions } };
+}
+
+/** The fields of the AWS API that hold an ARN which this region translates, or a list of such. */
+const arnFields: ReadonlySet<string> = new Set([
+  "aliasArn",
+  "aliases",
+  "arn",
+  "keyId",
+  "keyMetadata",
+  "keys",
+  "kmsKeyId",
+  "kmsKeyIds",
+  "rotationLambdaArn",
+  "secretList",
+  "secretValues",
+  "targetKeyId",
+  "versions",
+]);
+
+/**
+ * A request or response with the ARNs of `from` replaced by those of `to`. Values are untouched.
+ */
+export function withArnsIn<Message>(message: Message, from: string, to: string): Message {
+  const translated = (value: unknown): unknown => {
+    if (typeof value === "string") return arnIn(value, from, to);
+    if (Array.isArray(value)) return value.map(translated);
+    if (typeof value !== "object" || value === null) return value;
+    return Object.fromEntries(
+      Object.entries(value).map(([name, each]) => [
+        name,
+        arnFields.has(name) ? translated(each) : each,
+      ]),
+    );
+  };
+  return translated(message) as Message;
+}

@@ -1,0 +1,94 @@
+// ChangeSecrets: many changes in one log entry. Each is planned by batch-steps.ts; this file makes
+// the batch idempotent and proposes it.
+import { concat, hasSameBytes } from "../../../base/bytes.ts";
+import { Plaintext } from "../../../base/plaintext.ts";
+import { decodeResponse, encodeRequest, encodeResponse } from "../../../contract/codec.ts";
+import { aboutSecret, refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
+import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
+import { receiptTable } from "../../machine/change-secrets.ts";
+import { requireSupport } from "../../machine/feature-level.ts";
+import { planUntilApplied } from "../change-records.ts";
+import { propose, requireToken, type Handler, type OperationCall } from "../operation-call.ts";
+import { WorkSlices } from "../work-slices.ts";
+import { planChange, type Change, type PlannedChange } from "./batch-steps.ts";
+
+/** Throws `upgrade_under_way`, `batch_token_in_use`, and the error of the first failing change. */
+export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => {
+  const token = requireToken(request.clientRequestToken);
+  const { changes = [], dryRun = false, earlierCreations = 0 } = request;
+  const { group, trail } = call.deps;
+
+  if (changes.length === 0) return { results: [] };
+  requireSupport(group.view, "batch");
+
+  // A receipt is the request's digest followed by the response. Only the same principal finds it.
+  const id = `${token} ${call.caller.principal.arn}`;
+  const digest = digestOf(call, request);
+  return planUntilApplied(call, async () => {
+    const stored = (): Uint8Array | undefined =>
+      dryRun ? undefined : group.view.record({ table: receiptTable, id })?.content;
+    const receipt = stored();
+    if (receipt !== undefined) {
+      const isSame = hasSameBytes(receipt.subarray(0, receiptDigestBytes), digest);
+      if (!isSame) throw refuseCall("batch_token_in_use", {});
+      return {
+        ...responseIn(receipt),
+        replayed: true,
+      };
+    }
+    const earlier = dryRun ? Math.max(earlierCreations, 0) : 0;
+    const planned = await planAll(call, changes, token, earlier).catch((error: unknown) => {
+      // An earlier attempt of this request was applied during planning, and caused the error.
+      throw stored() === undefined ? error : refuseCall("records_changed", {});
+    });
+    const response = { results: planned.map(({ result }) => result) };
+    if (dryRun) return response;
+    await propose(call, {
+      kind: "change_secrets",
+      secrets: planned.map(({ batched }) => batched),
+      receipt: { id, content: concat([digest, encodeResponse("ChangeSecrets", response)]) },
+    });
+    for (const event of planned.flatMap(({ events }) => events)) trail.record(...event);
+    return response;
+  });
+};
+
+export const receiptDigestBytes = 32;
+
+export function responseIn(receipt: Uint8Array): ResponseOf<"ChangeSecrets"> {
+  return decodeResponse("ChangeSecrets", receipt.subarray(receiptDigestBytes));
+}
+
+/** A keyed digest, because the request holds secret values. No secret has the empty name. */
+function digestOf({ keyring }: OperationCall, { changes }: RequestOf<"ChangeSecrets">): Uint8Array {
+  using json = Plaintext.take(encodeRequest("ChangeSecrets", { changes }));
+  return keyring.fingerprint({ name: "", versionId: "batch", kind: "binary" }, json);
+}
+
+/** Authorizes and plans every step, and changes nothing. */
+export async function planAll(
+  call: OperationCall,
+  changes: readonly Change[],
+  token: string,
+  earlierCreations = 0,
+): Promise<readonly PlannedChange[]> {
+  const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
+  const planned = new Map<string, PlannedChange>();
+  let added = earlierCreations;
+  for (const change of changes) {
+    try {
+      if (planned.has(change.name)) {
+        const reason = "The batch has two changes to this secret. Combine them into one.";
+        throw refuseCall("invalid_change", { reason });
+      }
+      const plan = await planChange(call, change, { token, added });
+      planned.set(change.name, plan);
+      added += plan.added;
+    } catch (error) {
+      if (!(error instanceof RefusedError)) throw error;
+      throw new RefusedError(aboutSecret(error.refusal, change.name));
+    }
+    if (slices.isOver()) await slices.rest();
+  }
+  return [...planned.values()];
+}

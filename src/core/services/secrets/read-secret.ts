@@ -1,0 +1,120 @@
+// The operations that read one secret, GetSecretValue and DescribeSecret, and GetRandomPassword.
+import { textOf } from "../../../base/bytes.ts";
+import { RefusedError } from "../../../contract/errors/errors.ts";
+import { markIn } from "../../../contract/sensitive.ts";
+import { describeSecret as describe } from "../../secrets/queries/describe-secret.ts";
+import { defaultPasswordRequest, randomPassword } from "../../secrets/queries/random-password.ts";
+import { findSecret } from "./find-secret.ts";
+import type { Handler, OperationCall } from "../operation-call.ts";
+import { replicationView } from "./replication.ts";
+import { describedMembers, stagesByVersion } from "./secret-view.ts";
+import { assert } from "../../../base/assert.ts";
+import type { Plaintext } from "../../../base/plaintext.ts";
+import { OpenError } from "../../crypto/open-error.ts";
+import { chooseVersion, type VersionChoice } from "../../secrets/queries/get-secret-value.ts";
+import { openingMaterial } from "../keys/key-of-secret.ts";
+import type { SealedValue, SecretRecord, VersionId } from "../../secrets/secret.ts";
+import type { ResponseOf } from "../../../contract/operations.ts";
+import { isLeased } from "../../secrets/owning-service.ts";
+import { readLease } from "../../../features/leases/read-lease.ts";
+
+/** AWS: GetSecretValue. Also throws `decryption_failed` if the stored value does not decrypt. */
+export const getSecretValue: Handler<"GetSecretValue"> = async (call, request) => {
+  const { secretId, versionId, versionStage: label } = request;
+
+  const secret = findSecret(call, secretId);
+  return (isLeased(secret) ? readLease : readVersion)(call, secret, { versionId, label });
+};
+
+/** AWS: DescribeSecret. Works on a secret marked for deletion. */
+export const describeSecret: Handler<"DescribeSecret"> = async (call, request) => {
+  const secret = findSecret(call, request.secretId);
+  const description = describe(call.deps.accessNotes.shown(secret));
+  return {
+    ...describedMembers(description),
+    versionIdsToStages: stagesByVersion(description),
+    ...replicationView(secret),
+  };
+};
+
+/** AWS: GetRandomPassword. Needs neither the replicated state nor the leader. */
+export const getRandomPassword: Handler<"GetRandomPassword"> = async (call, request) => {
+  const defaults = defaultPasswordRequest;
+  const { entropy } = call.deps;
+  const outcome = randomPassword(
+    {
+      length: request.passwordLength ?? defaults.length,
+      excludeCharacters: request.excludeCharacters ?? defaults.excludeCharacters,
+      excludeNumbers: request.excludeNumbers ?? defaults.excludeNumbers,
+      excludePunctuation: request.excludePunctuation ?? defaults.excludePunctuation,
+      excludeUppercase: request.excludeUppercase ?? defaults.excludeUppercase,
+      excludeLowercase: request.excludeLowercase ?? defaults.excludeLowercase,
+      includeSpace: request.includeSpace ?? defaults.includeSpace,
+      requireEachIncludedType: request.requireEachIncludedType ?? defaults.requireEachIncludedType,
+    },
+    (limit) => entropy.below(limit),
+  );
+  if (!outcome.ok) throw new RefusedError(outcome.refusal);
+  using password = outcome.reply;
+  return { randomPassword: textOf(password.reveal()) };
+};
+
+// One version of a secret with its decrypted value, as GetSecretValue and BatchGetSecretValue
+// return it.
+
+/**
+ * Synchronous, so that the record and its value come from the same state: pass a record that was
+ * read in this event-loop turn. Records the access to the version.
+ *
+ * Throws `secret_deleted`, `version_not_found`, `label_not_on_version`, `label_not_found`, and
+ * `decryption_failed` if the key is unusable or does not decrypt the value.
+ */
+export function readVersion(
+  call: OperationCall,
+  secret: SecretRecord,
+  choice: VersionChoice,
+): ResponseOf<"GetSecretValue"> {
+  const chosen = chooseVersion(secret, choice);
+  if (!chosen.ok) throw new RefusedError(chosen.refusal);
+
+  const { versionId, version, labels } = chosen.reply;
+  const stored = call.deps.group.view.sealedValue(secret.name, versionId);
+  assert(stored !== undefined, "a version has a value");
+  using plaintext = openStored(call, { secret, versionId, stored });
+  call.deps.accessNotes.note(secret, versionId);
+  const { arn, name } = secret;
+  const versionStages = labels.length === 0 ? undefined : labels;
+  const plain = markIn(secret.tags);
+  const facts = { arn, name, versionId, versionStages, createdDate: version.createdAt };
+  const response = plain === undefined ? facts : { ...facts, plain };
+  // Return the value as it was written, binary or string. Copy the bytes: `plaintext` is wiped.
+  if (stored.kind === "binary") {
+    return Object.assign(response, { secretBinary: new Uint8Array(plaintext.reveal()) });
+  }
+  const secretString = textOf(plaintext.reveal());
+  assert(secretString !== undefined, "a string was sealed as UTF-8");
+  return Object.assign(response, { secretString });
+}
+
+interface StoredVersion {
+  readonly secret: SecretRecord;
+  readonly versionId: VersionId;
+  readonly stored: SealedValue;
+}
+
+/** The caller must wipe the plaintext. Throws `decryption_failed`. */
+export function openStored(
+  call: OperationCall,
+  { secret, versionId, stored }: StoredVersion,
+): Plaintext {
+  const { arn, versions } = secret;
+  const version = versions.get(versionId);
+  assert(version !== undefined, "a value belongs to a version");
+  const under = openingMaterial(call, version.keyRef);
+  try {
+    return call.keyring.openValue({ arn, versionId, kind: stored.kind }, stored, under);
+  } catch (cause) {
+    if (!(cause instanceof OpenError)) throw cause;
+    throw new RefusedError({ code: "decryption_failed", facts: {} }, { cause });
+  }
+}

@@ -1,0 +1,362 @@
+// The leader takes one backup in each interval. Intervals are counted from the Unix epoch, and the
+// progress is a replicated record, so any leader continues where the last one stopped:
+//
+//   record the file's name → write → read back, find by listing → record success → apply retention
+//
+// A leader that finds a recorded name verifies that file before it writes another. A change of
+// leader therefore neither skips an interval nor takes a second backup in it.
+import { basename } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { backoffMs } from "../../base/backoff.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
+import type { BackupSchedule } from "../../generated/record-types.ts";
+import type { Log } from "../../core/observability/log.ts";
+import type { Caller } from "../../core/services/authorization/caller.ts";
+import { changeRecords } from "../../core/services/change-records.ts";
+import type { BackupService } from "./create-backup.ts";
+import { recordTables, readRecord } from "../../core/storage/codecs/record-table.ts";
+import type { NodeIdentity } from "../../core/storage/recovery.ts";
+import { durationMs } from "../../base/time-text.ts";
+import type { BackupSettings } from "../../node/config/audit-and-backup.ts";
+import {
+  backupName,
+  isFull,
+  parseBackupName,
+  StoreError,
+  type BackupStore,
+} from "./backup-store.ts";
+import { checkChunks, type CheckedBytes } from "./open-store.ts";
+import type { Clock } from "../../base/clock.ts";
+import { epochMs } from "../../base/ids.ts";
+import type { BackupStatus } from "../../generated/public-contract.ts";
+import type { StateView } from "../../core/machine/state-view.ts";
+import type { Metric } from "../../core/observability/node-metrics.ts";
+import type { Configuration } from "../../node/config/config.ts";
+import {
+  BackgroundJob,
+  maxIntervalMs,
+  minIntervalMs,
+  onLeader,
+  jobCall,
+  type ServiceJobDeps,
+} from "../../core/services/background-job.ts";
+import { isOnHold } from "../../core/storage/recovery-hold.ts";
+import { messageOf } from "../../base/errors.ts";
+
+interface ScheduledBackupsDeps extends ServiceJobDeps {
+  readonly settings: BackupSettings;
+  readonly identity: NodeIdentity;
+
+  /** Makes a backup for the node itself. */
+  readonly backups: Pick<BackupService, "create">;
+  readonly openStore: (settings: BackupSettings, signal: AbortSignal) => Promise<BackupStore>;
+  readonly log: Pick<Log, "notice" | "warn" | "error">;
+}
+
+interface StoredBackup extends CheckedBytes {
+  readonly name: string;
+}
+
+const retry = { firstMs: 5_000, mostMs: 300_000 };
+/** If removing this many backups frees too little, something else is filling the destination. */
+const maxEvictions = 3;
+const listEveryMs = 600_000;
+/** A dead network mount never returns: a node that is stopping waits this long for it. */
+const closeTimeoutMs = 3_000;
+
+export class ScheduledBackups {
+  readonly #deps: ScheduledBackupsDeps;
+  readonly #job: BackgroundJob;
+  /** Aborts the attempt in progress when this node stops leading. */
+  #attempt: AbortController | undefined;
+  #listAtMs = 0;
+
+  constructor(deps: ScheduledBackupsDeps) {
+    this.#deps = deps;
+    this.#job = new BackgroundJob(deps, {
+      name: "backups",
+      conditions: onLeader(deps.services),
+      round: () => this.#round(),
+    });
+  }
+
+  /** Called when leadership may have changed. Cheap. */
+  poll(): void {
+    if (!this.#job.mayGoOn()) this.#attempt?.abort();
+    this.#job.poll();
+  }
+
+  async close(): Promise<void> {
+    this.#attempt?.abort();
+    await Promise.race([this.#job.close(), pause(closeTimeoutMs, undefined, { ref: false })]);
+  }
+
+  /** Returns the milliseconds until the next round. */
+  async #round(): Promise<number> {
+    const { services, settings } = this.#deps;
+    const { view } = services.group;
+    if (view.keyring() === undefined) return minIntervalMs;
+    try {
+      await services.group.readBarrier(jobCall(this.#deps).caller);
+      const waitMs = dueInMs(this.#schedule(), durationMs(settings.every), services.clock.now());
+      const isDue = waitMs <= 0 || !(await this.#isStillStored());
+      if (isDue) await this.#attemptBackup();
+      if (this.#schedule().failure?.consecutive) this.#job.setOutcome({ error: "backup_failed" });
+      return isDue ? 0 : Math.min(waitMs, maxIntervalMs);
+    } catch (error) {
+      // The outcome could not be recorded. The next round resumes from the stored progress.
+      if (!(error instanceof RefusedError)) throw error;
+      this.#job.setOutcome({ error: error.refusal.code });
+      return minIntervalMs;
+    }
+  }
+
+  /** A destination can be emptied, or become unreachable, long before the next backup is due. */
+  async #isStillStored(): Promise<boolean> {
+    const { settings, services, openStore, log } = this.#deps;
+    const { location } = this.#schedule().verified ?? {};
+    if (location === undefined || services.clock.monotonicMs() < this.#listAtMs) return true;
+    this.#listAtMs = services.clock.monotonicMs() + listEveryMs;
+    const { signal } = (this.#attempt = new AbortController());
+    const names = await openStore(settings, signal)
+      .then((store) => store.list())
+      .catch(() => undefined);
+    if (signal.aborted || names?.includes(basename(location)) === true) return true;
+    log.warn("The last verified backup cannot be found, so another is taken", {
+      address: location,
+    });
+    return false;
+  }
+
+  async #attemptBackup(): Promise<void> {
+    const { settings, services, openStore, log } = this.#deps;
+    const { signal } = (this.#attempt = new AbortController());
+    let step = `Cannot store a verified backup in ${settings.to}`;
+    try {
+      const store = await openStore(settings, signal);
+      const backup = (await this.#adoptPending(store, signal)) ?? (await this.#take(store, signal));
+      // Retention, and a restore from a directory or prefix, see only what a listing shows.
+      if (!(await store.list()).includes(backup.name)) {
+        throw new StoreError(`${backup.name} is stored, but a listing does not show it`);
+      }
+      await this.#recordSuccess(store.locationOf(backup.name), backup);
+      this.#listAtMs = services.clock.monotonicMs() + listEveryMs;
+      step = `The backup is verified, but older ones cannot be removed from ${settings.to}`;
+      await this.#prune(store, backup.name, () => settings.keep);
+      await this.#clearFailure();
+    } catch (error) {
+      if (signal.aborted || !this.#job.mayGoOn()) return;
+      // A destination can fail in any way, and none of them may stop the node.
+      const message = `${step}: ${messageOf(error)}`.slice(0, 1_000);
+      log.error("A scheduled backup failed", { reason: message });
+      const consecutive = (this.#schedule().failure?.consecutive ?? 0) + 1;
+      await this.#record({ failure: { at: services.clock.now(), message, consecutive } });
+    } finally {
+      this.#attempt = undefined;
+    }
+  }
+
+  /** The file of an unfinished attempt, if it is intact and recent. A damaged one is removed. */
+  async #adoptPending(store: BackupStore, signal: AbortSignal): Promise<StoredBackup | undefined> {
+    const { pendingName: name } = this.#schedule();
+    if (name === undefined) return undefined;
+    const checked = await checkChunks(store.read(name)).catch(() => undefined);
+    const { identity, services, settings } = this.#deps;
+    if (checked?.header.clusterId === identity.clusterId) {
+      const ageMs = services.clock.now() - checked.header.createdAt;
+      return ageMs < durationMs(settings.every) ? { ...checked, name } : undefined;
+    }
+    signal.throwIfAborted();
+    // A destination that forbids deletion must still get the next backup.
+    await store.remove(name).catch(() => undefined);
+    return undefined;
+  }
+
+  async #take(store: BackupStore, signal: AbortSignal): Promise<StoredBackup> {
+    const { identity, services, backups } = this.#deps;
+    const sequence = this.#schedule().sequence + 1;
+    const name = backupName(services.clock.now(), { ...identity, sequence });
+    signal.throwIfAborted();
+    await this.#record({ sequence, pendingName: name });
+    const caller = (): Caller => jobCall(this.#deps).caller;
+    let sha256: string | undefined;
+    async function* pieces(): AsyncGenerator<Uint8Array> {
+      for await (const { content, summary } of backups.create(caller())) {
+        signal.throwIfAborted();
+        if (content !== undefined) yield content;
+        sha256 ??= summary?.sha256;
+      }
+      // A deposed leader must not complete a file that its successor has given up.
+      await services.group.readBarrier(caller());
+      signal.throwIfAborted();
+    }
+    await store.write(name, pieces()).catch(async (cause: unknown) => {
+      if (!isFull(cause)) throw cause;
+      const removed = await this.#freeSpace(store);
+      throw new StoreError(
+        `${messageOf(cause)}. Removed ${removed} of this cluster's oldest backups. Add space, lower ` +
+          "backup.keep, or remove the backups of earlier clusters",
+        { cause },
+      );
+    });
+    const checked = await checkChunks(store.read(name));
+    if (checked.sha256 === sha256) return { ...checked, name };
+    // It is intact, so the next attempt would adopt it.
+    await this.#record({ pendingName: undefined });
+    await store.remove(name);
+    throw new StoreError(`${name} reads back as a different backup`);
+  }
+
+  async #recordSuccess(location: string, backup: StoredBackup): Promise<void> {
+    const { sizeBytes, sha256, header } = backup;
+    const verified = { location, createdAt: header.createdAt, sizeBytes };
+    await this.#record({ pendingName: undefined, verified });
+    this.#deps.services.trail.record("StoreBackup", { location, sizeBytes, sha256 });
+    this.#deps.log.notice("A scheduled backup is stored and verified", { address: location });
+  }
+
+  /** Applies retention ahead of the next backup, and at first removes one beyond it. */
+  #freeSpace(store: BackupStore): Promise<number> {
+    const { verified, failure } = this.#schedule();
+    const evicted = (failure?.consecutive ?? 0) < maxEvictions ? 1 : 0;
+    return this.#prune(store, basename(verified?.location ?? ""), (count) =>
+      Math.min(this.#deps.settings.keep - 1, count - evicted),
+    );
+  }
+
+  /**
+   * Of this cluster's files up to the verified one, keeps the newest `keep(count)`, and at least
+   * one. Returns how many it removed.
+   */
+  async #prune(
+    store: BackupStore,
+    verified: string,
+    keep: (count: number) => number,
+  ): Promise<number> {
+    const { identity, services, log } = this.#deps;
+    const sequenceOf = (name: string): number => {
+      const parsed = parseBackupName(name);
+      const isOwn = parsed?.clusterId === identity.clusterId && parsed.region === identity.region;
+      return isOwn ? parsed.sequence : NaN;
+    };
+    const own = (await store.list()).filter((name) => sequenceOf(name) <= sequenceOf(verified));
+    own.sort((one, other) => sequenceOf(other) - sequenceOf(one));
+    const surplus = own.slice(Math.max(1, keep(own.length))).reverse();
+    for (const name of surplus) {
+      await store.remove(name);
+      services.trail.record("RemoveBackup", { location: store.locationOf(name) });
+    }
+    const isAbandoned = (name: string): boolean => sequenceOf(name) < this.#schedule().sequence;
+    await store.removeUnfinished(isAbandoned).catch((error: unknown) => {
+      log.warn("Cannot clean up after interrupted backups", { reason: messageOf(error) });
+    });
+    return surplus.length;
+  }
+
+  async #clearFailure(): Promise<void> {
+    const { failure } = this.#schedule();
+    if (failure === undefined || failure.consecutive === 0) return;
+    await this.#record({ failure: { ...failure, consecutive: 0 } });
+  }
+
+  #record(change: Partial<BackupSchedule>): Promise<void> {
+    return changeRecords(
+      { deps: this.#deps.services, caller: jobCall(this.#deps).caller },
+      (records) => {
+        // Read through the plan, so that the change applies only to the revision it was made from.
+        records.get(recordTables.backupSchedule, scheduleId);
+        records.put(recordTables.backupSchedule, scheduleId, { ...this.#schedule(), ...change });
+      },
+    );
+  }
+
+  #schedule(): BackupSchedule {
+    return scheduleOf(this.#deps.services.group.view, this.#deps.identity.clusterId);
+  }
+}
+
+/** Times far in the future came from a wrong clock, and delay nothing. */
+function dueInMs({ verified, failure }: BackupSchedule, everyMs: number, now: number): number {
+  const nextInterval =
+    verified === undefined || verified.createdAt > now + everyMs
+      ? now
+      : (Math.floor(verified.createdAt / everyMs) + 1) * everyMs;
+  const nextRetry =
+    failure === undefined || failure.consecutive === 0 || failure.at > now + retry.mostMs
+      ? now
+      : failure.at + Math.min(everyMs, backoffMs(retry, failure.consecutive, 1));
+  return Math.max(nextInterval, nextRetry) - now;
+}
+
+// Scheduled backups as every node reports them, in its status and its metrics: from the replicated
+// record that the leader writes, and from the node's own configuration.
+
+const scheduleId = "schedule";
+
+export interface BackupStatusDeps {
+  readonly configuration: Pick<Configuration, "clusterId" | "backup">;
+  readonly node: { readonly view: Pick<StateView, "record"> };
+  readonly clock: Pick<Clock, "now">;
+}
+
+/** This cluster's own progress: the backups of the cluster it was restored from do not count. */
+function scheduleOf(view: Pick<StateView, "record">, clusterId: string): BackupSchedule {
+  const stored = readRecord(view, recordTables.backupSchedule, scheduleId);
+  return stored?.clusterId === clusterId ? stored : { clusterId, sequence: 0 };
+}
+
+/** Undefined if this node has no `backup` section and the cluster has never attempted a backup. */
+export function backupStatusOf(deps: BackupStatusDeps): BackupStatus | undefined {
+  const { clusterId, backup } = deps.configuration;
+  const { verified, failure } = scheduleOf(deps.node.view, clusterId);
+  if ((backup ?? verified ?? failure) === undefined) return undefined;
+  return {
+    ...(backup && { destination: backup.to, intervalSeconds: durationMs(backup.every) / 1_000 }),
+    ...(verified && {
+      lastVerifiedAt: epochMs(verified.createdAt),
+      ageSeconds: Math.max(0, Math.floor((deps.clock.now() - verified.createdAt) / 1_000)),
+      location: verified.location,
+      sizeBytes: verified.sizeBytes,
+    }),
+    failing: (failure?.consecutive ?? 0) > 0,
+    ...(failure && { lastFailureAt: epochMs(failure.at), lastFailure: failure.message }),
+  };
+}
+
+export function backupMetrics(deps: BackupStatusDeps): readonly Metric[] {
+  const gauge = (name: string, help: string, read: () => number | undefined): Metric => ({
+    name,
+    help,
+    kind: "gauge",
+    read: () => [read()].flatMap((value) => (value === undefined ? [] : [[{}, value] as const])),
+  });
+  const ofStatus = (pick: (status: BackupStatus) => number | undefined) => () => {
+    const status = backupStatusOf(deps);
+    return status && pick(status);
+  };
+  return [
+    gauge("holdfast_on_hold", "Whether a restored or forced cluster waits to be resumed.", () =>
+      Number(isOnHold(deps.node.view)),
+    ),
+    gauge(
+      "holdfast_backup_age_seconds",
+      "The age of the last verified scheduled backup; +Inf while there is none.",
+      ofStatus(({ ageSeconds }) => ageSeconds ?? Infinity),
+    ),
+    gauge(
+      "holdfast_backup_interval_seconds",
+      "The configured interval between backups.",
+      ofStatus(({ intervalSeconds }) => intervalSeconds),
+    ),
+    gauge(
+      "holdfast_backup_failing",
+      "Whether the last attempt at a scheduled backup failed.",
+      ofStatus(({ failing }) => Number(failing)),
+    ),
+    gauge(
+      "holdfast_backup_last_failure_at_seconds",
+      "When a scheduled backup last failed; 0 if none has.",
+      ofStatus(({ lastFailureAt = 0 }) => lastFailureAt / 1_000),
+    ),
+  ];
+}

@@ -1,0 +1,255 @@
+// The operations on access requests. Who may call them is decided in requirements.ts.
+import { exceptionsOf, prefixText, withExceptions } from "../../core/access/grant-scope.ts";
+import { assert } from "../../base/assert.ts";
+import { hex } from "../../base/bytes.ts";
+import { optionalTime } from "../../base/ids.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
+import type { AccessRequest, AccessRequestStep } from "../../generated/record-types.ts";
+import { supports } from "../../core/machine/feature-level.ts";
+import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
+import { changeShared } from "../../core/services/access/change-access.ts";
+import { invalid } from "../../core/services/access/provider-check.ts";
+import { contentsOf, readPage } from "../../core/services/all-records.ts";
+import { holdersNamed, requesterName } from "../../core/services/authorization/grant-holders.ts";
+import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
+import type { AuthorizedCall, Handler, OperationCall } from "../../core/services/operation-call.ts";
+import { addGrant, holderName, isDeniedSecret, mayOnFolder, needHolder } from "./folders.ts";
+import { remainingAccess } from "./remaining-access.ts";
+import {
+  allTables,
+  closeRequest,
+  findRequest,
+  idAt,
+  isByCaller,
+  pendingMs,
+  stateOf,
+  stepOf,
+  tablesOf,
+} from "../../core/services/access/request-records.ts";
+import { partyOf, ruleFor } from "./requirements.ts";
+import { lapsedApprovals } from "./standing-approvals.ts";
+import { innerFolders, targetOf } from "./targets.ts";
+
+const maxBreakGlassSeconds = 3_600;
+const maxPending = 10;
+const maxDaily = 100;
+const maxExceptions = 50;
+
+type Response = ResponseOf<"DescribeAccessRequest">;
+
+export const requestAccess: Handler<"RequestAccess"> = async (call, wanted) => {
+  const { deps, caller } = call;
+  const { level, reason, durationSeconds: seconds, breakGlass: isBreakGlass = false } = wanted;
+  const { prefix, named } = await targetOf(call, wanted);
+  if (reason.trim() === "") throw invalid("reason", "not be blank");
+  const exceptions = await exceptionsFor(call, prefix);
+  await requireFewRequests(call, { isBreakGlass });
+  const requested = stepOf(call);
+  const id = `${idAt(requested.at)}-${hex(deps.entropy.bytes(4))}`;
+  return change(call, { isBreakGlass }, (records) => {
+    const rule = ruleFor({ records, caller }, { ...wanted, prefix });
+    requireAtMost(
+      seconds,
+      Math.min(rule.maxSeconds, isBreakGlass ? maxBreakGlassSeconds : Infinity),
+    );
+    const request: AccessRequest = {
+      id,
+      level,
+      prefix,
+      named,
+      seconds,
+      requestedSeconds: seconds,
+      reason,
+      isBreakGlass,
+      requested,
+      state: "pending",
+      holder: needHolder(call, records, requesterName(caller.principal) ?? ""),
+      ruleId: rule.id,
+      approverIds: rule.approvers.map((each) => each.id),
+      required: isBreakGlass ? 0 : rule.required,
+      approvals: [],
+    };
+    return store(records, request, requested, exceptions);
+  });
+};
+
+export const approveAccessRequest: Handler<"ApproveAccessRequest"> = async (call, approval) => {
+  const found = needRequest(call, approval.id);
+  const exceptions = await exceptionsFor(call, found.prefix);
+  const lapsed = await lapsedApprovals(call, found);
+  return changeIn(call, found, ["pending"], (records, request) => {
+    const { durationSeconds: seconds = request.seconds } = approval;
+    requireAtMost(seconds, request.seconds);
+    const step = stepOf(call);
+    const standing = request.approvals.filter(
+      ({ name, at }) => !lapsed.some((each) => each.name === name && each.at === at),
+    );
+    return store(
+      records,
+      { ...request, seconds, approvals: [...standing, step] },
+      step,
+      exceptions,
+    );
+  });
+};
+
+export const rejectAccessRequest: Handler<"RejectAccessRequest"> = (call, { id }) =>
+  changeIn(call, needRequest(call, id), ["pending"], (records, request) =>
+    closeRequest(records, request, { state: "rejected", closed: stepOf(call) }),
+  );
+
+export const endAccessRequest: Handler<"EndAccessRequest"> = async (call, { id }) => {
+  const found = needRequest(call, id);
+  const response = await changeIn(call, found, ["pending", "approved"], (records, request) =>
+    closeRequest(records, request, { state: "ended", closed: stepOf(call) }),
+  );
+  const { holder, prefix, expiresAt } = needRequest(call, id);
+  if (holder === undefined || expiresAt === undefined) return response;
+  return { ...response, warnings: await remainingAccess(call, { holder: holder.name, prefix }) };
+};
+
+export const describeAccessRequest: Handler<"DescribeAccessRequest"> = async (call, { id }) => ({
+  request: requestView(call, needRequest(call, id)),
+});
+
+export const listAccessRequests: Handler<"ListAccessRequests"> = async (call, request) => {
+  const { deps, caller } = call;
+  const { state } = request;
+  const records = recordsIn(deps.group.view);
+  const party = partyOf({ deps, caller, records });
+  const requester = request.requester && holderName(call, request.requester);
+  const ids = requester && new Set(holdersNamed(records, requester).map(({ id }) => id));
+  const isManaged = ({ prefix }: AccessRequest): boolean =>
+    mayOnFolder(call, "ListAccessRequests", prefix) && !isDeniedSecret(call, prefix);
+  const tables = allTables.map((each) => each.requests);
+  const page = await readPage(call, "ListAccessRequests", tables, {
+    nextToken: request.nextToken,
+    filter: { state, requester },
+    matches: (each) =>
+      (!ids || ids.has(each.holder?.id ?? "")) &&
+      (party(each) !== undefined || isManaged(each)) &&
+      (state === undefined || state === stateOf(records, each, deps.clock.now())),
+  });
+  return {
+    requests: page.records.map((each) => requestView(call, each)),
+    nextToken: page.nextToken,
+  };
+};
+
+/** Stores the request, and makes its grant once it has all approvals. */
+function store(
+  records: PlannedRecords,
+  request: AccessRequest,
+  last: AccessRequestStep,
+  exceptions: readonly string[],
+): AccessRequest {
+  const prefix = withExceptions(request.prefix, exceptions);
+  const { id, level, holder, seconds, approvals, required } = request;
+  const tables = tablesOf(request);
+  const expiresAt = last.at + seconds * 1_000;
+  const isApproved = approvals.length >= required;
+  if (isApproved && holder !== undefined) {
+    const origin = { grantedBy: last.name, createdAt: last.at, isRequested: true };
+    addGrant(records, tables.grants, holder, { id, level, prefix, expiresAt, ...origin });
+  }
+  const stored = isApproved ? { ...request, state: "approved", expiresAt } : request;
+  records.put(tables.requests, id, stored);
+  return stored;
+}
+
+function needRequest({ deps }: OperationCall, id: string): AccessRequest {
+  const found = findRequest(recordsIn(deps.group.view), id);
+  assert(found !== undefined, "a call is authorized only for an access request that exists");
+  return found;
+}
+
+async function change(
+  call: AuthorizedCall,
+  { isBreakGlass }: Pick<AccessRequest, "isBreakGlass">,
+  plan: (records: PlannedRecords) => AccessRequest,
+): Promise<Response> {
+  const request = await (isBreakGlass ? changeRecords : changeShared)(call, plan);
+  return { request: requestView(call, request) };
+}
+
+/** Throws `access_request_closed` unless the request is in one of `states`. */
+function changeIn(
+  call: AuthorizedCall,
+  found: AccessRequest,
+  states: readonly string[],
+  plan: (records: PlannedRecords, request: AccessRequest) => AccessRequest,
+): Promise<Response> {
+  return change(call, found, (records) => {
+    const request = findRequest(records, found.id) ?? found;
+    const state = stateOf(records, request, call.deps.clock.now());
+    if (!states.includes(state)) throw refuseCall("access_request_closed", { state });
+    return plan(records, request);
+  });
+}
+
+function requireAtMost(seconds: number, max: number): void {
+  if (seconds > max) throw refuseCall("access_request_too_long", { maxSeconds: max });
+}
+
+/** The folders that the grant leaves out. Throws `access_request_too_wide`. */
+async function exceptionsFor(call: OperationCall, prefix: string): Promise<readonly string[]> {
+  const inner = await innerFolders(call, prefix);
+  const max = supports(call.deps.group.view, "narrowGrants") ? maxExceptions : 0;
+  if (inner.length <= max) return inner;
+  throw refuseCall("access_request_too_wide", { prefix: prefixText(prefix) });
+}
+
+/** Concurrent requests may exceed the limits by their number. */
+async function requireFewRequests(
+  call: OperationCall,
+  kind: Pick<AccessRequest, "isBreakGlass">,
+): Promise<void> {
+  const { group, clock } = call.deps;
+  const now = clock.now();
+  const states: string[] = [];
+  for await (const [each] of contentsOf(
+    group.view,
+    tablesOf(kind).requests,
+    "",
+    idAt(now - pendingMs),
+  )) {
+    if (isByCaller(call, each.requested)) states.push(stateOf(recordsIn(group.view), each, now));
+  }
+  if (states.length >= maxDaily) {
+    throw refuseCall("access_limit", { what: "daily_requests", limit: maxDaily });
+  }
+  if (states.filter((state) => state === "pending").length < maxPending) return;
+  throw refuseCall("access_limit", { what: "pending_requests", limit: maxPending });
+}
+
+function hasExceptions(records: RecordReader, request: AccessRequest): boolean {
+  const { grants = [] } = records.get(tablesOf(request).grants, request.holder?.id ?? "") ?? {};
+  return grants.some(({ id, prefix }) => id === request.id && exceptionsOf(prefix).length > 0);
+}
+
+function requestView(
+  call: OperationCall,
+  request: AccessRequest,
+): NonNullable<Response["request"]> {
+  const { id, level, reason, required, requested, approvals, closed } = request;
+  const records = recordsIn(call.deps.group.view);
+  // Until the requester has access, whether the name is a secret's is not theirs to know.
+  const isHidden = request.expiresAt === undefined && isByCaller(call, requested);
+  return {
+    id,
+    level,
+    reason,
+    required,
+    state: stateOf(records, request, call.deps.clock.now()),
+    requester: requested?.name,
+    prefix: (isHidden ? request.named : undefined) ?? prefixText(request.prefix),
+    hasExceptions: hasExceptions(records, request) || undefined,
+    durationSeconds: request.seconds,
+    breakGlass: request.isBreakGlass,
+    createdDate: optionalTime(requested?.at),
+    expiresDate: optionalTime(request.expiresAt),
+    approvedBy: approvals.map(({ name }) => name),
+    closedBy: closed?.name,
+  };
+}

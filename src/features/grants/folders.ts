@@ -1,0 +1,110 @@
+// The folders and holders that a request names, and the records of grants.
+import { folderPrefix, secretOf } from "../../core/access/grant-scope.ts";
+import {
+  federatedPersonOf,
+  personOf,
+  type Principal,
+  foldedAddress,
+} from "../../core/access/principal.ts";
+import { unmintedArn } from "../../base/arn.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { policyAction, type OperationName } from "../../contract/operations.ts";
+import type { Grant, GrantHolder, HolderGrants } from "../../generated/record-types.ts";
+import type { RecordReader, RecordTable } from "../../core/storage/codecs/record-table.ts";
+import { invalid } from "../../core/services/access/provider-check.ts";
+import { granteeNamed, providerOfHolder } from "../../core/services/authorization/grant-holders.ts";
+import type { Resource } from "../../core/services/authorization/resource.ts";
+import type { PlannedRecords } from "../../core/services/change-records.ts";
+import { entityId, entityNamed, notFound, type EntityName } from "../../core/services/entity-names.ts";
+import { isMet, unlessDenied, type CallerInState } from "../../core/services/requirements.ts";
+
+type Deps = Pick<CallerInState, "deps">;
+
+/** Throws `validation_failed`. */
+export function parsePrefix(text: string): string {
+  const prefix = folderPrefix(text);
+  if (prefix !== undefined) return prefix;
+  throw invalid("prefix", "be a folder such as shop/dev/, a secret's name, or * for every secret");
+}
+
+/**
+ * A folder is authorized as the ARN of a secret that has its prefix for a name, without suffix. The
+ * denial of one secret names the folder of that name, so it does not reveal that the secret exists.
+ */
+export function folderResource({ deps }: Deps, prefix: string): Resource {
+  const name = secretOf(prefix);
+  const named = unmintedArn(deps.identity, name ? `${name}/` : prefix).replace(/-\?+$/, "");
+  if (name === undefined) return { named, arn: named };
+  const arn = deps.group.view.secret(name)?.arn ?? unmintedArn(deps.identity, name);
+  return { named, arn, arnIfAbsent: named };
+}
+
+/** Whether the prefix stands for a secret that a Deny keeps the caller from seeing. */
+export function isDeniedSecret(call: CallerInState, prefix: string): boolean {
+  const name = secretOf(prefix);
+  const secret = name === undefined ? undefined : call.deps.group.view.secret(name);
+  if (secret === undefined) return false;
+  const resource = { named: secret.name, arn: secret.arn, secret };
+  return !isMet(call, [unlessDenied({ action: policyAction("DescribeSecret"), resource })]);
+}
+
+/** Whether the caller is allowed the operation's action on a folder. */
+export function mayOnFolder(
+  call: CallerInState,
+  operation: OperationName,
+  prefix: string,
+): boolean {
+  return isMet(call, [{ action: policyAction(operation), resource: folderResource(call, prefix) }]);
+}
+
+/** Its user, role or group; for single sign-on, its provider. Throws `validation_failed`. */
+export function entityOfHolder({ deps }: Deps, text: string): EntityName {
+  const provider = providerOfHolder(text);
+  if (provider !== undefined) return { kind: "provider", name: provider };
+  const entity = entityNamed(deps.identity.account, text);
+  if (entity !== undefined && ["user", "role", "group"].includes(entity.kind)) return entity;
+  throw invalid(
+    "holder",
+    "be user/NAME, role/NAME, group/NAME, PROVIDER:group/NAME or PROVIDER:person/NAME",
+  );
+}
+
+/** Throws `validation_failed` and `entity_not_found`. */
+export function needHolder(call: Deps, records: RecordReader, text: string): GrantHolder {
+  const entity = entityOfHolder(call, text);
+  const holder = granteeNamed(records, holderName(call, text));
+  if (holder === undefined) throw notFound(entity.kind, entity.name);
+  return holder;
+}
+
+export function holderName(call: Deps, text: string): string {
+  const entity = entityOfHolder(call, text);
+  if (entity.kind !== "provider") return entityId(entity);
+  return text.replace(/(?<=^[^:]+:person\/).*/s, foldedAddress);
+}
+
+/** What others are shown of the person behind a call. */
+export function displayName(principal: Principal): string {
+  return federatedPersonOf(principal)?.name ?? personOf(principal);
+}
+
+export function isInForce({ expiresAt = Infinity }: Grant, now: number): boolean {
+  return expiresAt > now;
+}
+
+const maxGrants = 200;
+
+/** Throws `access_limit`. */
+export function addGrant(
+  records: PlannedRecords,
+  table: RecordTable<HolderGrants>,
+  holder: GrantHolder,
+  grant: Grant,
+): void {
+  const before = records.get(table, holder.id)?.grants ?? [];
+  const inForce = before.filter((each) => isInForce(each, grant.createdAt));
+  if (inForce.length >= maxGrants) {
+    throw refuseCall("access_limit", { what: "grants", limit: maxGrants });
+  }
+  records.put(table, holder.id, { holder: holder.name, grants: [...inForce, grant] });
+}

@@ -1,0 +1,82 @@
+// The grants that one holder has made or approved. They outlast the holder's own access.
+import { overlaps, prefixText, withoutExceptions } from "../../core/access/grant-scope.ts";
+import { foldedAddress, personId, signOnName } from "../../core/access/principal.ts";
+import { shellWord } from "../../base/env-file.ts";
+import type { Grant } from "../../generated/record-types.ts";
+import { recordTables, type RecordReader } from "../../core/storage/codecs/record-table.ts";
+import { contentsOf } from "../../core/services/all-records.ts";
+import { byAddress, holderNamed, holdersNamed } from "../../core/services/authorization/grant-holders.ts";
+import { personNamed } from "../../core/services/authorization/persons.ts";
+import type { CallerInState } from "../../core/services/requirements.ts";
+import { isDeniedSecret, isInForce, mayOnFolder } from "./folders.ts";
+
+/** Tests `displayName`, under which a grant or an approval records its maker. */
+export function makerTest(records: RecordReader, holder: string): (name: string) => boolean {
+  const person = personNamed(records, holder);
+  if (person === undefined) return (name) => name === holder;
+  const { issuer, names } = person;
+  const forms = new Set(
+    [...names].flatMap((each) => [each, signOnName(each), personId({ issuer, subject: each })]),
+  );
+  return (name) => forms.has(foldedAddress(name));
+}
+
+/** A caller who may list a folder's grants also sees those that it inherits from above. */
+export function maySeeGrant(call: CallerInState, grant: Grant, folder: string): boolean {
+  const own = withoutExceptions(grant.prefix);
+  const inner = own.length > folder.length ? own : folder;
+  return mayOnFolder(call, "ListGrants", inner) && !isDeniedSecret(call, own);
+}
+
+export function closingCommand(holder: string, { id, prefix, isRequested }: Grant): string {
+  return isRequested
+    ? `holdfast access end ${id}`
+    : `holdfast access revoke ${shellWord(holder)} ${shellWord(prefixText(prefix))}`;
+}
+
+export interface GivenGrant {
+  /** Such as `read shop/ to group/leads`. */
+  readonly name: string;
+  readonly command: string;
+}
+
+const hidden: GivenGrant = {
+  name: "a grant that you may not see",
+  command: "ask someone who has holdfast:ListGrants",
+};
+
+/**
+ * Those in force that reach the folder. `revoked`: grants of the
+ * holder, under which any of its members may have granted.
+ */
+export async function givenBy(
+  call: CallerInState,
+  maker: string,
+  folder: string,
+  revoked: readonly Grant[] = [],
+): Promise<readonly GivenGrant[]> {
+  const { group, access, clock } = call.deps;
+  const { records } = access.known;
+  const isMaker = makerTest(records, maker);
+  const isGiven = ({ id, grantedBy, madeUnder, isRequested }: Grant): boolean => {
+    const request = isRequested ? records.get(recordTables.accessRequest, id) : undefined;
+    const makers = [grantedBy, ...(request?.approvals ?? []).map(({ name }) => name)];
+    return makers.some(isMaker) || revoked.some((each) => each.id === madeUnder);
+  };
+  const isMeant = (grant: Grant): boolean =>
+    isInForce(grant, clock.now()) &&
+    overlaps(withoutExceptions(grant.prefix), folder) &&
+    isGiven(grant);
+  const own = new Set(holdersNamed(records, maker).map(({ id }) => id));
+  const given: GivenGrant[] = [];
+  for await (const [{ holder, grants }, id] of contentsOf(group.view, recordTables.grants)) {
+    for (const grant of own.has(id) ? [] : grants.filter(isMeant)) {
+      if (holderNamed(records, holder)?.id !== id) continue;
+      const to = byAddress(records, holder);
+      const name = `${grant.level} ${prefixText(grant.prefix)} to ${to}`;
+      const isVisible = maySeeGrant(call, grant, folder);
+      given.push(isVisible ? { name, command: closingCommand(to, grant) } : hidden);
+    }
+  }
+  return given;
+}

@@ -1,0 +1,272 @@
+// What is left after access to a folder is taken away: each way in which the holder still reaches
+// it, with the command that closes that way. A message names only what the caller may see.
+import { includesSecret, overlaps, prefixText, secretOf } from "../../core/access/grant-scope.ts";
+import type { Principal } from "../../core/access/principal.ts";
+import { prefixesOf } from "../../core/access/statement-prefixes.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
+import type { Grant } from "../../generated/record-types.ts";
+import { recordTables } from "../../core/storage/codecs/record-table.ts";
+import { accessRequirements } from "../../core/services/access/requirements.ts";
+import { contentsOf } from "../../core/services/all-records.ts";
+import { byAddress, holderIdsOf, holdersNamed } from "../../core/services/authorization/grant-holders.ts";
+import { personNamed } from "../../core/services/authorization/persons.ts";
+import { mayDescribe } from "../../core/services/listing/visible-secrets.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
+import { allowSources, type AllowSource, type PolicySource } from "../../core/services/prediction/allow-sources.ts";
+import { asToken, callersNamed, callersOfPerson, rolesOpenTo } from "../../core/services/prediction/callers.ts";
+import { predict } from "../../core/services/prediction/predict.ts";
+import { isMet, required } from "../../core/services/requirements.ts";
+import { WorkSlices } from "../../core/services/work-slices.ts";
+import { secretRequirements } from "../../core/services/secrets/requirements.ts";
+import { closingCommand, givenBy, maySeeGrant } from "./given-grants.ts";
+import { remainingRules } from "./remaining-rules.ts";
+
+export interface Revoked {
+  readonly holder: string;
+  readonly prefix: string;
+  readonly grants?: readonly Grant[];
+}
+
+/** The strongest first, as a way is reported once. */
+const probes = [
+  ["read", "GetSecretValue"],
+  ["change", "PutSecretValue"],
+  ["change", "UpdateSecret"],
+  ["change", "UpdateSecretVersionStage"],
+  ["change the policy of", "PutResourcePolicy"],
+  ["delete", "DeleteSecret"],
+  ["list", "DescribeSecret"],
+] as const;
+
+const maxChecked = 1_000;
+const maxMessages = 50;
+
+/** The revocation is committed, so running out of time only shortens the list. */
+export async function remainingAccess(call: OperationCall, revoked: Revoked): Promise<string[]> {
+  const search = new Search(call, revoked);
+  try {
+    await search.run();
+  } catch (error) {
+    if (!(error instanceof RefusedError)) throw error;
+    search.messages.add(`Not all of what remains could be checked. ${search.whoCan}`);
+  }
+  const all = [...search.messages];
+  const more = all.length - maxMessages;
+  return more > 0
+    ? [...all.slice(0, maxMessages), `There are ${more} more. ${search.whoCan}`]
+    : all;
+}
+
+/** `tokens` can only assume roles. */
+function callersOf(deps: OperationCall["deps"], holder: string) {
+  const { provider, persons = [] } = personNamed(deps.access.known.records, holder) ?? {};
+  if (provider === undefined || persons.length === 0) {
+    return { callers: callersNamed(deps, holder), tokens: [] };
+  }
+  return {
+    callers: persons.flatMap((each) => callersOfPerson(deps, provider, each)),
+    tokens: persons.map((each) => asToken(deps, provider, each)),
+  };
+}
+
+/** Removing a policy that also denies would open something else. */
+function policyRemedy(holder: string, from: PolicySource): string {
+  const { policy, isManaged, hasDeny } = from;
+  const target = isManaged ? policy : `${policy} --of ${holder}`;
+  if (hasDeny) {
+    return `, remove that Allow and keep the policy's Deny: holdfast access policy put ${target} --file FILE`;
+  }
+  return `: holdfast access policy ${isManaged ? `detach ${policy} ${holder}` : `delete ${target}`}`;
+}
+
+type Way = readonly [verb: string, source: AllowSource | undefined];
+
+/** The statements that may reach into a folder, and for which no secret has been found yet. */
+class UntriedSources {
+  readonly #starts: Map<AllowSource, readonly string[]>;
+  readonly #prefix: string;
+
+  constructor(sources: readonly AllowSource[], prefix: string) {
+    const inside = ({ statement }: AllowSource): readonly string[] =>
+      prefixesOf(statement).filter((start) => overlaps(start, prefix));
+    const reaching = sources.filter((each) => inside(each).length > 0);
+    this.#starts = new Map(reaching.map((each) => [each, inside(each)]));
+    this.#prefix = prefix;
+  }
+
+  /** The name of a new secret, wherever a statement begins inside the folder. */
+  newNames(): readonly string[] {
+    const prefix = this.#prefix;
+    if (secretOf(prefix) !== undefined) return [];
+    const starts = [...this.#starts.values()].flat();
+    return starts.map((each) => `${each.length > prefix.length ? each : prefix}x`);
+  }
+
+  mayReach(name: string): boolean {
+    return [...this.#starts.values()].flat().some((start) => name.startsWith(start));
+  }
+
+  delete(found: AllowSource | undefined): void {
+    for (const each of this.#starts.keys()) {
+      if (each.name === found?.name) this.#starts.delete(each);
+    }
+  }
+}
+
+class Search {
+  readonly messages = new Set<string>();
+  readonly whoCan = 'Check with "holdfast access who-can SECRET".';
+  readonly #call: OperationCall;
+  readonly #revoked: Revoked;
+  readonly #holder: string;
+  readonly #slices: WorkSlices;
+
+  constructor(call: OperationCall, revoked: Revoked) {
+    const { clock, access } = call.deps;
+    this.#call = call;
+    this.#revoked = revoked;
+    this.#holder = byAddress(access.known.records, revoked.holder);
+    // Half of the time that is left, so that the caller gets a response.
+    this.#slices = new WorkSlices(clock, (clock.monotonicMs() + call.caller.deadlineMs) / 2);
+  }
+
+  async run(): Promise<void> {
+    const { deps } = this.#call;
+    const { holder, prefix, grants = [] } = this.#revoked;
+    const { callers, tokens } = callersOf(deps, holder);
+    const secrets = await this.#secrets();
+    for (const caller of callers) {
+      await this.#try(caller, secrets);
+    }
+    const all = [...callers];
+    for (const caller of [...callers, ...tokens]) {
+      for (const { session, through } of await rolesOpenTo(deps, caller)) {
+        await this.#try(session, secrets, through);
+        all.push(session);
+      }
+    }
+    const rules = await remainingRules(this.#call, { holder: this.#holder, callers: all, prefix });
+    for (const each of rules) this.messages.add(each);
+    await this.#logins();
+    for (const each of await givenBy(this.#call, holder, prefix, grants)) {
+      this.messages.add(
+        `${this.#holder} gave ${each.name}, which stays. To end it: ${each.command}`,
+      );
+    }
+  }
+
+  /** The leader revokes leased logins by itself. These are the secrets where that is not enough. */
+  async #logins(): Promise<void> {
+    const statuses = contentsOf(this.#call.deps.group.view, recordTables.leaseStatus);
+    for await (const [{ name, problem, replicas = 0 }] of statuses) {
+      if (!includesSecret(this.#revoked.prefix, name)) continue;
+      const login = `A leased login from ${this.#shown(name)}`;
+      if (problem !== undefined) {
+        this.messages.add(
+          `${login} may work until its database responds. See "holdfast lease list".`,
+        );
+      } else if (replicas > 0) {
+        this.messages.add(`${login} ends, but not its open sessions on the database's replicas.`);
+      }
+    }
+  }
+
+  /** The first of the folder, and every one with a resource policy. */
+  async #secrets(): Promise<readonly string[]> {
+    const { view } = this.#call.deps.group;
+    const only = secretOf(this.#revoked.prefix);
+    if (only !== undefined) return [only];
+    const range = { prefix: this.#revoked.prefix, after: undefined, limit: maxChecked + 1 };
+    const first = await view.indexed({ ...range, index: "name", direction: "ascending" });
+    const shared = await view.namesWithPolicies(range);
+    if (shared.length > maxChecked || !view.isIndexComplete()) {
+      this.messages.add(`Not every secret of the folder was checked. ${this.whoCan}`);
+    }
+    return [...new Set([...first.map(({ name }) => name), ...shared])];
+  }
+
+  /** Each way is reported once, and a role only for its first. */
+  async #try(caller: Principal, secrets: readonly string[], through?: string): Promise<void> {
+    const { deps } = this.#call;
+    const sources = allowSources(deps, caller);
+    const untried = new UntriedSources(sources, this.#revoked.prefix);
+    const reported = new Set<string>();
+    const report = (name: string, verb: string, way: AllowSource | undefined): void => {
+      const key = way === undefined ? name : way.name.replace(/, statement \d+$/, "");
+      untried.delete(way);
+      if (reported.has(key)) return;
+      reported.add(key);
+      const how = through ? this.#role(through) : this.#source(way, name);
+      this.messages.add(`${this.#holder} can still ${verb} ${this.#shown(name)} through ${how}`);
+    };
+    for (const name of new Set([...secrets, ...untried.newNames()])) {
+      const hasPolicy = deps.group.view.secret(name, "once")?.hasResourcePolicy === true;
+      if (!hasPolicy && !untried.mayReach(name)) continue;
+      if (this.#slices.isOver()) await this.#slices.rest();
+      for (const [verb, way] of this.#waysTo(caller, name, sources)) report(name, verb, way);
+      if (through !== undefined && reported.size > 0) return;
+    }
+  }
+
+  /** A way without a source is the secret's resource policy. */
+  #waysTo(caller: Principal, secretId: string, sources: readonly AllowSource[]): readonly Way[] {
+    return probes.flatMap(([verb, operation]) => {
+      const steps = predict(this.#call.deps, caller, (call) =>
+        required(secretRequirements, call, operation, { secretId, secretString: "value" }),
+      );
+      return (steps?.[0]?.applying ?? []).flatMap(({ source, statement }): readonly Way[] => {
+        if (statement.effect !== "allow") return [];
+        if (source === "resource") return [[verb, undefined]];
+        const own = source === "identity" ? sources : [];
+        return own.filter((each) => each.statement === statement).map((each) => [verb, each]);
+      });
+    });
+  }
+
+  #isVisible(name: string): boolean {
+    const secret = this.#call.deps.group.view.secret(name, "once");
+    return (
+      secret !== undefined && mayDescribe(this.#call, { named: name, arn: secret.arn, secret })
+    );
+  }
+
+  #shown(name: string): string {
+    return this.#isVisible(name) ? name : `secrets in ${prefixText(this.#revoked.prefix)}`;
+  }
+
+  #maySee(holder: string): boolean {
+    const request = { principal: holder };
+    return isMet(this.#call, required(accessRequirements, this.#call, "TestAccess", request));
+  }
+
+  #hidden(what: string): string {
+    return `${what} that you may not see. Ask an administrator to close it.`;
+  }
+
+  #role(role: string): string {
+    if (!this.#maySee(role)) return this.#hidden("a role");
+    const name = role.slice("role/".length);
+    return `${role}. To close it, change who may assume that, and end its sessions: holdfast access role trust ${name} --file FILE && holdfast access role end-sessions ${name}`;
+  }
+
+  #source(way: AllowSource | undefined, secret: string): string {
+    if (way === undefined) {
+      if (!this.#isVisible(secret)) return this.#hidden("a resource policy");
+      return `its resource policy. To close it: holdfast secret policy put ${secret} --file FILE`;
+    }
+    const { from, holder, name } = way;
+    const whole = holder === this.#holder ? "" : ` for all of ${holder}`;
+    if ("grant" in from) {
+      const { records } = this.#call.deps.access.known;
+      const isOwn = holdersNamed(records, holder).some(({ id }) =>
+        holderIdsOf(records, this.#call.caller.principal).has(id),
+      );
+      if (!isOwn && !maySeeGrant(this.#call, from.grant, this.#revoked.prefix)) {
+        return this.#hidden("a grant");
+      }
+      return `the ${name}. To close it${whole}: ${closingCommand(holder, from.grant)}`;
+    }
+    if (!this.#maySee(holder)) return this.#hidden("a policy");
+    return `the ${name}. To close it${whole}${policyRemedy(holder, from)}`;
+  }
+}

@@ -1,0 +1,305 @@
+// Who may grant, set approval rules, request access and decide. Nobody grants what they could not
+// give themselves: the caller either manages the folder, or may write the holder's policies.
+import {
+  hasSessionPolicy,
+  personIdsOf,
+  personOf,
+  federatedPersonOf,
+  type Principal,
+} from "../../core/access/principal.ts";
+import {
+  refuseCall,
+  type ErrorDetailsByCode,
+  type RefusedError,
+} from "../../contract/errors/errors.ts";
+import type { OperationOf, RequestOf } from "../../contract/operations.ts";
+import type { AccessRequest, ApprovalRule, Grant } from "../../generated/record-types.ts";
+import { recordTables } from "../../core/storage/codecs/record-table.ts";
+import { toChangePolicy, toGrantAll } from "../../core/services/access/delegation.ts";
+import { contentsOf } from "../../core/services/all-records.ts";
+import { effectivePolicies } from "../../core/services/authorization/effective-policies.ts";
+import { holderIdsOf, isAmong, requesterName, rulesFor } from "../../core/services/authorization/grant-holders.ts";
+import { isNamedBy, personNamed } from "../../core/services/authorization/persons.ts";
+import { callersNamed } from "../../core/services/prediction/callers.ts";
+import {
+  isMet,
+  own,
+  required,
+  unlessDenied,
+  type CallerInState,
+  type PartialRequest,
+  type PendingRequirements,
+  type Permission,
+  type Requirement,
+  type RequirementTable,
+  type Scope,
+} from "../../core/services/requirements.ts";
+import { entityOfHolder, folderResource, holderName, mayOnFolder, parsePrefix } from "./folders.ts";
+import { isCircumvention, isDeniedInside } from "./giver-limits.ts";
+import { findRequest, isByCaller } from "../../core/services/access/request-records.ts";
+import { innerFolders, revokedPrefix, targetOf } from "./targets.ts";
+
+/** `prefix` is in its stored form. */
+function onFolder(scope: Scope, prefix: string | undefined): Permission {
+  return own(scope, prefix === undefined ? undefined : folderResource(scope, prefix));
+}
+
+function folderIn({ prefix }: { readonly prefix?: string | undefined }): string | undefined {
+  return prefix === undefined ? undefined : parsePrefix(prefix);
+}
+
+async function targetIn(scope: Scope, request: { readonly prefix?: string | undefined }) {
+  return request.prefix === undefined ? undefined : (await targetOf(scope, request)).prefix;
+}
+
+/** A folder stands for every secret in it, so a Deny of the action on a part of it applies. */
+function requireAllOf(scope: Scope, folder: Parameters<typeof isDeniedInside>[2]): void {
+  const permission = onFolder(scope, folder.prefix);
+  if (!isDeniedInside(scope, permission, folder)) return;
+  throw refuseCall("denied_inside_folder", { action: permission.action });
+}
+
+interface Delegation {
+  readonly prefix: string | undefined;
+  /** Absent: an approval rule, which can grant to any holder. */
+  readonly holder?: string | undefined;
+  readonly level?: string | undefined;
+  /** When the access that the caller gives ends. */
+  readonly until: number;
+}
+
+async function toDelegate(scope: Scope, delegation: Delegation): Promise<Iterable<Requirement>> {
+  const { prefix, holder, level = "list", until } = delegation;
+  const isManager =
+    prefix !== undefined &&
+    manageGrantOf(scope, prefix, until) !== undefined &&
+    !(await isCircumvention(scope, { prefix, level, to: soleCaller(scope, holder) }));
+  return delegating(scope, delegation, isManager ? "manager" : "administrator");
+}
+
+function* delegating(
+  scope: Scope,
+  { prefix, holder }: Delegation,
+  part: "manager" | "administrator",
+): Generator<Requirement> {
+  yield onFolder(scope, prefix);
+  if (prefix !== undefined) requireAllOf(scope, { prefix });
+  const isOwn = holder !== undefined && isCaller(scope, holderName(scope, holder));
+  if (part === "manager" && !isOwn) {
+    yield { grantsAccessTo: holder ?? "*" };
+    return;
+  }
+  const isEntity = holder !== undefined && entityOfHolder(scope, holder).kind !== "provider";
+  const asAdministrator = (): Iterable<Requirement> =>
+    isEntity
+      ? required({ PutPolicy: toChangePolicy }, scope, "PutPolicy", { holder })
+      : toGrantAll(scope);
+  if (!isMet(scope, asAdministrator())) {
+    throw refuseCall(part === "manager" ? "grant_to_self" : "grant_exceeds_own", {});
+  }
+  yield* asAdministrator();
+}
+
+/** The grant by which the caller manages the folder for long enough, and without a boundary. */
+export function manageGrantOf(
+  { deps: { access }, caller: { principal } }: CallerInState,
+  prefix: string,
+  until: number,
+): Grant | undefined {
+  const effective = effectivePolicies(principal, access.known, access.clock.now());
+  if (typeof effective === "string" || effective.boundary) return undefined;
+  return effective.identity
+    .flatMap((each) => ("grant" in each ? each.grant : []))
+    .find(
+      (grant) =>
+        grant.level === "manage" &&
+        !grant.isRequested &&
+        prefix.startsWith(grant.prefix) &&
+        (grant.expiresAt ?? Infinity) >= until,
+    );
+}
+
+/** Whether the holder is the caller itself, and not a group or a role that it shares. */
+function isCaller({ records, caller: { principal } }: Scope, holder: string): boolean {
+  const person = personNamed(records, holder);
+  if (person !== undefined) return isNamedBy(person, federatedPersonOf(principal));
+  const [first = personOf(principal)] = personIdsOf(principal);
+  return holder === first;
+}
+
+/** Undefined if several callers stand behind the holder, whose limits may differ. */
+function soleCaller(call: CallerInState, holder: string | undefined): Principal | undefined {
+  if (holder === undefined || !/^(?:user|[^:/]+:person)\//.test(holder)) return undefined;
+  const person = personNamed(call.deps.access.known.records, holder);
+  const [only, other] = person && !person.grantee ? [] : callersNamed(call.deps, holder);
+  return other === undefined ? only : undefined;
+}
+
+function denied(cause: ErrorDetailsByCode["access_request_denied"]["cause"]): RefusedError {
+  return refuseCall("access_request_denied", { cause });
+}
+
+/** A session policy is meant to confine its session, and cannot name a rule. */
+function requirePerson({ caller: { principal } }: CallerInState): void {
+  if (personIdsOf(principal).length === 0) throw denied("no_person");
+  if (hasSessionPolicy(principal)) {
+    throw refuseCall("limited_session", { target: "an access request" });
+  }
+}
+
+/** `prefix` is in its stored form. */
+type Wanted = Pick<RequestOf<"RequestAccess">, "level" | "prefix" | "breakGlass">;
+
+/** The rule under which the caller may make the request. Throws `access_request_denied`. */
+export function ruleFor(
+  { records, caller }: Pick<Scope, "records" | "caller">,
+  { level, prefix, breakGlass }: Wanted,
+): ApprovalRule {
+  const ids = holderIdsOf(records, caller.principal);
+  const rule = rulesFor(records, prefix, level).rules.find((each) =>
+    isAmong(breakGlass === true ? each.breakGlass : each.requesters, ids),
+  );
+  if (rule === undefined) throw denied(breakGlass === true ? "no_break_glass" : "no_rule");
+  return rule;
+}
+
+function* toRequestIf(
+  scope: Scope,
+  prefix: string | undefined,
+  requireRule: () => unknown,
+): Generator<Requirement> {
+  yield unlessDenied(onFolder(scope, prefix));
+  requirePerson(scope);
+  const name = requesterName(scope.caller.principal);
+  if (name === undefined) throw denied("in_role");
+  requireRule();
+  yield { grantsAccessTo: name };
+}
+
+/** A simulation without a folder: whether the caller may request anything. */
+async function toRequestAny(
+  scope: Scope,
+  { breakGlass }: PartialRequest<"RequestAccess">,
+): Promise<Iterable<Requirement>> {
+  const ids = holderIdsOf(scope.records, scope.caller.principal);
+  let isNamed = false;
+  for await (const [{ rules }] of contentsOf(scope.deps.group.view, recordTables.approvalRules)) {
+    isNamed ||= rules.some(
+      (rule) =>
+        isAmong(rule.breakGlass, ids) || (breakGlass !== true && isAmong(rule.requesters, ids)),
+    );
+  }
+  return toRequestIf(scope, undefined, () => {
+    if (!isNamed) throw denied("no_rule");
+  });
+}
+
+/** How the caller stands to each request. */
+export function partyOf(
+  call: CallerInState & Pick<Scope, "records">,
+): (request: AccessRequest) => "requester" | "approver" | undefined {
+  const ids = holderIdsOf(call.records, call.caller.principal);
+  return ({ requested, approverIds }) => {
+    if (isByCaller(call, requested)) return "requester";
+    return approverIds.some((id) => ids.has(id)) ? "approver" : undefined;
+  };
+}
+
+/** `others`: the operation whose action on the folder lets a caller in who is no party. */
+function* onRequest(
+  scope: Scope,
+  id: string | undefined,
+  others?: "ListAccessRequests" | "DeleteGrant",
+): Generator<Permission, AccessRequest> {
+  const request = id === undefined ? undefined : findRequest(scope.records, id);
+  const isKnown =
+    request && (partyOf(scope)(request) ?? (others && mayOnFolder(scope, others, request.prefix)));
+  // Also for an unknown request, so that a revoked credential is rejected as such.
+  yield unlessDenied(own(scope, isKnown ? folderResource(scope, request.prefix) : undefined));
+  if (!isKnown) throw denied("unknown");
+  return request;
+}
+
+function* toDecide(scope: Scope, id: string | undefined): Generator<Permission, AccessRequest> {
+  const request = yield* onRequest(scope, id);
+  requirePerson(scope);
+  if (isByCaller(scope, request.requested)) throw denied("own");
+  return request;
+}
+
+/** Whether a Deny or a boundary keeps the caller from approving the request. */
+async function isBeyond(scope: Scope, { prefix, level, holder }: AccessRequest): Promise<boolean> {
+  const except = await innerFolders(scope, prefix);
+  return isCircumvention(scope, { prefix, except, level, to: soleCaller(scope, holder?.name) });
+}
+
+/** Whether the requester has left the groups that the request's rule names. */
+function hasLostRule(scope: Scope, { holder, prefix, level, ruleId }: AccessRequest): boolean {
+  const rule = rulesFor(scope.records, prefix, level).rules.find(({ id }) => id === ruleId);
+  const requester = soleCaller(scope, holder?.name);
+  if (rule === undefined || requester === undefined) return false;
+  return !isAmong(rule.requesters, holderIdsOf(scope.records, requester));
+}
+
+/** As if the caller had not approved yet. */
+export async function toApprove(
+  scope: Scope,
+  { id }: PartialRequest<"ApproveAccessRequest">,
+): Promise<Iterable<Requirement>> {
+  const found = id === undefined ? undefined : findRequest(scope.records, id);
+  const isLimited = found && partyOf(scope)(found) === "approver" && (await isBeyond(scope, found));
+  const except = found ? await innerFolders(scope, found.prefix) : [];
+  return (function* () {
+    const request = yield* toDecide(scope, id);
+    requireAllOf(scope, { prefix: request.prefix, level: request.level, except });
+    if (isLimited) throw denied("limited");
+    yield { grantsAccessTo: request.holder?.name ?? "" };
+  })();
+}
+
+/** The handler returns only what the caller may see. */
+function toListOwn(scope: Scope, request: PartialRequest<"ListGrants">): readonly Permission[] {
+  return [unlessDenied(onFolder(scope, folderIn(request)))];
+}
+
+export const grantRequirements: RequirementTable<OperationOf<"Grants">, PendingRequirements> = {
+  PutGrant: async (scope, request) => {
+    const { holder, level, durationSeconds = Infinity } = request;
+    const until = scope.deps.clock.now() + durationSeconds * 1_000;
+    return toDelegate(scope, { prefix: await targetIn(scope, request), holder, level, until });
+  },
+  // A grant only allows, so revoking one gives nobody anything.
+  DeleteGrant: (scope, { holder, prefix }) => [
+    onFolder(scope, prefix && revokedPrefix(scope, scope.records, { holder, prefix })),
+  ],
+  ListGrants: toListOwn,
+  PutApprovalRule: (scope, request) =>
+    toDelegate(scope, { prefix: folderIn(request), level: request.level, until: Infinity }),
+  // The rules of the enclosing folder then apply.
+  DeleteApprovalRule: (scope, request) =>
+    toDelegate(scope, { prefix: folderIn(request), level: "manage", until: Infinity }),
+  ListApprovalRules: toListOwn,
+  RequestAccess: async (scope, request) => {
+    const { level = "list", breakGlass } = request;
+    const prefix = await targetIn(scope, request);
+    if (prefix === undefined) return toRequestAny(scope, { breakGlass });
+    return toRequestIf(scope, prefix, () => {
+      ruleFor(scope, { level, prefix, breakGlass });
+      requireAllOf(scope, { prefix, level });
+    });
+  },
+  ListAccessRequests: (scope) => toListOwn(scope, {}),
+  DescribeAccessRequest: (scope, { id }) => onRequest(scope, id, "ListAccessRequests"),
+  ApproveAccessRequest: async (scope, request) => {
+    const requirements = await toApprove(scope, request);
+    return (function* () {
+      yield* requirements;
+      const found = findRequest(scope.records, request.id ?? "");
+      const { approvals = [] } = found ?? {};
+      if (approvals.some((step) => isByCaller(scope, step))) throw denied("twice");
+      if (found !== undefined && hasLostRule(scope, found)) throw denied("requester");
+    })();
+  },
+  RejectAccessRequest: (scope, { id }) => toDecide(scope, id),
+  EndAccessRequest: (scope, { id }) => onRequest(scope, id, "DeleteGrant"),
+};

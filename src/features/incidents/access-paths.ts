@@ -1,0 +1,134 @@
+// The ways in which a principal can make one call: as itself, or through a chain of roles.
+import { recordIdOf, type Principal } from "../../core/access/principal.ts";
+import type { CallName } from "../../contract/operations.ts";
+import type { PrincipalRecord } from "../../generated/record-types.ts";
+import { maxChainLength } from "../../core/services/access/manage-sessions.ts";
+import { checksToDescribe } from "../../core/services/authorization/resource.ts";
+import { requirementsOf } from "../../core/services/dispatch/requirements.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
+import { allowSources } from "../../core/services/prediction/allow-sources.ts";
+import { asSession } from "../../core/services/prediction/callers.ts";
+import { predicting, type Step } from "../../core/services/prediction/predict.ts";
+import { isMet } from "../../core/services/requirements.ts";
+import { WorkSlices } from "../../core/services/work-slices.ts";
+
+export interface AccessPath {
+  readonly through: readonly string[];
+  readonly reasons: readonly string[];
+  readonly conditions: readonly string[];
+}
+
+/** A caller's name, which is unique, and how to find its paths. */
+export type Candidate = readonly [string, (paths: AccessPaths) => Promise<readonly AccessPath[]>];
+
+export interface WantedCall {
+  readonly operation: CallName;
+  readonly request: object;
+}
+
+export class AccessPaths {
+  readonly #call: OperationCall;
+  readonly #wanted: WantedCall;
+  readonly #slices: WorkSlices;
+  /** The best path from a session of each role that has one. It starts with that role. */
+  #roles = new Map<string, AccessPath>();
+  #namedSessions: readonly (readonly [role: string, name: string])[] = [];
+
+  constructor(call: OperationCall, wanted: WantedCall) {
+    this.#call = call;
+    this.#wanted = wanted;
+    this.#slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
+  }
+
+  /** A session of the role, and one for each name that policies give its sessions. */
+  sessionsOf(role: PrincipalRecord): readonly Principal[] {
+    const names = this.#namedSessions
+      .filter(([each]) => each === role.name)
+      .map(([, name]) => name);
+    return [undefined, ...new Set(names)].map((name) => asSession(this.#call.deps, role, name));
+  }
+
+  /** `policies` may name sessions. A caller chooses its session's name, so those are tried too. */
+  async followRoles(roles: readonly PrincipalRecord[], policies: string): Promise<void> {
+    const named = policies.matchAll(/:assumed-role\/([^/"]+)\/([^"]+)/g);
+    this.#namedSessions = Array.from(named, ([, role = "", name = ""]) => [role, name]);
+    const sessions = roles.flatMap((role) => this.sessionsOf(role));
+    for (let length = 0, isGrowing = true; isGrowing && length < maxChainLength; length += 1) {
+      const next = new Map(this.#roles);
+      for (const session of sessions) await this.#extend(next, session);
+      isGrowing = [...next].some(([role, path]) => this.#roles.get(role) !== path);
+      this.#roles = next;
+    }
+  }
+
+  direct(principal: Principal): Promise<AccessPath | undefined> {
+    return this.#predict(principal, this.#wanted);
+  }
+
+  async of(principal: Principal): Promise<readonly AccessPath[]> {
+    const isToken = principal.kind === "web_identity";
+    const direct = isToken ? undefined : await this.direct(principal);
+    const paths = direct === undefined ? [] : [direct];
+    const operation = isToken ? "AssumeRoleWithWebIdentity" : "AssumeRole";
+    for (const [role, rest] of this.#roles) {
+      const request = { role, sessionName: "session" };
+      const first = await this.#predict(principal, { operation, request });
+      if (first) paths.push({ ...rest, conditions: [...first.conditions, ...rest.conditions] });
+    }
+    return paths;
+  }
+
+  /** For one of `sessionsOf`. */
+  async ofSession(session: Principal): Promise<readonly AccessPath[]> {
+    const { name = "-" } = session.session ?? {};
+    const named = name === "-" ? [] : [`if the session is named ${name}`];
+    const paths = await this.of(session);
+    return paths.map((path) => ({ ...path, conditions: [...path.conditions, ...named] }));
+  }
+
+  async #extend(paths: Map<string, AccessPath>, session: Principal): Promise<void> {
+    const role = recordIdOf(session.arn);
+    if (paths.get(role)?.conditions.length === 0) return;
+    for (const path of await this.ofSession(session)) {
+      if (path.conditions.length >= (paths.get(role)?.conditions.length ?? Infinity)) continue;
+      paths.set(role, { ...path, through: [role, ...path.through] });
+    }
+  }
+
+  async #predict(principal: Principal, wanted: WantedCall): Promise<AccessPath | undefined> {
+    if (this.#slices.isOver()) await this.#slices.rest();
+    const { deps } = this.#call;
+    const steps: Step[] = [];
+    const isAllowed = async (favours: "caller" | "policy"): Promise<boolean> => {
+      const call = predicting(deps, principal, favours, (step) => steps.push(step));
+      return isMet(call, await requirementsOf(call, wanted.operation, wanted.request));
+    };
+    if (!(await isAllowed("caller"))) return undefined;
+    const sources = allowSources(deps, principal);
+    const reasons = (steps[0]?.applying ?? []).flatMap(({ source, policy, place, statement }) => {
+      if (source === "resource") return [`${policy}, statement ${place + 1}`];
+      return sources.filter((each) => each.statement === statement).map(({ name }) => name);
+    });
+    const isCertain = await isAllowed("policy");
+    const conditions = isCertain ? [] : steps.flatMap((step) => this.#conditionsOf(step));
+    return { through: [], reasons: [...new Set(reasons)], conditions: [...new Set(conditions)] };
+  }
+
+  /** A policy of a key or role is quoted only to a caller who may read it. */
+  #conditionsOf({ resource, applying }: Step): readonly string[] {
+    const subject = resource?.role
+      ? { ...resource, role: undefined, entity: resource.role }
+      : resource;
+    const toRead = (subject ? checksToDescribe(subject) : []).map(({ action }) => ({
+      action,
+      resource: subject,
+    }));
+    return applying
+      .filter(({ assumed }) => assumed.length > 0)
+      .map(({ source, policy, statement, assumed }) => {
+        const isHidden = source === "resource" && !isMet(this.#call, toRead);
+        const text = isHidden ? `a condition of the ${policy} holds` : assumed.join(" and ");
+        return `${statement.effect === "allow" ? "if" : "unless"} ${text}`;
+      });
+  }
+}

@@ -1,0 +1,54 @@
+// The health check of what replaced keys reveal. An evaluation examines one page of each kind, and
+// the next one continues after the full pages that had nothing.
+import { notChecked, warningOf, type Problem } from "../../contract/health/finding.ts";
+import type { IndexPlace, QueryView } from "../../core/machine/state-view.ts";
+import { revealedUntil } from "../../core/services/exposure/key-replacement.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
+import {
+  credentialSources,
+  exposedSecrets,
+  maxExamined,
+  type ExposureSource,
+} from "./exposures.ts";
+
+/** By last change: unchanged secrets come first, and a rollback moves one behind the cursor. */
+const secretsByChange: ExposureSource = async (deps, at, cursor) => {
+  const after = cursor === undefined ? undefined : (JSON.parse(cursor) as IndexPlace);
+  const range = { index: "changed", prefix: "", direction: "ascending", after } as const;
+  const page = await deps.group.view.indexed({ ...range, limit: maxExamined });
+  const last = page[maxExamined - 1];
+  const exposures = (await exposedSecrets(deps, at, page)).filter(({ kind }) => kind !== "plain");
+  return { exposures, next: last && JSON.stringify(last) };
+};
+
+const cursorsOf = new WeakMap<QueryView, Map<ExposureSource, string>>();
+
+export async function exposureProblem(deps: ServiceDeps): Promise<Problem | undefined> {
+  const { view } = deps.group;
+  const at = revealedUntil(deps);
+  if (at === undefined) return undefined;
+  if (!view.isIndexComplete()) return notChecked("the index is being rebuilt");
+  const { count, hasMore } = await examine(deps, at);
+  if (count === 0) {
+    return hasMore
+      ? notChecked('the scan is incomplete; run "holdfast cluster exposed"')
+      : undefined;
+  }
+  return warningOf(
+    `Values and credentials that the region's former keys reveal: ${hasMore ? "at least " : ""}${count}.`,
+    'Change or delete each one that "holdfast cluster exposed" lists.',
+  );
+}
+
+async function examine(deps: ServiceDeps, at: number) {
+  const cursors = cursorsOf.get(deps.group.view) ?? new Map<ExposureSource, string>();
+  cursorsOf.set(deps.group.view, cursors);
+  let [count, hasMore] = [0, false];
+  for (const source of [...credentialSources, secretsByChange]) {
+    const { exposures, next } = await source(deps, at, cursors.get(source));
+    count += exposures.length;
+    hasMore ||= next !== undefined;
+    if (next !== undefined && exposures.length === 0) cursors.set(source, next);
+  }
+  return { count, hasMore };
+}

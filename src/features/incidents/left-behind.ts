@@ -1,0 +1,118 @@
+// What an offboarding does not remove, each with the command that does.
+import { shellWord } from "../../base/env-file.ts";
+import type { Holding } from "../../generated/public-contract.ts";
+import type { IdentityProvider, Person } from "../../generated/record-types.ts";
+import { recordTables } from "../../core/storage/codecs/record-table.ts";
+import { maySeePeople } from "../../core/services/access/unmatched-names.ts";
+import { allOf, contentsOf } from "../../core/services/all-records.ts";
+import {
+  addressOf,
+  ownerOf,
+  issuerOf,
+  personHolder,
+  shownPerson,
+} from "../../core/services/authorization/persons.ts";
+import { givenBy } from "../grants/given-grants.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
+import { allowSources } from "../../core/services/prediction/allow-sources.ts";
+import { callersOfPerson } from "../../core/services/prediction/callers.ts";
+import { decodePrincipal } from "../../core/services/principal-codec.ts";
+import { isMet, own } from "../../core/services/requirements.ts";
+import { isBehind, type Who } from "../../core/services/prediction/who.ts";
+
+export async function leftBehind(
+  call: OperationCall,
+  who: Who,
+): Promise<{ readonly remaining: Holding[]; readonly isPartial: boolean }> {
+  const isPartial = !isMet(call, [own({ operation: "ListWebhooks", context: {} })]);
+  const all = isPartial ? [] : await allOf(call.deps.group.view, recordTables.webhook);
+  const webhooks = all
+    .filter(([{ creator }]) => isBehind(who, decodePrincipal(creator)))
+    .map(([{ name, origin }]) => ({
+      kind: "webhook",
+      name: `${name} to ${origin}`,
+      command: `holdfast webhook delete ${name}`,
+    }));
+  const given = (await givenBy(call, who.holder, "")).map(({ name, command }) => ({
+    kind: "grant to another",
+    name,
+    command,
+  }));
+  const remaining: Holding[] = [
+    ...(await otherIdentities(call, who)),
+    ...(await otherAccounts(call, who)),
+    ...webhooks,
+    ...given,
+  ];
+  return { remaining, isPartial };
+}
+
+function usersOf({ signOn, tokenUse }: Person): readonly string[] {
+  const all = [signOn, tokenUse].flatMap((each) => each?.principal ?? []);
+  return [...new Set(all)].filter((each) => each.startsWith("user/"));
+}
+
+/** A person who signs in as a user has two identities, and offboarding one leaves the other. */
+async function otherIdentities(call: OperationCall, who: Who): Promise<readonly Holding[]> {
+  const { group, access } = call.deps;
+  const { known } = access;
+  const users = who.person?.persons.flatMap(usersOf) ?? [who.holder];
+  const signingIn: Person[] = [];
+  for await (const [each] of contentsOf(group.view, recordTables.person)) {
+    if (usersOf(each).some((user) => users.includes(user))) signingIn.push(each);
+  }
+  const isOwn = (user: string): boolean =>
+    signingIn.filter((each) => usersOf(each).includes(user)).length === 1;
+  if (who.person !== undefined) {
+    return users.flatMap((name) => {
+      const { disabled = true, accessKeys = [], tokens = [] } = known.principal(name)?.record ?? {};
+      const givesAccess = isOwn(name) && accessKeys.length + tokens.length > 0;
+      const command = `holdfast access offboard ${name}`;
+      return disabled ? [] : [{ kind: "user that they sign in as", name, command, givesAccess }];
+    });
+  }
+  const providers = await allOf(group.view, recordTables.identityProvider);
+  return signingIn.flatMap((person) => {
+    const [provider] = providers.find(([each]) => issuerOf(each) === person.issuer) ?? [];
+    if (provider === undefined || known.isPersonDisabled(person)) return [];
+    return [
+      {
+        ...personRow(call, provider, person),
+        givesAccess: isOwn(who.holder) && hasRights(call, provider, person),
+      },
+    ];
+  });
+}
+
+/** An address that another provider has verified too is most likely the same person's. */
+async function otherAccounts(call: OperationCall, { person: named }: Who): Promise<Holding[]> {
+  const { known } = call.deps.access;
+  const addresses = named?.persons.flatMap((each) => addressOf(known.records, each) ?? []) ?? [];
+  const all = await allOf(call.deps.group.view, recordTables.identityProvider);
+  return all
+    .filter(([provider]) => issuerOf(provider) !== named?.issuer)
+    .flatMap(([provider]) =>
+      addresses.flatMap((address) => {
+        const [issuer, name] = [issuerOf(provider), personHolder(provider, address)];
+        const person = ownerOf(known.records, issuer, address);
+        const isKnown = person !== undefined || known.grantsOf(name).length > 0;
+        if (!isKnown || known.isPersonDisabled(person ?? { issuer, subject: address })) return [];
+        const command = `holdfast access offboard ${shellWord(name)}`;
+        return [{ kind: "account with the same address", name, command, givesAccess: true }];
+      }),
+    );
+}
+
+function personRow(call: OperationCall, provider: IdentityProvider, person: Person): Holding {
+  const name = maySeePeople(call)
+    ? shownPerson(call.deps.access.known.records, provider, person)
+    : personHolder(provider, person.subject);
+  const command = `holdfast access offboard ${shellWord(name)}`;
+  return { kind: "person who signs in as them", name, command };
+}
+
+function hasRights({ deps }: OperationCall, provider: IdentityProvider, person: Person): boolean {
+  return callersOfPerson(deps, provider, person).some(
+    (each) => allowSources(deps, each).length > 0,
+  );
+}

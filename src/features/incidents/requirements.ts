@@ -1,0 +1,83 @@
+// What the operations of incidents/ require: the rights of the data that each result is made from.
+import type { OperationName, OperationOf } from "../../contract/operations.ts";
+import { personForm } from "../../core/services/authorization/persons.ts";
+import { entityId, entityNamed, type EntityName } from "../../core/services/entity-names.ts";
+import {
+  isMet,
+  onRegion,
+  own,
+  unlessDenied,
+  type CallerInState,
+  type Permission,
+  type RequirementTable,
+  type Scope,
+} from "../../core/services/requirements.ts";
+import { secretResource } from "../../core/services/secrets/requirements.ts";
+import { toGrant } from "../../core/services/access/delegation.ts";
+import { onEntity } from "../../core/services/access/entity-resource.ts";
+import { invalid } from "../../core/services/access/provider-check.ts";
+
+/** For a person, their provider. Looks nothing up. Throws `validation_failed`. */
+export function entityOfWho({ deps }: Pick<CallerInState, "deps">, text: string): EntityName {
+  const provider = personForm.exec(text)?.[1];
+  const kinds = provider === undefined ? ["user", "role"] : ["provider"];
+  const entity = entityNamed(deps.identity.account, provider ? `provider/${provider}` : text);
+  if (entity !== undefined && kinds.includes(entity.kind)) return entity;
+  throw invalid("who", "be user/NAME, role/NAME or PROVIDER:person/NAME");
+}
+
+function targetOf(scope: Scope, who: string | undefined): EntityName | undefined {
+  return who === undefined ? undefined : entityOfWho(scope, who);
+}
+
+function onAll(...names: readonly OperationName[]): readonly Permission[] {
+  return names.map((operation) => own({ operation, context: {} }));
+}
+
+/** A Deny of a single step also stops the operation that includes it. */
+function unlessStepDenied(
+  scope: Scope,
+  target: EntityName | undefined,
+  steps: readonly OperationName[],
+): readonly Permission[] {
+  const context = { principal: target && entityId(target) } as Scope["context"];
+  return steps.map((operation) => unlessDenied(onEntity({ ...scope, operation, context }, target)));
+}
+
+export const incidentRequirements: RequirementTable<OperationOf<"Incidents">> = {
+  // The result leaves out the principals, providers and rules that the caller may not see.
+  *ListSecretAccess(scope, request) {
+    const resource = secretResource(scope, request);
+    yield own(scope, resource);
+    yield own({ ...scope, operation: "GetResourcePolicy" }, resource);
+  },
+  SummarizeAudit: onRegion,
+  // Each secret also needs DescribeSecret, and is reported as denied without it.
+  CompareVersions: onRegion,
+  TracePermissions: (scope, { who }) => [onEntity(scope, targetOf(scope, who))],
+  *Offboard(scope, { who, dryRun }) {
+    const target = targetOf(scope, who);
+    const permission = onEntity(scope, target);
+    if (dryRun === true && !isMet(scope, [permission])) {
+      yield onEntity({ ...scope, operation: "ListCredentials" }, target);
+      yield* onAll("ListGrants", "ListAccessRequests", "ListIdentityProviders", "ListJoinTokens");
+      return;
+    }
+    yield permission;
+    yield* unlessStepDenied(scope, target, [
+      "UpdatePrincipal",
+      "EndSessions",
+      "DeleteAccessKey",
+      "DeleteToken",
+      "UnbindIdentity",
+    ]);
+  },
+  *Reinstate(scope, { who }) {
+    const target = targetOf(scope, who);
+    yield onEntity(scope, target);
+    yield* unlessStepDenied(scope, target, ["UpdatePrincipal"]);
+    yield* toGrant(scope, target);
+  },
+  // The other region authorizes the call itself.
+  CallRegion: (scope) => [unlessDenied(own(scope))],
+};

@@ -1,0 +1,146 @@
+// ListSecretAccess: tries the call as every kind of caller that the region can authenticate.
+import { levelFor } from "../../core/access/grant-policy.ts";
+import { prefixText, secretPrefix } from "../../core/access/grant-scope.ts";
+import { operations } from "../../contract/operations.ts";
+import type { GrantHolder, PrincipalRecord } from "../../generated/record-types.ts";
+import { keyIdOf } from "../../core/secrets/data-keys.ts";
+import { isHolder } from "../../core/secrets/placement.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { keyRefsOf } from "../../core/secrets/versions.ts";
+import { recordTables } from "../../core/storage/codecs/record-table.ts";
+import { accessRequirements } from "../../core/services/access/requirements.ts";
+import { invalid } from "../../core/services/access/provider-check.ts";
+import { allOf } from "../../core/services/all-records.ts";
+import { byAddress, holderNamed, rulesFor } from "../../core/services/authorization/grant-holders.ts";
+import { personNamed } from "../../core/services/authorization/persons.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
+import { operationOf, simulatedRequest } from "../../core/services/dispatch/simulated-request.ts";
+import { entityId } from "../../core/services/entity-names.ts";
+import { mayOnFolder } from "../grants/folders.ts";
+import { manageGrantOf } from "../grants/requirements.ts";
+import { chosenKey } from "../../core/services/keys/key-use.ts";
+import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
+import { openPosition, sealPosition } from "../../core/services/page-token.ts";
+import { asItself } from "../../core/services/prediction/callers.ts";
+import { isMet, own, required, unlessDenied, type Requirement } from "../../core/services/requirements.ts";
+import { findSecret } from "../../core/services/secrets/find-secret.ts";
+import { AccessPaths, type AccessPath, type Candidate } from "./access-paths.ts";
+import { outsiders } from "./outside-callers.ts";
+import { allRegions } from "../../core/services/prediction/who.ts";
+
+const maxPage = { entries: 1_000, ms: 1_000 };
+
+export const listSecretAccess: Handler<"ListSecretAccess"> = async (call, request) => {
+  const { deps } = call;
+  const { view } = deps.group;
+  const secret = findSecret(call, request.secretId);
+  const operation = secretOperation(request.action);
+  const { action } = operations[operation];
+  const listing = { operation: "ListSecretAccess", query: [secret.arn, action] } as const;
+  const after = (openPosition(call, listing, request.nextToken) ?? "") as string;
+  const all = (await allOf(view, recordTables.principal)).map(([each]) => each);
+  const sight = sightOf(call, secret.name, all);
+  const principals = all.filter(sight.sees);
+  const wanted = simulatedRequest(deps, operation, { action, resource: secret.name });
+  const paths = new AccessPaths(call, { operation, request: wanted.request });
+  const roles = principals.filter(({ trustPolicy }) => trustPolicy !== undefined);
+  const policies = [...policiesOf(call, secret), ...roles.map((each) => each.trustPolicy)];
+  await paths.followRoles(roles, policies.join());
+
+  const { seesHolders } = sight;
+  const left = principals
+    .map((each): Candidate => [entityId(each), () => paths.of(asItself(deps, each))])
+    .concat(seesHolders ? await outsiders(deps, principals) : [])
+    .filter(([name]) => name > after)
+    .sort(([one], [other]) => (one < other ? -1 : 1));
+  const entries = after === "" && seesHolders ? breakGlass(deps, secret.name, action) : [];
+  const endMs = deps.clock.monotonicMs() + maxPage.ms;
+  let nextToken: string | undefined;
+  for (const [principal, find] of left) {
+    const found = distinct((await find(paths)).map(sight.shown));
+    entries.push(...found.map((path) => ({ principal, ...path })));
+    if (entries.length < maxPage.entries && deps.clock.monotonicMs() < endMs) continue;
+    nextToken = sealPosition(call, listing, principal);
+    break;
+  }
+  const regions = (await allRegions(call)).filter((each, at) => at === 0 || isHolder(secret, each));
+  const isPartial = principals.length < all.length || !seesHolders;
+  return { entries, nextToken, regions, isPartial, name: secret.name };
+};
+
+function secretOperation(action = "GetSecretValue") {
+  const operation = operationOf(action.includes(":") ? action : `holdfast:${action}`);
+  if (operation !== undefined && operations[operation].on === "secret") return operation;
+  throw invalid("action", "be an action on one secret, such as secretsmanager:PutSecretValue");
+}
+
+function toTest(call: OperationCall, record: PrincipalRecord): readonly Requirement[] {
+  return [...required(accessRequirements, call, "TestAccess", { principal: entityId(record) })];
+}
+
+function policiesOf(call: OperationCall, secret: SecretRecord): readonly (string | undefined)[] {
+  const keys = [secret.kmsKeyId, ...keyRefsOf(secret.versions).map(keyIdOf)];
+  const ofKeys = keys.map((each) => chosenKey(call, each)?.policy);
+  return [call.deps.group.view.resourcePolicy(secret.name), ...ofKeys];
+}
+
+/** The secret's manager sees everyone whom no Deny hides from it, but not their policies. */
+function sightOf(call: OperationCall, name: string, all: readonly PrincipalRecord[]) {
+  const prefix = secretPrefix(name);
+  const isManager = manageGrantOf(call, prefix, 0) !== undefined;
+  const may = (needed: readonly Requirement[]): boolean =>
+    isMet(
+      call,
+      isManager ? needed.map((each) => ("action" in each ? unlessDenied(each) : each)) : needed,
+    );
+  const toSeeProviders = own({ operation: "ListIdentityProviders", context: {} });
+  const isRedacted =
+    isManager && !isMet(call, [toSeeProviders, ...all.flatMap((each) => toTest(call, each))]);
+  return {
+    sees: (record: PrincipalRecord) => may(toTest(call, record)),
+    seesHolders:
+      may([toSeeProviders]) &&
+      mayOnFolder(call, "ListGrants", prefix) &&
+      mayOnFolder(call, "ListApprovalRules", prefix),
+    shown: (path: AccessPath) => (isRedacted ? redacted(path) : path),
+  };
+}
+
+function redacted({ through, reasons, conditions }: AccessPath): AccessPath {
+  return {
+    through,
+    reasons: [...new Set(reasons.map((each) => (each.startsWith("policy ") ? "a policy" : each)))],
+    conditions: conditions.length === 0 ? [] : ["under a condition"],
+  };
+}
+
+function distinct(paths: readonly AccessPath[]): readonly AccessPath[] {
+  return [...new Map(paths.map((path) => [JSON.stringify(path), path])).values()];
+}
+
+/** These holders can give themselves a grant without an approval. */
+function breakGlass(
+  deps: ServiceDeps,
+  name: string,
+  action: string,
+): (AccessPath & { readonly principal: string })[] {
+  const level = levelFor(action);
+  if (level === undefined) return [];
+  const { known } = deps.access;
+  const { prefix, rules } = rulesFor(known.records, name, level);
+  const isActive = (holder: GrantHolder): boolean => {
+    if (holderNamed(known.records, holder.name)?.id !== holder.id) return holder.id === "*";
+    const person = personNamed(known.records, holder.name);
+    return !(person
+      ? known.isPersonDisabled(person.grantee ?? { issuer: person.issuer, subject: person.name })
+      : known.principal(holder.name)?.record.disabled);
+  };
+  return rules.flatMap((rule) =>
+    rule.breakGlass.filter(isActive).map((holder) => ({
+      principal: byAddress(known.records, holder.name),
+      through: [],
+      reasons: [`approval rule ${rule.level} ${prefixText(prefix)}`],
+      conditions: ["if they break the glass"],
+    })),
+  );
+}

@@ -1,0 +1,48 @@
+// Each version of a leased secret stores its settings, which hold no password. So they are
+// replicated, backed up and watched like any value. GetSecretValue never returns them.
+import { arnIn, secretRegionIn } from "../../base/arn.ts";
+import { textOf } from "../../base/bytes.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { parseLeaseVersion, type LeaseVersion } from "../../contract/leases.ts";
+import { isLeased } from "../../core/secrets/owning-service.ts";
+import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
+import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
+import { decryptingMaterial } from "../../core/services/keys/key-material-of.ts";
+import { keySearch } from "../../core/services/keys/find-key.ts";
+
+export interface LeaseDefinition {
+  readonly format: 1;
+  /** The superuser's secret. Protection rules replicate it too, as for a rotation. */
+  readonly masterarn: string;
+  readonly databaseRole: string;
+  readonly database?: string | undefined;
+  readonly periodSeconds: number;
+  readonly graceSeconds: number;
+  readonly maxHolders: number;
+  /** The encoded principal that the superuser's secret is read as. */
+  readonly creator: string;
+  /** Users that were revoked before their expiry, so that a replica knows them after a failover. */
+  readonly revoked?: readonly string[] | undefined;
+}
+
+/** Throws `secret_not_leased`. */
+export function currentPeriod(secret: SecretRecord): LeaseVersion {
+  const period = isLeased(secret) ? parseLeaseVersion(secret.labels.get(currentLabel)) : undefined;
+  if (period === undefined) throw refuseCall("secret_not_leased", {});
+  return period;
+}
+
+/** `masterarn` is returned as an ARN of this region. Throws `decryption_failed`. */
+export function definitionOf(deps: ServiceDeps, secret: SecretRecord): LeaseDefinition {
+  const { name, arn, labels, versions } = secret;
+  const versionId = labels.get(currentLabel) ?? "";
+  const stored = deps.group.view.sealedValue(name, versionId);
+  if (stored === undefined || !isLeased(secret)) throw refuseCall("secret_not_leased", {});
+  const keyring = requireKeyring(deps.keys);
+  const under = decryptingMaterial(keySearch(deps), keyring, versions.get(versionId)?.keyRef ?? "");
+  using plaintext = keyring.openValue({ arn, versionId, kind: stored.kind }, stored, under);
+  const definition = JSON.parse(textOf(plaintext.reveal()) ?? "") as LeaseDefinition;
+  const { masterarn } = definition;
+  const local = arnIn(masterarn, secretRegionIn(masterarn) ?? "", deps.identity.region);
+  return { ...definition, masterarn: local };
+}

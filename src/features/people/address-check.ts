@@ -1,0 +1,53 @@
+// Addresses that may give rights to the wrong person.
+import { warningOf, type Problem } from "../../contract/health/finding.ts";
+import type { BoundIdentity } from "../../generated/record-types.ts";
+import { supports } from "../../core/machine/feature-level.ts";
+import { signOnClients } from "../../core/services/access/sign-on-clients.ts";
+import { allOf, contentsOf } from "../../core/services/all-records.ts";
+import { addressEntry, ownerOf } from "../../core/services/authorization/persons.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
+import { recordTables } from "../../core/storage/codecs/record-table.ts";
+
+export async function addressProblems(deps: ServiceDeps): Promise<Problem[]> {
+  if (!supports(deps.group.view, "people")) return [];
+  return [...(await trustedByDefault(deps)), ...(await disputed(deps))];
+}
+
+/** Only a provider that may name people by address: one with sign-ins, or with such a binding. */
+async function trustedByDefault({ group, access }: ServiceDeps): Promise<Problem[]> {
+  const offered = signOnClients(access.known.records).map(({ provider }) => provider);
+  const providers = await allOf(group.view, recordTables.identityProvider);
+  const bindsPeople = ({ claims }: BoundIdentity): boolean =>
+    claims.some(({ key }) => key === "email" || key === "groups");
+  return providers
+    .filter(([each]) => each.kind === "oidc" && each.trustsAddresses === undefined)
+    .filter(([{ name, identities }]) => offered.includes(name) || identities.some(bindsPeople))
+    .map(([{ name }]) =>
+      warningOf(
+        `The identity provider ${name} is from an earlier release, so an address that it does not mark as verified is believed.`,
+        `Run "holdfast access provider update ${name} --no-trust-addresses", after which its people sign in again. If it sends neither email_verified nor xms_edov, and its users cannot edit their addresses, use --trust-addresses instead.`,
+      ),
+    );
+}
+
+/** Regions without contact may each have given an address to another account. */
+async function disputed({ group, access }: ServiceDeps): Promise<Problem[]> {
+  let count = 0;
+  for await (const [{ issuer, subject, addresses }] of contentsOf(
+    group.view,
+    recordTables.person,
+  )) {
+    for (const { address } of addresses.filter((each) => each.ownedSince !== undefined)) {
+      const owner = ownerOf(access.known.records, issuer, address);
+      const isDecided = owner && addressEntry(owner, address)?.assignedAt !== undefined;
+      if (owner?.subject !== subject && !isDecided) count += 1;
+    }
+  }
+  if (count === 0) return [];
+  return [
+    warningOf(
+      `${count} address(es) named two accounts while regions had no contact. The earlier account owns each, and the other keeps what it was granted meanwhile.`,
+      'Run "holdfast access people", which shows the address of the other as taken. Check its grants, and then name the owner with "holdfast access reassign".',
+    ),
+  ];
+}

@@ -1,0 +1,299 @@
+// Before a failover, takes from every other region what it has of the lost one that is newer.
+// Otherwise a region that lags would roll back one that is current. The progress is in the leader's
+// memory: a new leader starts again, and finds less to do.
+import { setTimeout as pause } from "node:timers/promises";
+import { hasSameBytes } from "../../base/bytes.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
+import type { ConsultedRegion } from "../../generated/public-contract.ts";
+import type { IdentityHome, KnownRegion } from "../../generated/record-types.ts";
+import { compareMarks, homeRegionOf } from "../../core/secrets/placement.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
+import { decidingRegion } from "../../core/services/regions/identity-home.ts";
+import { counterOf, type Fields } from "../../core/storage/codecs/internal-codec.ts";
+import { textOr } from "../../core/storage/codecs/message-fields.ts";
+import { markFrom } from "../../core/storage/codecs/placement-row.ts";
+import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { identityHome, isLater, isSameTerm } from "./identity-source.ts";
+import { knownRegions, type RegionServiceDeps } from "./known-regions.ts";
+import { isInScope, workEnd, type MoveOptions } from "./move-primaries.ts";
+import { offerOf } from "./offered-secret.ts";
+import { takeOverIdentities } from "./operations/identity-handlers.ts";
+import { isRebuilt } from "./peer-gaps.ts";
+import { cursorOf, takeBatch } from "./receiving/take-batch.ts";
+import {
+  isLinkError,
+  outcomes,
+  RegionUnreachable,
+  type LinkRequest,
+  type LinkResponse,
+  type RegionWire,
+} from "./region-wire.ts";
+import { followLater } from "./sending/send-identities.ts";
+import {
+  applyDeletion,
+  deletionDigest,
+  isDeletedBy,
+  knownDeletions,
+  type Deletion,
+} from "./passed-deletions.ts";
+import { sharedSecrets } from "../../core/services/walk-secrets.ts";
+import { maxFetched } from "./sending/serve-survey.ts";
+import { historyCursor } from "./shared-history.ts";
+
+export interface ConsultDeps {
+  readonly service: Omit<RegionServiceDeps, "onContact">;
+  readonly wire: RegionWire;
+}
+
+/** A region that is silent for this long is not waited for. */
+const timeoutMs = 6_000;
+/** How long another region may take to hand over its identities. */
+const identitiesMs = 30_000;
+/** Each batch brings a secret at least 1 MiB of values, of 6.4 MiB at most. */
+const maxAttempts = 12;
+
+interface Peer {
+  readonly known: KnownRegion;
+  readonly report: { -readonly [Field in keyof ConsultedRegion]: ConsultedRegion[Field] };
+  /** The next page; undefined after the last. */
+  next: number | undefined;
+  /** The secrets to fetch, with how often each was tried. */
+  readonly newer: Map<string, { readonly suffix: string; attempts: number }>;
+  home?: IdentityHome | undefined;
+}
+
+export class Consultation {
+  /** Secrets that are newer elsewhere and did not arrive, with the region and the cause. */
+  readonly failures = new Map<string, { readonly region: string; readonly cause: string }>();
+  readonly #deps: ConsultDeps;
+  readonly #lost: string;
+  readonly #options: MoveOptions;
+  #peers: readonly Peer[] | undefined;
+  #relay: { readonly peer: Peer; readonly untilMs: number } | undefined;
+
+  constructor(deps: ConsultDeps, lost: string, options: MoveOptions) {
+    [this.#deps, this.#lost, this.#options] = [deps, lost, options];
+  }
+
+  get reports(): readonly ConsultedRegion[] {
+    return (this.#peers ?? []).map(({ report }) => report);
+  }
+
+  /** Works for a few seconds. Returns whether every region was asked, or cannot be. */
+  async advance(call: OperationCall): Promise<boolean> {
+    const end = workEnd(call);
+    const peers = this.#peers ?? (await this.#begin(call));
+    // Identities come first, because secrets refer to them.
+    if (await this.#awaitsIdentities(call)) return false;
+    for (const peer of peers) {
+      while (
+        peer.report.problem === undefined &&
+        (peer.newer.size > 0 || peer.next !== undefined)
+      ) {
+        await this.#try(peer, async () => {
+          if (peer.newer.size > 0) await this.#fetch(call, peer);
+          else this.#compare(call, peer, await this.#survey(call, peer));
+        });
+        const isLast = peer === peers.at(-1) && peer.newer.size === 0 && peer.next === undefined;
+        if (!isLast && call.deps.clock.monotonicMs() > end) return false;
+      }
+    }
+    return true;
+  }
+
+  async #begin(call: OperationCall): Promise<readonly Peer[]> {
+    const { view } = call.deps.group;
+    const peers = (await knownRegions(view))
+      .filter(({ region }) => region !== this.#lost && !isRebuilt(view, region))
+      .map((known): Peer => {
+        const report = { region: known.region, newer: 0, others: 0 };
+        return { known, report, next: undefined, newer: new Map() };
+      });
+    const pages = await Promise.all(
+      peers.map((peer) => this.#try(peer, () => this.#survey(call, peer))),
+    );
+    // This region then passes each deletion on to those that lack it.
+    await this.#takeDeletions(
+      call,
+      pages.flatMap((page) => page?.deleted ?? []),
+    );
+    for (const [at, peer] of peers.entries()) this.#compare(call, peer, pages[at] ?? {});
+    await this.#requestIdentities(call, peers);
+    this.#peers = peers;
+    return peers;
+  }
+
+  async #takeDeletions(call: OperationCall, deletions: readonly Deletion[]): Promise<void> {
+    const { view } = call.deps.group;
+    const known = new Set((await knownDeletions(view)).map(({ digest }) => digest));
+    const unknown = new Map(
+      deletions.filter(({ digest }) => !known.has(digest)).map((each) => [each.digest, each]),
+    );
+    if (unknown.size === 0 || this.#options.mode === "dry_run") return;
+    const isMeant = (secret: SecretRecord): boolean => homeRegionOf(secret) === this.#lost;
+    for await (const secret of sharedSecrets(view, isMeant, {
+      isNamed: (name) => isInScope(this.#options, name),
+    })) {
+      const deletion = unknown.get(deletionDigest(secret));
+      if (isDeletedBy(secret, deletion)) await applyDeletion(call, secret, deletion);
+    }
+  }
+
+  async #try<Result>({ report }: Peer, work: () => Promise<Result>): Promise<Result | undefined> {
+    try {
+      return await work();
+    } catch (error) {
+      if (!isLinkError(error)) throw error;
+      const isOlder = error instanceof RefusedError && error.refusal.code === "unknown_operation";
+      report.problem = isOlder ? "It runs an earlier release." : (error as Error).message;
+      return undefined;
+    }
+  }
+
+  async #ask<Call extends "survey" | "fetch">(
+    { known }: Peer,
+    call: Call,
+    request: LinkRequest<Call>,
+  ): Promise<LinkResponse<Call>> {
+    const timeout = pause(timeoutMs, undefined, { ref: false });
+    const response = await Promise.race([this.#deps.wire.ask(known, call, request), timeout]);
+    if (response === undefined) throw new RegionUnreachable(`${known.region} does not respond`);
+    return response;
+  }
+
+  #question({ deps }: OperationCall): LinkRequest<"survey"> {
+    const rules = readRecord(deps.group.view, recordTables.protectionCopy, this.#lost)?.rules ?? [];
+    const { name, prefix } = this.#options;
+    const encoded = recordTables.protectionRules.encode({ rules });
+    return { lost: this.#lost, prefix: name ?? prefix, rules: encoded };
+  }
+
+  #survey(call: OperationCall, peer: Peer): Promise<LinkResponse<"survey">> {
+    return this.#ask(peer, "survey", { ...this.#question(call), after: peer.next });
+  }
+
+  #compare(call: OperationCall, peer: Peer, page: LinkResponse<"survey">): void {
+    peer.next =
+      page.next === null || page.next === undefined
+        ? undefined
+        : counterOf(page.next, "a position");
+    if (page.identityHome) peer.home = recordTables.identityHome.decode(page.identityHome);
+    const newer = (page.secrets ?? []).filter((offered) => this.#isNewer(call, offered));
+    peer.report.newer = (peer.report.newer ?? 0) + newer.length;
+    peer.report.others = (peer.report.others ?? 0) + (page.others ?? 0);
+    if (this.#options.mode === "dry_run") return;
+    for (const { name, suffix } of newer) {
+      peer.newer.set(textOr(name), { suffix: textOr(suffix), attempts: 0 });
+    }
+  }
+
+  #isNewer({ deps }: OperationCall, offered: Fields<"OfferedSecret">): boolean {
+    const [name, mark] = [textOr(offered.name), markFrom(offered.mark)];
+    if (!isInScope(this.#options, name)) return false;
+    const own = deps.group.view.secret(name, "once");
+    if (own?.placement === undefined) return mark.home === this.#lost;
+    return (
+      [mark.home, homeRegionOf(own)].includes(this.#lost) && compareMarks(mark, own.placement) > 0
+    );
+  }
+
+  async #fetch(call: OperationCall, peer: Peer): Promise<void> {
+    const { service } = this.#deps;
+    const { view } = call.deps.group;
+    const { region } = peer.known;
+    const wanted = [...peer.newer].slice(0, maxFetched);
+    const secrets: Fields<"FetchedSecret">[] = [];
+    for (const [name, { suffix }] of wanted) {
+      const own = view.secret(name, "once");
+      const known = own ? { ...offerOf(own), kmsKeyId: own.kmsKeyId } : { name };
+      const deleted = (await knownDeletions(view, { name, suffix })).at(-1);
+      secrets.push({ known, historyAfter: historyCursor(view, own), deleted });
+    }
+    const { sequence, previous } = cursorOf(service, region);
+    const request = { survey: this.#question(call), secrets, sequence: sequence + 1, previous };
+    const { parcel, left } = await this.#ask(peer, "fetch", request);
+    const answers = await takeBatch(service, parcel ?? {}, peer.known, "fetched").catch(
+      ifOvertaken,
+    );
+    for (const [at, [name, entry]] of wanted.entries()) {
+      if (left?.includes(name) === true) continue;
+      // That region has removed a deleted secret, and so sends nothing.
+      const removed = { outcome: secrets[at]?.deleted && outcomes.ITEM_OUTCOME_DONE };
+      const { outcome, reason }: Fields<"ItemAnswer"> = answers?.get(name) ?? removed;
+      entry.attempts += 1;
+      const isOpen =
+        !answers ||
+        outcome === outcomes.ITEM_OUTCOME_AGAIN ||
+        outcome === outcomes.ITEM_OUTCOME_PARTIAL;
+      if (!isOpen || entry.attempts === maxAttempts) this.#settle(peer, name, { outcome, reason });
+    }
+  }
+
+  #settle(
+    { newer, known: { region } }: Peer,
+    name: string,
+    { outcome, reason }: Fields<"ItemAnswer">,
+  ): void {
+    newer.delete(name);
+    const isMissing = [
+      undefined,
+      outcomes.ITEM_OUTCOME_AGAIN,
+      outcomes.ITEM_OUTCOME_FAILED,
+    ].includes(outcome ?? undefined);
+    if (!isMissing) this.failures.delete(name);
+    else {
+      this.failures.set(name, {
+        region,
+        cause: textOr(reason) || "Its value could not be read there.",
+      });
+    }
+  }
+
+  /** The region with the latest identities takes them over, and hands them to this one. */
+  async #requestIdentities(call: OperationCall, peers: readonly Peer[]): Promise<void> {
+    const { prefix, name, mode } = this.#options;
+    let latest = identityHome(call.deps.group.view);
+    let from: Peer | undefined;
+    for (const peer of prefix === "" && name === undefined ? peers : []) {
+      if (latest && peer.home && isAhead(peer.home, latest)) [latest, from] = [peer.home, peer];
+    }
+    if (latest === undefined || from === undefined) return;
+    const isLost = decidingRegion(latest) === this.#lost;
+    from.report.hasNewerIdentities = isLost;
+    if (mode === "dry_run") return;
+    await followLater({ call }, latest);
+    if (!isLost) return;
+    const [peer, request] = [from, { survey: this.#question(call), identities: true }];
+    await this.#try(peer, () => this.#ask(peer, "fetch", request));
+    this.#relay = { peer, untilMs: call.deps.clock.monotonicMs() + identitiesMs };
+  }
+
+  async #awaitsIdentities(call: OperationCall): Promise<boolean> {
+    if (this.#relay === undefined) return false;
+    const { peer, untilMs } = this.#relay;
+    const { group, identity, clock } = call.deps;
+    if (identityHome(group.view)?.region !== identity.region) {
+      if (peer.report.problem === undefined && clock.monotonicMs() < untilMs) return true;
+      peer.report.problem ??= "It did not hand over its identities in time.";
+      peer.report.hasNewerIdentities = false;
+      // That region may have begun the next epoch, and promised the one after it to this region.
+      await takeOverIdentities(call, this.#lost, peer.known.region);
+    }
+    this.#relay = undefined;
+    return false;
+  }
+}
+
+function isAhead(one: IdentityHome, other: IdentityHome): boolean {
+  if (!isSameTerm(one, other)) return isLater(one, other);
+  const isWhole = one.digest.length > 0 && !hasSameBytes(one.digest, other.digest);
+  return isWhole && (one.sentAt ?? 0) > (other.sentAt ?? 0);
+}
+
+/** One of that region's own batches has taken the position. */
+function ifOvertaken(error: unknown): undefined {
+  const code = error instanceof RefusedError ? error.refusal.code : undefined;
+  if (code !== "region_parcel_refused" && code !== "records_changed") throw error;
+  return undefined;
+}

@@ -1,0 +1,84 @@
+// A permanent deletion wins over a backup. Regions record deletions in the history of secrets, so a
+// region restored from an earlier backup learns of the deletion from a region that kept running.
+import { arnSuffix, storedSecretArn } from "../../base/arn.ts";
+import { decodePurged, purgedTable } from "../../core/machine/history.ts";
+import { newestEntry } from "../../core/machine/history-records.ts";
+import type { QueryView } from "../../core/machine/state-view.ts";
+import { emptied } from "../../core/secrets/commands/delete-secret.ts";
+import type { PlacementChange } from "../../core/secrets/commands/place-secret.ts";
+import { grown, isReplica, owedCopy, firstPlacement } from "../../core/secrets/placement.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import type { ProposingCall } from "../../core/services/operation-call.ts";
+import { placeSecrets } from "../../core/services/secrets/place-secrets.ts";
+import { orphansOf, storeOrphans } from "./orphans.ts";
+import type { EpochMs } from "../../base/ids.ts";
+import type { RecordWrite } from "../../core/machine/change-records.ts";
+import { recordsOf } from "../../core/services/all-records.ts";
+
+/** The family of the replicated secret with this name and suffix, if it was deleted permanently. */
+export async function deletedFamily(
+  view: QueryView,
+  name: string,
+  suffix: string,
+): Promise<string | undefined> {
+  let family: string | undefined;
+  for await (const record of recordsOf(view, purgedTable, `${name} `)) {
+    const purged = decodePurged(record);
+    if (arnSuffix(storedSecretArn(purged.arn)) === suffix) family = purged.family;
+  }
+  return family;
+}
+
+/**
+ * Whether the secret is unchanged since the backup that this region was last restored from. Only
+ * such a secret is deleted again. Its history shows if it was recreated with its old ARN and dates.
+ */
+export function isFromBackup(view: QueryView, secret: SecretRecord): boolean {
+  const backupAt = view.forgottenTimes().at(-1)?.after;
+  if (backupAt === undefined) return false;
+  return Math.max(secret.changedAt, newestEntry(view, secret)?.at ?? 0) <= backupAt;
+}
+
+/** Retains all versions and settings as orphans: the restore may have been to recover them. */
+export function allAsOrphans(
+  view: QueryView,
+  secret: SecretRecord,
+  now: EpochMs,
+): readonly RecordWrite[] {
+  const placement = secret.placement ?? firstPlacement(secret.arn);
+  const successor = { placement, versions: new Map(), maxVersions: Infinity, isForgotten: true };
+  return orphansOf(view, secret, { successor, now });
+}
+
+/** Deletes the secrets that this region's backup brought back and `region` reports as deleted. */
+export async function repeatDeletions(
+  call: ProposingCall,
+  region: string,
+  reported: readonly SecretRecord[],
+): Promise<void> {
+  const { group, clock } = call.deps;
+  const { view } = group;
+  const now = clock.now();
+  const isRevived = (secret: SecretRecord): boolean =>
+    !isReplica(secret) && isFromBackup(view, secret);
+  const revived = reported.filter(({ name, arn }) => {
+    const secret = view.secret(name);
+    return secret?.arn === arn && isRevived(secret);
+  });
+  const orphans = revived.flatMap((secret) => allAsOrphans(view, secret, now));
+  await storeOrphans(call, orphans);
+  const plan = (secret: SecretRecord): PlacementChange | undefined => {
+    const { placement } = secret;
+    if (placement === undefined || !isRevived(secret)) return undefined;
+    const others = placement.copies.filter((copy) => copy.region !== region);
+    if (others.length === 0) return { kind: "removed" };
+    const removals = others.map((copy) => owedCopy(copy, "remove", now));
+    const tombstone = { ...emptied(secret, now), placement: grown(placement, now, removals) };
+    return { kind: "document", secret: tombstone, values: [], policy: undefined };
+  };
+  await placeSecrets(
+    call,
+    revived.map(({ name }) => name),
+    plan,
+  );
+}

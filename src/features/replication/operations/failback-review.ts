@@ -1,0 +1,272 @@
+// Collects what one FailBack call finds while it scans the secrets: which new secrets to move too,
+// and which secrets have not been returned or will not work in their original region.
+import { arnIn, regionOf } from "../../../base/arn.ts";
+import { RefusedError } from "../../../contract/errors/errors.ts";
+import type { IdentityHome, Takeover } from "../../../generated/record-types.ts";
+import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
+import {
+  homeRegionOf,
+  isReplica,
+  originOf,
+  replicaKeyId,
+  type RegionCopy,
+} from "../../../core/secrets/placement.ts";
+import type { SecretRecord } from "../../../core/secrets/secret.ts";
+import type { OperationCall } from "../../../core/services/operation-call.ts";
+import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
+import { takenFrom } from "../../../core/services/regions/stand-in.ts";
+import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { borrowerOf } from "../takeover.ts";
+import { identityHome } from "../identity-source.ts";
+import { knownRegions, requireKnown } from "../known-regions.ts";
+import type { MoveOptions } from "../move-primaries.ts";
+import { fetchTargetStatus, isDisabledKey } from "../protection/target-status.ts";
+import { reached, type RegionWire } from "../region-wire.ts";
+import type { RequestOf } from "../../../contract/operations.ts";
+import { namesOnly } from "../protection/regional-policies.ts";
+import { isMet, required } from "../../../core/services/requirements.ts";
+import { secretRequirements } from "../../../core/services/secrets/requirements.ts";
+import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
+
+/** The maximum number of examples listed for each kind of problem. */
+const maxNamed = 20;
+/** Secrets in one Raft entry. */
+const batchSize = 200;
+
+function mayBeNew(secret: SecretRecord): boolean {
+  return !isEmptied(secret) && secret.placement?.returned !== true;
+}
+
+/** A region that this one took over from. */
+interface Lender extends Takeover {
+  readonly region: string;
+
+  /** The rotation functions and KMS keys that the returned secrets need in that region. */
+  readonly functions: Set<string>;
+  readonly keys: Set<string>;
+}
+
+type NewSecrets = Pick<RequestOf<"FailBack">, "keepNew" | "takeNew">;
+
+export class FailbackReview {
+  readonly #call: OperationCall;
+  readonly #lenders: readonly Lender[];
+  readonly #newSecrets: NewSecrets;
+  readonly #home: IdentityHome | undefined;
+  readonly #isVisible: (name: string) => boolean;
+  /** New secrets, with the region that each goes to. */
+  readonly #added = new Map<string, string>();
+  readonly #left = { count: 0, names: [] as string[], region: "" };
+  readonly #failures: string[] = [];
+  /** The regions that have yet to return secrets to this one. */
+  readonly #borrowers = new Set<string>();
+
+  /** Regions that were forgotten and linked again, and whose secrets are no longer sent to them. */
+  readonly #relinked = new Set<string>();
+
+  private constructor(call: OperationCall, lenders: readonly Lender[], newSecrets: NewSecrets) {
+    this.#call = call;
+    this.#lenders = lenders;
+    this.#newSecrets = newSecrets;
+    this.#isVisible = nameVisibleTo(call);
+    this.#home = identityHome(call.deps.group.view);
+  }
+
+  static async begin(call: OperationCall, newSecrets: NewSecrets): Promise<FailbackReview> {
+    const { view } = call.deps.group;
+    const lenders = (await knownRegions(view)).flatMap(({ region }): Lender[] => {
+      const takeover = readRecord(view, recordTables.takeover, region);
+
+      return takeover ? [{ ...takeover, region, functions: new Set(), keys: new Set() }] : [];
+    });
+    return new FailbackReview(call, lenders, newSecrets);
+  }
+
+  get regions(): readonly string[] {
+    return this.#lenders.map(({ region }) => region);
+  }
+
+  /** Whether a forced deletion has yet to reach the region that may have its secret. */
+  get hasDeletions(): boolean {
+    return this.#lenders.some(({ deletions }) => deletions.length > 0);
+  }
+
+  visit(secret: SecretRecord): void {
+    const before = isReplica(secret) ? homeRegionOf(secret) : originOf(secret.placement);
+    const copy = secret.placement?.copies.find(({ region }) => region === before);
+    if (copy !== undefined) this.#noteFailure(secret, copy);
+    else this.#noteIfRelinked(secret, before);
+    if (isReplica(secret)) this.#noteReplica(secret, copy);
+    else if (copy?.task !== "copy" && mayBeNew(secret)) this.#noteIfNew(secret, before);
+  }
+
+  /** Adds a replica to each new secret, so that the next call can hand the secret over. */
+  async takeAlong(mode: MoveOptions["mode"]): Promise<ReadonlyMap<string, string>> {
+    const names = mode === "dry_run" ? [] : [...this.#added.keys()];
+    for (let at = 0; at < names.length; at += batchSize) {
+      await placeSecrets(this.#call, names.slice(at, at + batchSize), (secret) => {
+        const origin = this.#added.get(secret.name);
+        if (origin === undefined || isReplica(secret) || isEmptied(secret)) return undefined;
+        return { kind: "placed", placement: takenFrom(this.#call, origin, secret) };
+      });
+    }
+    return this.#added;
+  }
+
+  /** Describes the problems found. `destinations` are the regions this call returned secrets to. */
+  problems(destinations: readonly string[]): readonly string[] {
+    const isMisdirected = destinations.length + this.#lenders.length === 0;
+    const elsewhere = [...(isMisdirected ? this.#borrowers : [])].map(
+      (region) =>
+        `${region} has taken over secrets of this region. Run "holdfast region failback" there.`,
+    );
+    const unsent = [...(isMisdirected ? this.#relinked : [])].map(
+      (region) =>
+        `Secrets that were taken over from ${region} have no replica there. Run "holdfast region protect --to ${region}", then fail back again.`,
+    );
+    return [...this.#failures, ...this.#leftBehind(), ...elsewhere, ...unsent];
+  }
+
+  #noteIfRelinked(secret: SecretRecord, before: string | undefined): void {
+    if (before === undefined || isReplica(secret) || secret.deletion !== undefined) return;
+    const known = readRecord(this.#call.deps.group.view, recordTables.region, before);
+    if (known !== undefined && this.#newSecrets.keepNew !== true) this.#relinked.add(before);
+  }
+
+  #leftBehind(): readonly string[] {
+    const { count, names, region } = this.#left;
+    if (count === 0) return [];
+    const remedy =
+      this.#newSecrets.takeNew === true
+        ? "They have replicas, a policy that names only this region, or you may not replicate them. " +
+          `To move one, run "holdfast secret replicate NAME ${region}" and ` +
+          `"holdfast region switchover --to ${region} --secret NAME".`
+        : `To move them under the policies of ${region}, run "holdfast region failback --take-new".`;
+    const left =
+      `Secrets that were created here since the failover and have not moved: ${count}` +
+      `${names.length === 0 ? "" : ` (${names.join(", ")})`}. ${remedy} ` +
+      'To leave them here, run "holdfast region failback --keep-new".';
+    return [left];
+  }
+
+  /** Checks each original region for what its secrets need. Throws `region_unreachable`. */
+  async checkRegions(
+    wire: RegionWire,
+    isFollower: (region: string) => Promise<boolean>,
+  ): Promise<readonly string[]> {
+    const { group, identity } = this.#call.deps;
+    const problems: string[] = [];
+    for (const lender of this.#lenders) {
+      const { region } = lender;
+      if (identityHome(group.view)?.regions.includes(region) !== true) continue;
+      if (await isFollower(region)) problems.push(...(await this.#unmetNeeds(wire, lender)));
+      else {
+        problems.push(
+          `${region} lacks the shared identities, so the applications' credentials may not work ` +
+            `there. Run "holdfast region identities follow ${identity.region}" in ${region}, and ` +
+            "repeat the failback.",
+        );
+      }
+    }
+    return problems;
+  }
+
+  async #unmetNeeds(wire: RegionWire, { region, functions, keys }: Lender): Promise<string[]> {
+    const { deps } = this.#call;
+    // A key that is disabled here too is no problem of the failback's, so do not report it.
+    const usable = [...keys].filter(
+      (id) => !isDisabledKey(deps, arnIn(id, region, deps.identity.region)),
+    );
+    const wantsBorrowers = (await knownRegions(deps.group.view)).length > 1;
+    const request = { functions: [...functions], keys: usable, wantsHealth: true, wantsBorrowers };
+    const status = await reached(() =>
+      fetchTargetStatus(wire, requireKnown(this.#call, region), request),
+    ).catch((error: unknown) => {
+      // Release 0.1.0 does not have the `readiness` call.
+      if (!(error instanceof RefusedError) || error.refusal.code !== "unknown_operation") {
+        throw error;
+      }
+    });
+    const { missingFunctions = [], unusableKeys = [], borrowers = [], health } = status ?? {};
+    return [
+      ...borrowers
+        .filter((each) => each !== deps.identity.region)
+        .map(
+          (each) =>
+            `${each} has taken over secrets of ${region}. Run "holdfast region failback" there.`,
+        ),
+      ...(health?.failing ?? []).map((finding) => `In ${region}, ${finding}`),
+      ...missingFunctions
+        .slice(0, maxNamed)
+        .map(
+          (name) =>
+            `${region} cannot call the rotation function ${name}. Register it there, or allow its address.`,
+        ),
+      ...unusableKeys
+        .slice(0, maxNamed)
+        .map(
+          (id) =>
+            `The key ${id} is not usable in ${region}, so its secrets cannot be read there. Enable it there, after "holdfast key cancel-deletion" if it is pending deletion.`,
+        ),
+    ];
+  }
+
+  #noteFailure({ name, kmsKeyId }: SecretRecord, { region, failure }: RegionCopy): void {
+    if (failure === undefined || this.#failures.length >= maxNamed) return;
+    const isVisible = this.#isVisible(name);
+    const fix =
+      isVisible && kmsKeyId !== undefined && isDisabledKey(this.#call.deps, kmsKeyId)
+        ? `Enable its key ${kmsKeyId} until it has moved`
+        : `Fix the cause, which "holdfast region readiness --to ${region}" may name`;
+    const cause = isVisible ? `${name}: ${failure}` : "a secret that you may not list.";
+    this.#failures.push(
+      `${region} did not receive ${cause} ${fix}, then run "holdfast region compare ${region}".`,
+    );
+  }
+
+  #noteReplica(secret: SecretRecord, copy: RegionCopy | undefined): void {
+    const borrower = borrowerOf(secret, this.#home);
+    if (borrower !== undefined) this.#borrowers.add(borrower);
+    this.#noteNeeds(secret, copy);
+  }
+
+  #noteNeeds(secret: SecretRecord, copy: RegionCopy | undefined): void {
+    const lender = this.#lenders.find(({ region }) => region === copy?.region);
+    if (lender === undefined || copy === undefined || secret.deletion !== undefined) return;
+    const keyId = replicaKeyId(secret, copy);
+    if (keyId !== undefined) lender.keys.add(keyId);
+    const { rotation } = secret;
+    if (rotation?.isEnabled === true) {
+      lender.functions.add(rotation.functionArn.split(":")[6] ?? "");
+    }
+  }
+
+  #noteIfNew(secret: SecretRecord, before: string | undefined): void {
+    const { name, order, placement } = secret;
+    // A secret created over a tombstone inherits its order and placement, and so its policies.
+    const isSuccessor = before !== undefined && placement?.protection?.origin === before;
+    const lender = this.#lenders.find(({ region, firstOrder, endOrder = Infinity }) =>
+      isSuccessor ? region === before : firstOrder <= order && order < endOrder,
+    );
+    if (lender === undefined) return;
+    if (isSuccessor || this.#isTaken(secret, lender.region)) this.#added.set(name, lender.region);
+    else this.#noteLeft(secret, lender.region);
+  }
+
+  /** Whether to move a new secret. That changes which policies apply, so it needs `takeNew`. */
+  #isTaken({ name, arn, placement }: SecretRecord, to: string): boolean {
+    if (this.#newSecrets.takeNew !== true || placement !== undefined) return false;
+    const call = this.#call;
+    const policy = call.deps.group.view.resourcePolicy(name) ?? "";
+    if (namesOnly(policy, { from: regionOf(arn), to })) return false;
+    const request = { secretId: arn, addReplicaRegions: [{ region: to }] };
+    return isMet(call, required(secretRequirements, call, "ReplicateSecretToRegions", request));
+  }
+
+  #noteLeft({ name, deletion }: SecretRecord, region: string): void {
+    if (deletion !== undefined || this.#newSecrets.keepNew === true) return;
+    this.#left.count += 1;
+    this.#left.region = region;
+    if (this.#left.names.length < maxNamed && this.#isVisible(name)) this.#left.names.push(name);
+  }
+}

@@ -1,0 +1,112 @@
+// FailBack returns each secret to the region where it began, together with the
+// secrets that were created for that region meanwhile. It then checks the result.
+import type { Handler, OperationCall } from "../../../core/services/operation-call.ts";
+import {
+  handOverPrimaries,
+  type Handover,
+  type MoveOptions,
+  type PrimariesMoved,
+} from "../move-primaries.ts";
+import { requireKnown } from "../known-regions.ts";
+import { probe, reached, type RegionWire } from "../region-wire.ts";
+import { closeTakeover, endTakeover } from "../takeover.ts";
+import { FailbackReview } from "./failback-review.ts";
+import { handOverIdentities } from "./identity-handlers.ts";
+import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
+import { isReplica, originOf } from "../../../core/secrets/placement.ts";
+import { identityHome } from "../identity-source.ts";
+import { isRebuilt, requireNotRebuilt } from "../peer-gaps.ts";
+import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
+
+export function failBack(wire: RegionWire): Handler<"FailBack"> {
+  return async (call, { keepNew, takeNew, ...scope }) => {
+    const options = optionsOf(scope);
+    const isFollower = probing(call, wire);
+    const review = await FailbackReview.begin(call, { keepNew, takeNew });
+    const isFull = movesAll({ ...options, mode: "carry_out" });
+    const lenders = isFull ? review.regions : [];
+    for (const region of lenders) {
+      if (await isCatchingUp(call, wire, region)) {
+        return { to: lenders, secrets: 0, complete: false };
+      }
+      await isFollower(region);
+    }
+    requireSourceIntact(call);
+    const moved = await returnSecrets(call, options, { review, isFollower });
+    const isConfirmed =
+      !movesAll(options) || (await handOverIdentities(call, undefined, isFollower));
+    const complete = moved.isComplete && isConfirmed && !(movesAll(options) && review.hasDeletions);
+    const unmet = complete && isFull ? await review.checkRegions(wire, isFollower) : [];
+    const problems = [...review.problems(moved.to), ...unmet];
+    if (complete && movesAll(options)) await finish(call, lenders, problems);
+    return {
+      to: [...new Set(moved.to.length > 0 ? moved.to : lenders)].sort(),
+      secrets: moved.secrets,
+      waiting: moved.waiting.filter(nameVisibleTo(call)),
+      complete,
+      problems,
+    };
+  };
+}
+
+/** Whether a rebuilt region has begun to follow, and is about to have the identities. */
+async function isCatchingUp(
+  call: OperationCall,
+  wire: RegionWire,
+  region: string,
+): Promise<boolean> {
+  const known = requireKnown(call, region);
+  if (!isRebuilt(call.deps.group.view, region) || known.clusterId === "") return false;
+  const { identities } = await reached(() => probe(wire, known));
+  return identities?.region === call.deps.identity.region;
+}
+
+/**
+ * Throws `region_rebuilt` if the identity source was rebuilt. Until this region fails over from it
+ * there is nothing to return, and that must not look like a successful failback.
+ */
+function requireSourceIntact(call: OperationCall): void {
+  const source = identityHome(call.deps.group.view)?.region;
+  if (source !== undefined) requireNotRebuilt(call, source);
+}
+
+async function returnSecrets(
+  call: OperationCall,
+  options: MoveOptions,
+  {
+    review,
+    isFollower,
+  }: { readonly review: FailbackReview; readonly isFollower: Handover["requireResponse"] },
+): Promise<PrimariesMoved & { readonly to: readonly string[] }> {
+  const to = new Set<string>();
+  const handover: Handover = {
+    kind: "failback",
+    destination: (secret) => {
+      const before = isReplica(secret) ? undefined : originOf(secret.placement);
+      if (before === undefined || !isSentTo(secret, before)) return undefined;
+      to.add(before);
+      return before;
+    },
+    includes: () => true,
+    visit: (secret) => {
+      review.visit(secret);
+    },
+    requireResponse: isFollower,
+  };
+  const moved = await handOverPrimaries(call, handover, options);
+  const added = await review.takeAlong(options.mode);
+  const all = { ...moved, to: [...to, ...added.values()] };
+  if (options.mode === "dry_run") return { ...all, secrets: moved.secrets + added.size };
+  return { ...all, isComplete: moved.isComplete && added.size === 0 };
+}
+
+/** Keeps the takeover records if there are problems, so a repeated failback reports them too. */
+async function finish(
+  call: OperationCall,
+  regions: readonly string[],
+  problems: readonly string[],
+): Promise<void> {
+  for (const region of regions) {
+    await (problems.length === 0 ? endTakeover : closeTakeover)(call, region);
+  }
+}

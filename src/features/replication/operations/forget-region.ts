@@ -1,0 +1,150 @@
+// ForgetRegion ends the trust in a region. What its return would need is dropped too, unless
+// applications still depend on this region standing in for it, or it is to return with new keys.
+import { refuseCall } from "../../../contract/errors/errors.ts";
+import { requireSupport, supports } from "../../../core/machine/feature-level.ts";
+import { withoutOrigin } from "../../../core/secrets/placement.ts";
+import type { SecretRecord } from "../../../core/secrets/secret.ts";
+import { isBootstrapToken } from "../../../core/services/access/bootstrap.ts";
+import { changeShared } from "../../../core/services/access/change-access.ts";
+import { nextMark } from "../../../core/services/access/revocations.ts";
+import { allOf } from "../../../core/services/all-records.ts";
+import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
+import { noteContact, putFollowUp } from "../../../core/services/cluster/follow-ups.ts";
+import { keyReplacementId } from "../../../core/services/exposure/key-replacement.ts";
+import type { AuthorizedCall, Handler, OperationCall } from "../../../core/services/operation-call.ts";
+import { distrust } from "../../../core/services/regions/distrust.ts";
+import { putRevocation, revocationCount } from "../../../core/services/regions/revocation-records.ts";
+import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
+import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
+import { identityHome } from "../identity-source.ts";
+import { requireEverLinked, requireKnown } from "../known-regions.ts";
+import { sessionKeyId } from "../../../core/services/authorization/session-key.ts";
+import { identityHomeId } from "../../../core/services/regions/identity-home.ts";
+import { newSessionKey } from "../sending/session-key.ts";
+import { forgetIdentities } from "./identity-handlers.ts";
+import { forgetProtection } from "./protection-handlers.ts";
+
+const { region: regions, keyReplacement: replacements, accessToken, accessKey } = recordTables;
+
+export const forgetRegion: Handler<"ForgetRegion"> = async (
+  call,
+  { region, dryRun = false, stolen = false },
+) => {
+  const { group, access } = call.deps;
+  const disabled = stolen ? await disown(call, region, { dryRun }) : [];
+  const isLinked = readRecord(group.view, regions, region) !== undefined;
+  const standsIn =
+    isLinked && supports(group.view, "followUps") && access.known.standsInFor().includes(region);
+  const isKept = standsIn || stolen;
+  const secrets = await dropReplicas(call, region, { dryRun: dryRun || isKept });
+  if (secrets === 0) requireEverLinked(call, region);
+  if (dryRun) return { secrets, standsIn, disabled };
+  await changeRecords(call, (records) => {
+    if (isKept) distrust(records, region);
+    else dropRecords(records, region, call.deps.identity.region);
+    // The sessions that are issued from now on must work in the region once it is back.
+    const isSource =
+      records.get(recordTables.identityHome, identityHomeId)?.region === call.deps.identity.region;
+    if (!isKept || !isSource || records.get(recordTables.sessionKey, sessionKeyId)) return;
+    const recoveries = group.view.forgottenTimes().length;
+    records.put(recordTables.sessionKey, sessionKeyId, { ...newSessionKey(call.deps), recoveries });
+  });
+  await noteContact(call, region, "forgotten");
+  return { secrets, standsIn, disabled };
+};
+
+/** Drops the region's backlog, which lets deletions that waited for it complete. */
+async function dropReplicas(
+  call: OperationCall,
+  region: string,
+  { dryRun }: { readonly dryRun: boolean },
+): Promise<number> {
+  const hasReplica = ({ placement }: SecretRecord): boolean =>
+    placement?.copies.some((copy) => copy.region === region) === true;
+  let secrets = 0;
+  let batch: string[] = [];
+  const forget = async (): Promise<void> => {
+    const placed = await placeSecrets(call, batch, ({ placement }) => {
+      if (placement === undefined) return undefined;
+      const copies = placement.copies.filter((copy) => copy.region !== region);
+      return { kind: "placed", placement: { ...withoutOrigin(placement, region), copies } };
+    });
+    secrets += placed.length;
+    batch = [];
+  };
+  for await (const { name } of sharedSecrets(call.deps.group.view, hasReplica)) {
+    if (dryRun) secrets += 1;
+    else batch.push(name);
+    if (batch.length === 100) await forget();
+  }
+  await forget();
+  return secrets;
+}
+
+function dropRecords(records: PlannedRecords, region: string, here: string): void {
+  records.remove(regions, region);
+  forgetIdentities(records, region, here);
+  records.remove(recordTables.takeover, region);
+  forgetProtection(records, region);
+  // No secret says any more whether that region had it.
+  const replaced = records.get(replacements, keyReplacementId);
+  if (replaced?.region === region) {
+    records.put(replacements, keyReplacementId, { ...replaced, region: "" });
+  }
+}
+
+/**
+ * Records the theft, and disables the credentials that are in files on the stolen nodes. Returns
+ * their IDs. Throws `identities_elsewhere`, and `credential_stolen` if the caller uses one of them.
+ */
+async function disown(
+  call: AuthorizedCall,
+  region: string,
+  { dryRun }: { readonly dryRun: boolean },
+): Promise<readonly string[]> {
+  const { group, identity } = call.deps;
+  requireSupport(group.view, "followUps");
+  const { clusterId } = requireKnown(call, region);
+  const isShared = identityHome(group.view)?.regions.includes(region) === true;
+  const tokens = (isShared ? await allOf(group.view, accessToken) : [])
+    .map(([each]) => each)
+    .filter(isBootstrapToken);
+  const keys = (await allOf(group.view, accessKey))
+    .map(([each]) => each)
+    .filter((key) =>
+      tokens.some((each) => each.principal === key.principal && each.createdAt === key.createdAt),
+    );
+  const ids = [...tokens, ...keys].filter(({ active }) => active).map(({ id }) => id);
+  if (dryRun) return ids;
+  if (ids.includes(call.caller.principal.credential ?? "")) {
+    throw refuseCall("credential_stolen", { region });
+  }
+  await (isShared ? changeShared : changeRecords)(call, (records) => {
+    for (const each of tokens) records.put(accessToken, each.id, { ...each, active: false });
+    for (const each of keys) records.put(accessKey, each.id, { ...each, active: false });
+    const [at, theft] = [group.stateTime(), { kind: "region-stolen", subject: region }];
+    // A repeated command must not expose what was changed since the first.
+    if (clusterId === "" && revocationCount(records, theft) > 0) return;
+    putRevocation(records, {
+      ...theft,
+      holder: clusterId,
+      at,
+      count: nextMark(revocationCount(records, theft), at),
+    });
+    const earlier = records.get(replacements, keyReplacementId);
+    const scope = earlier === undefined || earlier.region === region ? region : "";
+    records.put(replacements, keyReplacementId, {
+      formerAuditKeys: [],
+      ...earlier,
+      at,
+      region: scope,
+    });
+    putFollowUp(records, `stolen:${region}`, {
+      message: `The thief of ${region} could act as any principal until ${new Date(at).toISOString()}, and still can with each access key that "holdfast cluster exposed" lists.`,
+      remedy: `Replace those keys first. Look for what an intruder has added in ${identity.region}, with "holdfast audit search" and "holdfast access user list".`,
+    });
+    distrust(records, region);
+  });
+  return ids;
+}

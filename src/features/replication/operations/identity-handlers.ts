@@ -1,0 +1,162 @@
+// The operations that share principals, policies and keys between regions, and the move of their
+// source in a failover, switchover or failback.
+import { refuseCall } from "../../../contract/errors/errors.ts";
+import type { IdentityHome } from "../../../generated/record-types.ts";
+import {
+  decidingRegion,
+  identityHomeId,
+  requireDecidesHere,
+} from "../../../core/services/regions/identity-home.ts";
+import { sessionKeyId } from "../../../core/services/authorization/session-key.ts";
+import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
+import type {
+  Handler,
+  OperationCall,
+  Handlers,
+  ProposingCall,
+} from "../../../core/services/operation-call.ts";
+import { recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { identityHome, takenOver, underSource, withoutRegion } from "../identity-source.ts";
+import { isSharedWith, putGaps, requireNotRebuilt } from "../peer-gaps.ts";
+
+const { identityHome: table, region: regions } = recordTables;
+
+/** Allows another region to receive this region's identities, credentials included. */
+export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region: other }) => {
+  const { region } = call.deps.identity;
+  await changeRecords(call, (records) => {
+    requireDecidesHere(records, region);
+    requireKnown(records, other);
+    const home =
+      records.get(table, identityHomeId) ??
+      underSource({ regions: [region] }, { region, epoch: 1 });
+    if (home.regions.includes(other)) return;
+    records.put(table, identityHomeId, { ...home, regions: [...home.regions, other] });
+  });
+  return {};
+};
+
+/** This region's own identities are replaced when the other region's arrive. */
+const followIdentities: Handler<"FollowIdentities"> = async (call, { region: other, force }) => {
+  const { region } = call.deps.identity;
+  await changeRecords(call, (records) => {
+    if (other !== region) requireKnown(records, other);
+    // After a theft, the operator chooses which of the two regions to believe.
+    const isForgotten = records.get(regions, other)?.wasForgotten === true;
+    if (force !== true && !isForgotten) {
+      // Following a rebuilt region would overwrite the only copy of the shared identities.
+      requireNotRebuilt(call, other);
+      requireNotFollowed(records, { region, other });
+    } else putGaps(records, other, { rebuilt: false, wasForgotten: undefined });
+    // A region that is told to follow itself stops sharing and keeps its records.
+    if (other === region) {
+      records.remove(table, identityHomeId);
+      records.remove(recordTables.sessionKey, sessionKeyId);
+      return;
+    }
+    if (!isForgotten && records.get(table, identityHomeId)?.region === other) return;
+    const followed = underSource({ regions: [other, region] }, { region: other, epoch: 0 });
+    records.put(table, identityHomeId, followed);
+  });
+  return {};
+};
+
+/**
+ * Throws `identities_decided_here`: in the wrong region, or repeated after a failover, the command
+ * would end the sharing or give up the newer identities.
+ */
+function requireNotFollowed(
+  records: PlannedRecords,
+  { region, other }: { readonly region: string; readonly other: string },
+): void {
+  const home = records.get(table, identityHomeId);
+  if (home === undefined || decidingRegion(home) !== region) return;
+  if (home.regions.length < 2 || !home.regions.includes(other)) return;
+  throw refuseCall("identities_decided_here", { region });
+}
+
+export const identityHandlers: Handlers = {
+  ShareIdentities: shareIdentities,
+  FollowIdentities: followIdentities,
+};
+
+/** Throws `region_unknown`. */
+function requireKnown(records: PlannedRecords, region: string): void {
+  if (records.get(regions, region) === undefined) throw refuseCall("region_unknown", { region });
+}
+
+/**
+ * A full failover also makes this region the source of identities. `relay` was asked to hand them
+ * over and has not, so this region's epoch must be later than any that `relay` may have begun.
+ */
+export function takeOverIdentities(
+  call: OperationCall,
+  from: string,
+  relay?: string,
+): Promise<void> {
+  return changeIdentityHome(call, (home, region) => {
+    if (![from, relay].includes(decidingRegion(home))) return undefined;
+    const taken = takenOver(home, { region, from });
+    return relay === undefined ? taken : { ...taken, epoch: taken.epoch + 3 };
+  });
+}
+
+/** Takes over the identities of a lost region, only to hand them to `to`, whose copy is older. */
+export function relayIdentities(
+  call: ProposingCall,
+  { lost, to }: Readonly<Record<"lost" | "to", string>>,
+): Promise<void> {
+  return changeIdentityHome(call, (home, region) => {
+    if (decidingRegion(home) !== lost || !isSharedWith(call.deps.group.view, to)) return undefined;
+    return { ...takenOver(home, { region, from: lost }), before: home.before ?? lost, givenTo: to };
+  });
+}
+
+/**
+ * Hands the role of identity source to `to`, or back to the previous source. No region accepts
+ * changes until the successor has every record, so the handover starts only if the successor
+ * responds and follows this region. Returns false while a handover is in progress.
+ */
+export async function handOverIdentities(
+  call: OperationCall,
+  to: string | undefined,
+  isFollower: (region: string) => Promise<boolean>,
+): Promise<boolean> {
+  const { group, identity } = call.deps;
+  const successorOf = (home: IdentityHome | undefined): string | undefined => {
+    const canHandOver = home?.region === identity.region && home.givenTo === undefined;
+    return canHandOver ? home.regions.find((each) => each === (to ?? home.before)) : undefined;
+  };
+  const givenTo = successorOf(identityHome(group.view));
+  if (givenTo !== undefined && (await isFollower(givenTo))) {
+    await changeIdentityHome(call, (home) =>
+      successorOf(home) === givenTo
+        ? { ...home, givenTo, returnable: to !== undefined }
+        : undefined,
+    );
+  }
+  return identityHome(group.view)?.givenTo === undefined;
+}
+
+/** Stops sharing with a region, so that one that later joins under its name gets no identities. */
+export function forgetIdentities(records: PlannedRecords, region: string, here: string): void {
+  const home = records.get(table, identityHomeId);
+  if (home?.regions.includes(region) !== true) return;
+  const left = withoutRegion(home, region);
+  if (left === undefined) records.remove(table, identityHomeId);
+  else records.put(table, identityHomeId, left);
+  // A follower keeps the session key's record, but distrusts it until the source replaces it.
+  if (left !== undefined && left.region !== here) return;
+  records.remove(recordTables.sessionKey, sessionKeyId);
+}
+
+function changeIdentityHome(
+  call: ProposingCall,
+  change: (home: IdentityHome, region: string) => IdentityHome | undefined,
+): Promise<void> {
+  return changeRecords(call, (records) => {
+    const home = records.get(table, identityHomeId);
+    const changed = home && change(home, call.deps.identity.region);
+    if (changed !== undefined) records.put(table, identityHomeId, changed);
+  });
+}

@@ -1,0 +1,46 @@
+// What a switchover, a failover and a failback have in common.
+import type { RequestOf } from "../../../contract/operations.ts";
+import type { SecretRecord } from "../../../core/secrets/secret.ts";
+import type { OperationCall } from "../../../core/services/operation-call.ts";
+import { requireKnown } from "../known-regions.ts";
+import type { MoveOptions } from "../move-primaries.ts";
+import { requireNotRebuilt } from "../peer-gaps.ts";
+import { probe, reached, type RegionWire } from "../region-wire.ts";
+
+export function optionsOf({ prefix = "", name, dryRun }: RequestOf<"FailBack">): MoveOptions {
+  return { prefix, name, mode: dryRun === true ? "dry_run" : "carry_out" };
+}
+
+/** Whether the move covers all secrets and is no dry run. Only then do identities move too. */
+export function movesAll({ prefix, name, mode }: MoveOptions): boolean {
+  return mode === "carry_out" && prefix === "" && name === undefined;
+}
+
+/** Whether the region has a replica, or has yet to remove one. */
+export function isSentTo({ placement }: SecretRecord, region: string): boolean {
+  const task = placement?.copies.find((copy) => copy.region === region)?.task;
+  return task === "copy" || task === "remove";
+}
+
+/**
+ * Returns a function that probes each destination once and resolves with whether it shares
+ * identities. Call it before a handover: a secret handed to a dead region has no primary. It throws
+ * `region_unreachable`, `region_unknown` and `region_rebuilt`.
+ */
+export function probing(
+  call: OperationCall,
+  wire: RegionWire,
+): (region: string) => Promise<boolean> {
+  const probes = new Map<string, Promise<boolean>>();
+  const probeOnce = async (region: string): Promise<boolean> => {
+    const known = requireKnown(call, region);
+    requireNotRebuilt(call, region);
+    const { identities } = await reached(() => probe(wire, known));
+    return Boolean(identities);
+  };
+  return (region) => {
+    const result = probes.get(region) ?? probeOnce(region);
+    probes.set(region, result);
+    return result;
+  };
+}

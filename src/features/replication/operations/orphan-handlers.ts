@@ -1,0 +1,226 @@
+// The operations on orphans, the unreplicated writes retained after a failover: list, read, adopt
+// and discard. None of them happens automatically.
+import { arnSuffix, storedSecretArn } from "../../../base/arn.ts";
+import { textOf } from "../../../base/bytes.ts";
+import { epochMs, type ClusterId } from "../../../base/ids.ts";
+import { Plaintext } from "../../../base/plaintext.ts";
+import { refuseCall } from "../../../contract/errors/errors.ts";
+import type { ResponseOf } from "../../../contract/operations.ts";
+import { keyRefOf } from "../../../core/crypto/sealed-blob.ts";
+import type { Orphan } from "../../../generated/record-types.ts";
+import type { QueryView } from "../../../core/machine/state-view.ts";
+import { requireKnown } from "../known-regions.ts";
+import { reached, type RegionWire } from "../region-wire.ts";
+import { deliverAlone } from "../sending/deliver-batch.ts";
+import { ownLinkKeys } from "../sending/own-link-keys.ts";
+import { homeRegionOf, isReplica } from "../../../core/secrets/placement.ts";
+import type { SecretRecord, ValueKind } from "../../../core/secrets/secret.ts";
+import { changeRecords, planUntilApplied } from "../../../core/services/change-records.ts";
+import { openingMaterial } from "../../../core/services/keys/key-of-secret.ts";
+import {
+  propose,
+  type Handler,
+  type OperationCall,
+  type Handlers,
+  type AuthorizedCall,
+} from "../../../core/services/operation-call.ts";
+import { storedOrphanId } from "./orphan-requirements.ts";
+import { keepExposed } from "../../../core/services/exposure/exposed-values.ts";
+import { sealFor } from "../../../core/services/secrets/request-value.ts";
+import { internal } from "../../../core/storage/codecs/internal-codec.ts";
+import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { decodeSecret } from "../../../core/storage/codecs/row-codec.ts";
+import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
+
+interface AdoptionDeps {
+  readonly service: { readonly clusterId: ClusterId };
+  readonly wire: RegionWire;
+}
+
+const { orphan: table } = recordTables;
+const pageSize = 100;
+const maxCounted = 1_000;
+
+export async function countOrphans(view: QueryView): Promise<number> {
+  const range = { table: table.name, prefix: "", after: undefined, limit: maxCounted };
+  return (await view.records(range)).length;
+}
+
+const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after }) => {
+  const range = { table: table.name, prefix, after, limit: pageSize };
+  const found = await call.deps.group.view.records(range);
+  return {
+    orphans: found.map(({ id, content }) => {
+      const { name, versionId, home, writtenAt, labels } = table.decode(content);
+      return {
+        id: id.trimEnd(),
+        name,
+        versionId,
+        writtenIn: home,
+        writtenAt: epochMs(writtenAt),
+        labels,
+      };
+    }),
+    next: found.length < pageSize ? undefined : found.at(-1)?.id,
+  };
+};
+
+const getOrphan: Handler<"GetOrphan"> = async (call, { id }) => {
+  const orphan = needOrphan(call, id);
+  const { name, versionId, binary } = orphan;
+
+  if (orphan.settings !== undefined) {
+    return { name, ...settingsOf(orphan, orphan.settings) };
+  }
+  using value = decryptOrphan(call, orphan);
+  const bytes = value.reveal();
+  const field = binary ? { secretBinary: Uint8Array.from(bytes) } : { secretString: textOf(bytes) };
+  return { name, versionId, ...field };
+};
+
+function settingsOf(
+  { policy }: Orphan,
+  row: Uint8Array,
+): Omit<ResponseOf<"GetOrphan">, "name" | "versionId"> {
+  const { description, labels, tags } = decodeSecret(row);
+  return {
+    description,
+    labels: [...labels].map(([label, version]) => `${label}=${version}`),
+    tags: tags?.map(({ key, value }) => `${key}=${value}`),
+    resourcePolicy: policy,
+  };
+}
+
+/**
+ * Stores the orphan's value as a version of the secret that now has its name, in whichever region
+ * is that secret's primary.
+ */
+function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
+  return async (call, { id, label, dryRun }) => {
+    const orphan = needOrphan(call, id);
+    const secret = call.deps.group.view.secret(orphan.name);
+    if (secret === undefined || isEmptied(secret)) throw refuseCall("orphan_without_secret", {});
+
+    const { name } = secret;
+    // Another version may have taken the orphan's version ID in the meantime.
+    const isFree = orphan.versionId !== undefined && !secret.versions.has(orphan.versionId);
+    const versionId = isFree ? orphan.versionId : call.deps.entropy.uuid();
+    using plaintext = decryptOrphan(call, orphan);
+    if (dryRun === true) return { name, versionId };
+    const value = { kind: kindOf(orphan), plaintext, writtenAt: orphan.writtenAt };
+    const adopted = { secret, versionId, label, value };
+    await keepExposed(call, { name, versionId }, value);
+    await (isReplica(secret) ? adoptInPrimary(deps, call, adopted) : adoptHere(call, adopted));
+    await discard(call, id);
+    return { name, versionId };
+  };
+}
+
+interface Adopted {
+  readonly secret: SecretRecord;
+  readonly versionId: string;
+  readonly label: string | undefined;
+  readonly value: {
+    readonly kind: ValueKind;
+    readonly plaintext: Plaintext;
+    readonly writtenAt: number;
+  };
+}
+
+async function adoptHere(
+  call: AuthorizedCall,
+  { secret, versionId, label, value }: Adopted,
+): Promise<void> {
+  const { name, arn } = secret;
+  await planUntilApplied(call, () => {
+    const { kmsKeyId } = call.deps.group.view.secret(name) ?? secret;
+    return propose(call, {
+      kind: "put_secret_value",
+      name,
+      arn,
+      version: sealFor(call, { name, arn, kmsKeyId, versionId }, value),
+      stages: label === undefined ? undefined : [label],
+      limits: call.deps.limits.secret,
+    });
+  });
+}
+
+/** Throws `region_unreachable` and `orphan_not_adopted`, and what `sealFor` throws. */
+async function adoptInPrimary(
+  { service: { clusterId }, wire }: AdoptionDeps,
+  call: OperationCall,
+  { secret, versionId, label, value }: Adopted,
+): Promise<void> {
+  const { name, arn, placement } = secret;
+  const region = homeRegionOf(secret);
+  const primary = requireKnown(call, region);
+  // The secret's key must be usable, as for any write.
+  sealFor(call, { ...secret, versionId }, value);
+  const keys = await ownLinkKeys(call, call.keyring);
+  const leaving = { SecretId: arn, region, versionIds: [versionId] };
+  await call.deps.trail.recordFirst("ReplicationStarted", [leaving]);
+  const kind =
+    internal.ValueKind[value.kind === "string" ? "VALUE_KIND_STRING" : "VALUE_KIND_BINARY"];
+  const [response] = await reached(() =>
+    deliverAlone({ call, clusterId, keys, wire }, primary, {
+      adoption: {
+        name,
+        suffix: arnSuffix(arn),
+        family: placement?.family,
+        label,
+        writtenAtMs: value.writtenAt,
+        value: { versionId, kind, value: value.plaintext.reveal() },
+      },
+    }),
+  );
+  // An older release ignores the adoption and returns no result for it.
+  if (response?.outcome === internal.ItemOutcome.ITEM_OUTCOME_DONE) return;
+  const reason = response?.reason ?? "It runs an earlier release. Adopt it after the failback.";
+  throw refuseCall("orphan_not_adopted", { region, reason });
+}
+
+const discardOrphan: Handler<"DiscardOrphan"> = async (call, { id, dryRun }) => {
+  needOrphan(call, id);
+  if (dryRun !== true) await discard(call, id);
+  return {};
+};
+
+export function orphanHandlers(deps: AdoptionDeps): Handlers {
+  return {
+    ListOrphans: listOrphans,
+    GetOrphan: getOrphan,
+    AdoptOrphan: adoptOrphan(deps),
+    DiscardOrphan: discardOrphan,
+  };
+}
+
+function discard(call: OperationCall, id: string): Promise<void> {
+  return changeRecords(call, (records) => {
+    records.remove(table, storedOrphanId(id));
+  });
+}
+
+/** Throws `orphan_not_found`. */
+function needOrphan({ deps }: OperationCall, id: string): Orphan {
+  const orphan = readRecord(deps.group.view, table, storedOrphanId(id));
+  if (orphan === undefined) throw refuseCall("orphan_not_found", {});
+  return orphan;
+}
+
+function kindOf({ binary }: Orphan): "binary" | "string" {
+  return binary ? "binary" : "string";
+}
+
+/**
+ * Throws `orphan_without_value` for a settings orphan or a version without a value, and
+ * `kms_access_denied` or `decryption_failed` if its key may not be used.
+ */
+function decryptOrphan(call: OperationCall, orphan: Orphan): Plaintext {
+  const { arn, versionId, sealedValue, sealedDataKey } = orphan;
+  if (versionId === undefined || sealedValue === undefined || sealedDataKey === undefined) {
+    throw refuseCall("orphan_without_value", {});
+  }
+  const home = { arn: storedSecretArn(arn), versionId, kind: kindOf(orphan) };
+  const under = openingMaterial(call, keyRefOf(sealedDataKey));
+  return call.keyring.openValue(home, { sealedValue, sealedDataKey }, under);
+}

@@ -1,0 +1,138 @@
+// The operations that prepare for the loss of a region: protection rules, readiness checks, and
+// making this region a stand-in for another.
+import { refuseCall } from "../../../contract/errors/errors.ts";
+import { epochMs } from "../../../base/ids.ts";
+import { requireSupport } from "../../../core/machine/feature-level.ts";
+import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
+import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import type { Handler, OperationCall, Handlers } from "../../../core/services/operation-call.ts";
+import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
+import { requireDistinctKeys } from "../../../core/services/request-tags.ts";
+import { shareIdentities } from "./identity-handlers.ts";
+import { knownRegions, requireKnown } from "../known-regions.ts";
+import { explained, isBlocking } from "../protection/findings.ts";
+import type { RegionProtection } from "../protection/region-protection.ts";
+
+import {
+  isSameFilter,
+  maxRules,
+  rulesFor,
+  writeStandIn,
+  type RuleFilter,
+} from "../stored-rules.ts";
+import { isRebuilt, isSharedWith } from "../peer-gaps.ts";
+
+const { protectionRules: table, protectionCopy, readinessReport } = recordTables;
+
+export function protectionHandlers(protection: RegionProtection): Handlers {
+  return {
+    ProtectRegion: protectRegion,
+    UnprotectRegion: unprotectRegion,
+    ListProtection: listProtection,
+    CheckReadiness: checkReadiness(protection),
+    SetStandIn: setStandIn,
+  };
+}
+
+/** Requires permission to share identities, as it sends values and credentials to a peer. */
+const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
+  const { group, clock } = call.deps;
+  const { to } = request;
+  requireSupport(call.deps.group.view, "protection");
+  requireKnown(call, to);
+  const filter = filterOf(request);
+  if (!isSharedWith(group.view, to)) await shareIdentities(call, { region: to });
+  return changeRecords(call, (records) => {
+    const rules = records.get(table, to)?.rules ?? [];
+    if (rules.some((rule) => isSameFilter(rule, filter))) return { added: false };
+    if (rules.length >= maxRules) throw refuseCall("too_many_rules", { limit: maxRules });
+    records.put(table, to, { rules: [...rules, { ...filter, createdAt: clock.now() }] });
+    return { added: true };
+  });
+};
+
+const unprotectRegion: Handler<"UnprotectRegion"> = async (call, request) => {
+  const filter = filterOf(request);
+  return changeRecords(call, (records) => {
+    const known = records.get(table, request.to)?.rules ?? [];
+    const rules = known.filter((rule) => !isSameFilter(rule, filter));
+    const removed = rules.length < known.length;
+    if (removed) records.put(table, request.to, { rules });
+    return { removed };
+  });
+};
+
+const listProtection: Handler<"ListProtection"> = async (call) => {
+  const { group, access } = call.deps;
+  const rules = (await knownRegions(group.view)).flatMap(({ region }) =>
+    rulesFor(group.view, region).map(({ prefix, tags, createdAt }) => ({
+      to: region,
+      prefix,
+      tags,
+      createdAt: epochMs(createdAt),
+    })),
+  );
+  return { rules, standsInFor: access.known.standsInFor() };
+};
+
+/** Also requires permission to list secrets, because the findings name them. */
+function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness"> {
+  return async (call, { to, maxLagSeconds, cached }) => {
+    const { region } = call.deps.identity;
+    const known = requireKnown(call, to);
+    const isCached = cached === true && maxLagSeconds === undefined;
+    const recent = isCached ? protection.recentAssessment(to) : undefined;
+    const { replicas, ...readiness } =
+      recent ?? (await protection.assess(call, known, maxLagSeconds));
+    // This is normal in a standby, so only a caller who asks there is told.
+    const isStandby = readiness.secrets === 0 && replicas > 0;
+    const gaps = isStandby ? [{ kind: "only_replicas", count: replicas, examples: [] }] : [];
+    const all = explained(call, [...gaps, ...readiness.findings], { from: region, to });
+    const [findings, warnings] = [all.filter(isBlocking), all.filter((each) => !isBlocking(each))];
+    return { ...readiness, region, to, ready: findings.length === 0, findings, warnings };
+  };
+}
+
+/** While enabled, policies that name the other region can also allow requests served here. */
+const setStandIn: Handler<"SetStandIn"> = async (call, { region, enabled }) => {
+  if (enabled) {
+    requireSupport(call.deps.group.view, "protection");
+    requireKnown(call, region);
+    const { view } = call.deps.group;
+    if (!isSharedWith(view, region) && !isRebuilt(view, region)) {
+      throw refuseCall("identities_not_shared", { region });
+    }
+  }
+  await changeRecords(call, (records) => {
+    writeStandIn(records, region, enabled ? [region] : []);
+  });
+  return {};
+};
+
+/** Deletes a region's protection state, so a later region of the same name inherits none. */
+export function forgetProtection(records: PlannedRecords, region: string): void {
+  records.remove(table, region);
+  records.remove(readinessReport, region);
+  records.remove(protectionCopy, region);
+  writeStandIn(records, region, []);
+}
+
+/** Returns the last readiness findings from `from`, and whether this region stands in for it. */
+export function reportedFindings(
+  call: OperationCall,
+  from: string,
+): Pick<ResponseOf<"FailOver">, "findings" | "findingsAt" | "standsIn"> {
+  const { group, access, identity } = call.deps;
+  const standsIn = access.known.standsInFor().includes(from);
+  const report = readRecord(group.view, readinessReport, from);
+  if (report === undefined) return { standsIn };
+  const current = report.findings.filter(({ kind }) => !standsIn || kind !== "stand_in_missing");
+  const findings = explained(call, current, { from, to: identity.region });
+  return { standsIn, findings, findingsAt: epochMs(report.reportedAt) };
+}
+
+function filterOf({ prefix = "", tags = [] }: RequestOf<"ProtectRegion">): RuleFilter {
+  const complete = tags.map(({ key, value = "" }) => ({ key, value }));
+  requireDistinctKeys(complete);
+  return { prefix, tags: complete.toSorted((one, other) => (one.key < other.key ? -1 : 1)) };
+}

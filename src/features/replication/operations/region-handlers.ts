@@ -1,0 +1,255 @@
+// The operations on regions: peering, status and comparison, and the table of all region handlers.
+import * as z from "zod";
+import { epochMs, optionalTime } from "../../../base/ids.ts";
+import { describeRefusal, refuseCall } from "../../../contract/errors/errors.ts";
+import type { KnownRegion } from "../../../generated/record-types.ts";
+import type { QueryView, StateView } from "../../../core/machine/state-view.ts";
+import { identityHome } from "../identity-source.ts";
+import {
+  knownRegions,
+  maxKnownRegions,
+  ownAddresses,
+  requireKnown,
+  cardFrom,
+  ownCard,
+  type RegionServiceDeps,
+} from "../known-regions.ts";
+import { forgetRegion } from "./forget-region.ts";
+import { undoneChanges } from "../../../core/services/access/access-changes.ts";
+import { movingHandlers } from "./moving-handlers.ts";
+import { countOrphans, orphanHandlers } from "./orphan-handlers.ts";
+import { peeringTokenId } from "../receiving/link-handlers.ts";
+import { type LinkResponse, type LinkRequest, reached, type RegionWire } from "../region-wire.ts";
+import { ownLinkKeys } from "../sending/own-link-keys.ts";
+import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
+import type { LinkState, RegionLinks } from "../sending/region-links.ts";
+import { repairReplicas } from "../sending/repair-replicas.ts";
+import { changeRecords } from "../../../core/services/change-records.ts";
+import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
+import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
+import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
+import type { Handler, Handlers, OperationCall } from "../../../core/services/operation-call.ts";
+import { recordTables, readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { recordCreator } from "../../../core/services/cluster/join-tokens.ts";
+import { putLinked, rebuiltDetails } from "../peer-gaps.ts";
+import { isOnHold } from "../../../core/storage/recovery-hold.ts";
+
+export interface RegionHandlerDeps {
+  readonly service: Omit<RegionServiceDeps, "onContact">;
+  readonly links: RegionLinks;
+  readonly wire: RegionWire;
+  /** Presents a peering token to its issuer. Throws `RegionUnreachable` and `RefusedError`. */
+  readonly join: (
+    ticket: PeeringToken,
+    request: LinkRequest<"join">,
+  ) => Promise<LinkResponse<"join">>;
+}
+
+const defaultLifetimeSeconds = 3_600;
+
+export function regionHandlers(deps: RegionHandlerDeps): Handlers {
+  return {
+    ListRegions: listRegions(deps),
+    InviteRegion: inviteRegion(deps),
+    JoinRegion: joinRegion(deps),
+    ForgetRegion: forgetRegion,
+    CompareRegion: compareRegion(deps),
+    ...movingHandlers(deps),
+    ...orphanHandlers(deps),
+  };
+}
+
+/** The handler of `ListRegions`, which the health checks also call. */
+export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service" | "links">) {
+  return async (
+    call: Pick<OperationCall, "deps">,
+    { history }: RequestOf<"ListRegions">,
+  ): Promise<ResponseOf<"ListRegions">> => {
+    const { view } = call.deps.group;
+    const regions = (await knownRegions(view)).map(async (known) => {
+      const { heardAt, trouble, remote } = links.stateOf(known.region);
+      const lag = await lagOf(known.region, view);
+      const now = call.deps.clock.now();
+      return {
+        ...regionView(known),
+        heardAt: optionalTime(heardAt),
+        trouble:
+          holdTrouble(view) ??
+          forgottenTrouble(known) ??
+          rebuiltTrouble(call, known.region) ??
+          trouble ??
+          replicationTrouble(view, known.region, lag) ??
+          identityTrouble(view, known.region, remote),
+        hasOrphans: remote?.hasOrphans,
+        ...lag,
+        ...(history === true && { lagHistory: links.lagHistoryOf(known.region) }),
+        behindSeconds: Math.max(0, Math.floor((now - (lag.behindSince ?? now)) / 1_000)),
+      };
+    });
+    const home = identityHome(view);
+    return {
+      region: call.deps.identity.region,
+      clusterId: service.clusterId,
+      regions: await Promise.all(regions),
+      orphans: await countOrphans(view),
+      identityHome: home && decidingRegion(home),
+      replacedIdentities: (home?.replaced ?? []).map((place) => readable(view, place)),
+      undoneChanges: await undoneChanges(view),
+      identityRegions: home?.regions ?? [],
+    };
+  };
+}
+
+function holdTrouble(view: QueryView): string | undefined {
+  return isOnHold(view) ? describeRefusal({ code: "cluster_on_hold", facts: {} }) : undefined;
+}
+
+function forgottenTrouble({ region, clusterId }: KnownRegion): string | undefined {
+  if (clusterId !== "") return undefined;
+  return (
+    `${region} is no longer trusted. Once it runs as a new cluster, run "holdfast region invite" here, and "holdfast region join TOKEN --follow" there. ` +
+    `If it will never return, end any stand-in with "holdfast region stand-in disable ${region}", and run "holdfast region forget ${region}".`
+  );
+}
+
+function rebuiltTrouble(call: Pick<OperationCall, "deps">, region: string): string | undefined {
+  const facts = rebuiltDetails(call, region);
+  return facts && describeRefusal({ code: "region_rebuilt", facts });
+}
+
+/** Reports an identity source that does not share, as when its backup predates the sharing. */
+function identityTrouble(
+  view: QueryView,
+  region: string,
+  remote: LinkState["remote"],
+): string | undefined {
+  const home = identityHome(view);
+  const isFollowed = home !== undefined && decidingRegion(home) === region;
+  if (!isFollowed || remote?.sharesIdentities !== false) return undefined;
+  return (
+    `This region follows the identities of ${region}, which does not share them: ` +
+    'run "holdfast region identities share" there.'
+  );
+}
+
+/** Reports problems of a working link: an incomplete index, or failed replicas. */
+function replicationTrouble(view: QueryView, region: string, lag: RegionLag): string | undefined {
+  if (!view.isIndexComplete()) return "The index is being rebuilt; the counts are incomplete.";
+  const [name] = lag.failedSecrets;
+  if (name === undefined) return undefined;
+  const copy = view.secret(name)?.placement?.copies.find((each) => each.region === region);
+  return (
+    `Failed replicas: ${lag.failed}, such as ${name} (${copy?.failure ?? ""}). ` +
+    `Fix the cause; "holdfast region compare ${region}" retries them immediately.`
+  );
+}
+
+function regionView({ region, clusterId, addresses, knownSince }: KnownRegion) {
+  return { region, clusterId, addresses, knownSince: epochMs(knownSince) };
+}
+
+function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
+  return async (call, { lifetimeSeconds = defaultLifetimeSeconds }) => {
+    const { clock, entropy, identity, group } = call.deps;
+    const token = Buffer.from(entropy.bytes(32)).toString("base64url");
+    const expiresAt = epochMs(clock.now() + lifetimeSeconds * 1_000);
+    const { "region-ticket": table } = recordTables;
+    await changeRecords(call, (records) => {
+      records.put(table, peeringTokenId(token), { expiresAt });
+    });
+    const tokenId = await recordCreator(call, peeringTokenId(token), expiresAt);
+    const addresses = await ownAddresses(group.view);
+    if (addresses.length === 0) {
+      throw refuseCall("region_join_impossible", { reason: "not_listening" });
+    }
+    const { clusterId, authority } = service;
+    const { region } = identity;
+    return {
+      ticket: encodeToken({ region, clusterId, authority, addresses: [...addresses], token }),
+      expiresAt,
+      tokenId,
+    };
+  };
+}
+
+function joinRegion({ service, join, links }: RegionHandlerDeps): Handler<"JoinRegion"> {
+  return async (call, { ticket: text }) => {
+    const ticket = decodeToken(text);
+    if (ticket === undefined) throw refuseCall("region_ticket_refused", { reason: "malformed" });
+    const { identity, clock, group } = call.deps;
+    if ((await knownRegions(group.view)).length >= maxKnownRegions) {
+      throw refuseCall("region_join_impossible", { reason: "too_many" });
+    }
+    const keys = await ownLinkKeys(call, call.keyring);
+    const card = await ownCard(service, keys);
+    const response = await reached(() => join(ticket, { token: ticket.token, card }));
+    const known = cardFrom(response, identity, clock.now());
+    if (known.region !== ticket.region || known.clusterId !== ticket.clusterId) {
+      throw refuseCall("region_join_impossible", { reason: "not_authentic" });
+    }
+    await changeRecords(call, (records) => {
+      putLinked(records, known);
+    });
+    links.poll();
+    return { region: known.region, clusterId: known.clusterId };
+  };
+}
+
+function compareRegion({
+  links,
+  wire,
+  service: { clusterId },
+}: RegionHandlerDeps): Handler<"CompareRegion"> {
+  return async (call, { region, decide = false }) => {
+    const known = requireKnown(call, region);
+    const undecided = decide ? "decide" : "name";
+    const found = await reached(() =>
+      repairReplicas({ call, wire, clusterId }, known, { undecided }),
+    );
+    links.noteComparison(region, found);
+    const isVisible = nameVisibleTo(call);
+    const shown = (name: string): string =>
+      isVisible(name) ? name : "(a secret that you may not see)";
+    return { ...found, stranded: found.stranded.map(shown), undecided: found.undecided.map(shown) };
+  };
+}
+
+// A peering token is one line that holds the addresses to call, the CA to trust and a credential.
+
+const prefix = "hfr_";
+
+const tokenSchema = z.strictObject({
+  region: z.string(),
+  clusterId: z.string(),
+  authority: z.string(),
+  addresses: z.array(z.string()).min(1),
+  token: z.string(),
+});
+
+export type PeeringToken = z.infer<typeof tokenSchema>;
+
+function encodeToken(ticket: PeeringToken): string {
+  return `${prefix}${Buffer.from(JSON.stringify(ticket)).toString("base64url")}`;
+}
+
+/** Undefined for a malformed token. */
+function decodeToken(text: string): PeeringToken | undefined {
+  if (!text.startsWith(prefix)) return undefined;
+  try {
+    const content: unknown = JSON.parse(
+      Buffer.from(text.slice(prefix.length), "base64url").toString("utf8"),
+    );
+    return tokenSchema.parse(content);
+  } catch {
+    // The parser's message would quote the token, which is a credential.
+    return undefined;
+  }
+}
+
+/** The record of a holder's grants has a digest for its ID. */
+function readable(view: Pick<StateView, "record">, place: string): string {
+  const [table, id = ""] = place.split(" ");
+  const { grants } = recordTables;
+  const holder = table === grants.name ? readRecord(view, grants, id)?.holder : undefined;
+  return holder === undefined ? place : `${table} of ${holder}`;
+}

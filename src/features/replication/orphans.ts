@@ -1,0 +1,168 @@
+// Orphans: the writes that only this region had when another became the primary. They stay
+// encrypted until an operator adopts or discards them, and are never made current or dropped
+// automatically.
+import { arnSuffix, storedSecretArn } from "../../base/arn.ts";
+import type { EpochMs } from "../../base/ids.ts";
+import type { Orphan } from "../../generated/record-types.ts";
+import type { RecordWrite } from "../../core/machine/change-records.ts";
+import { supports } from "../../core/machine/feature-level.ts";
+import { newestEntry } from "../../core/machine/history-records.ts";
+import type { StateView } from "../../core/machine/state-view.ts";
+import { labelsOn } from "../../core/secrets/labels.ts";
+import {
+  explicitCopies,
+  firstPlacement,
+  isKnownTo,
+  markOf,
+  type DocumentMark,
+  type Placement,
+} from "../../core/secrets/placement.ts";
+import type { SecretRecord, VersionId, VersionRecord } from "../../core/secrets/secret.ts";
+import { pruneAgeMs } from "../../core/secrets/limits.ts";
+import { recordTables } from "../../core/storage/codecs/record-table.ts";
+import { encodeSecret } from "../../core/storage/codecs/row-codec.ts";
+import { isSameVersion, type OfferedVersion } from "./offered-secret.ts";
+import { propose, type ProposingCall } from "../../core/services/operation-call.ts";
+import { isLeased } from "../../core/secrets/owning-service.ts";
+
+/**
+ * The ID starts with the name and a space, which no name contains, so one prefix finds a secret.
+ */
+function orphanId(orphan: Orphan, versionId: VersionId | undefined): string {
+  const { name, arn, epoch, home, grantedBy, generation } = orphan;
+  // A recreated secret's generations start again, so the ID includes its ARN's suffix.
+  const suffix = arnSuffix(storedSecretArn(arn));
+  return [name, epoch, home, grantedBy, generation, suffix, versionId ?? ""].join(" ");
+}
+
+/** The document that replaces a secret. */
+export interface Successor {
+  readonly placement: Placement;
+  /** Undefined if the secret is deleted, or its primary did not list its versions. */
+  readonly versions: ReadonlyMap<VersionId, OfferedVersion> | undefined;
+  /** How many versions a secret has before old ones are pruned. */
+  readonly maxVersions: number;
+  /** Whether the primary lost the replaced document in a restore, whatever the marks say. */
+  readonly isForgotten: boolean;
+}
+
+/**
+ * Returns the orphans for the writes in `secret` that its successor never saw: one for each such
+ * version, and one for the settings.
+ */
+export function orphansOf(
+  view: StateView,
+  secret: SecretRecord,
+  { successor, now }: { readonly successor: Successor; readonly now: EpochMs },
+): readonly RecordWrite[] {
+  const { arn, name, placement = firstPlacement(arn) } = secret;
+  if (isLeased(secret) && lostOnlyPeriods(secret, placement, successor)) return [];
+  const versions = (isLeased(secret) ? [] : [...secret.versions]).flatMap(
+    ([versionId, version]): RecordWrite[] => {
+      const { written = placement, createdAt } = version;
+      const isKnown = isKnownTo(successor.placement, version.written);
+      if (isKnown && !isForgotten(successor, versionId, { version, now })) return [];
+      const value = view.sealedValue(name, versionId);
+      const labels = [...labelsOn(secret.labels, versionId)];
+      return [
+        orphanWrite(versionId, {
+          ...identityOf(secret, written, now),
+          versionId,
+          writtenAt: createdAt,
+          labels,
+          sealedValue: value?.sealedValue,
+          sealedDataKey: value?.sealedDataKey,
+          binary: value?.kind === "binary",
+        }),
+      ];
+    },
+  );
+  const isKnown = !successor.isForgotten && isKnownTo(successor.placement, placement);
+  if (versions.length === 0 && (isKnown || lostOnlyReplicas(view, secret, successor))) return [];
+  const settings = orphanWrite(undefined, {
+    ...identityOf(secret, placement, now),
+    writtenAt: secret.changedAt,
+    labels: [],
+    binary: false,
+    settings: encodeSecret(secret),
+    policy: view.resourcePolicy(name),
+  });
+  return [...versions, settings];
+}
+
+/** A former primary goes on applying its rules until it learns of the failover. */
+function lostOnlyReplicas(view: StateView, secret: SecretRecord, successor: Successor): boolean {
+  const { placement, changedAt, rotation } = secret;
+  // An entry without a generation is from before the first replica.
+  const { generation = 1, at = 0, latest = at } = newestEntry(view, secret) ?? {};
+  // The history says nothing of a rotation's settings, or of the replicas that a client asks for.
+  if (
+    !placement ||
+    !supports(view, "sharedHistory") ||
+    rotation ||
+    explicitCopies(secret).length > 0
+  ) {
+    return false;
+  }
+  const isKnown = isKnownTo(successor.placement, { ...placement, generation });
+  return isKnown && changedAt <= latest && !successor.isForgotten;
+}
+
+/** A former primary goes on writing periods until it learns of the failover. No one wrote those. */
+function lostOnlyPeriods(
+  secret: SecretRecord,
+  placement: Placement,
+  successor: Successor,
+): boolean {
+  const periods = new Set([...secret.versions.values()].map(({ written }) => written?.generation));
+  let { generation } = placement;
+  while (periods.has(generation)) generation -= 1;
+  return (
+    generation < placement.generation &&
+    isKnownTo(successor.placement, { ...placement, generation })
+  );
+}
+
+/** Whether the primary once had the version and lost it in a restore, rather than by pruning. */
+function isForgotten(
+  { versions, maxVersions }: Successor,
+  versionId: VersionId,
+  { version, now }: { readonly version: VersionRecord; readonly now: EpochMs },
+): boolean {
+  if (versions === undefined || isSameVersion(versions.get(versionId), version)) return false;
+  return versions.size < maxVersions || now - version.createdAt < pruneAgeMs;
+}
+
+function identityOf({ name, arn }: SecretRecord, mark: DocumentMark, keptAt: EpochMs) {
+  return { name, arn, ...markOf(mark), keptAt };
+}
+
+function orphanWrite(versionId: VersionId | undefined, orphan: Orphan): RecordWrite {
+  const { orphan: table } = recordTables;
+  const id = orphanId(orphan, versionId);
+  return { table: table.name, id, content: table.encode(orphan) };
+}
+
+/** The bytes of orphans per Raft entry, which must fit into one message between nodes. */
+const maxOrphanBytes = 1_048_576;
+
+/** Stores orphans. Call it before their secrets are replaced. Idempotent. */
+export async function storeOrphans(
+  call: ProposingCall,
+  orphans: readonly RecordWrite[],
+): Promise<void> {
+  let batch: RecordWrite[] = [];
+  let bytes = 0;
+  const write = async (): Promise<void> => {
+    if (batch.length === 0) return;
+    await propose(call, { kind: "change_records", expected: [], writes: batch });
+    batch = [];
+    bytes = 0;
+  };
+  for (const orphan of orphans) {
+    batch.push(orphan);
+    bytes += orphan.content?.length ?? 0;
+    if (bytes > maxOrphanBytes) await write();
+  }
+  await write();
+}

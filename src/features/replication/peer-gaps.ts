@@ -1,0 +1,88 @@
+// Tracks peers that lack records because they never had them: rebuilt regions, and those that ran
+// 0.1.0. Such records were not deleted, so the peer's identities must not replace this region's.
+import { hasSameBytes } from "../../base/bytes.ts";
+import type { KnownRegion } from "../../generated/record-types.ts";
+import type { StateView } from "../../core/machine/state-view.ts";
+import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
+import { identityHomeId, decidingRegion } from "../../core/services/regions/identity-home.ts";
+import type { ProposingCall, OperationCall } from "../../core/services/operation-call.ts";
+import { counterOf, type Fields } from "../../core/storage/codecs/internal-codec.ts";
+import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { identityHome } from "./identity-source.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+
+const { region: regions, identityHome: homes } = recordTables;
+
+const maxFormerKeys = 8;
+
+type Gaps = Pick<KnownRegion, "rebuilt" | "lacksTables" | "wasForgotten">;
+
+/**
+ * Stores a region's card. A backup includes the link keys, so a known name with other keys is a
+ * cluster that started empty.
+ */
+export function putLinked(records: PlannedRecords, card: KnownRegion): void {
+  const { signingKey, formerKeys, rebuilt, lacksTables, wasForgotten } =
+    records.get(regions, card.region) ?? card;
+  const trusted = rebuilt === true ? formerKeys : [...formerKeys, signingKey];
+  const others = trusted.filter((key) => !hasSameBytes(key, card.signingKey));
+  const isShared = records.get(homes, identityHomeId)?.regions.includes(card.region) === true;
+  const isEmpty = others.length === trusted.length;
+  const past = { formerKeys: others.slice(-maxFormerKeys), lacksTables, wasForgotten };
+  records.put(regions, card.region, { ...card, ...past, rebuilt: isShared && isEmpty });
+}
+
+export function putGaps(records: PlannedRecords, region: string, gaps: Gaps): void {
+  const known = records.get(regions, region);
+  if (known !== undefined) records.put(regions, region, { ...known, ...gaps });
+}
+
+/** Whether the region started empty, and has yet to receive the identities that it once shared. */
+export function isRebuilt(view: Pick<StateView, "record">, region: string): boolean {
+  if (readRecord(view, regions, region)?.rebuilt !== true) return false;
+  return identityHome(view)?.regions.includes(region) === true;
+}
+
+/** The details of `region_rebuilt`, if that applies. */
+export function rebuiltDetails(
+  { deps }: Pick<OperationCall, "deps">,
+  region: string,
+): Readonly<Record<"region" | "here" | "source", string>> | undefined {
+  const home = identityHome(deps.group.view);
+  if (home === undefined || !isRebuilt(deps.group.view, region)) return undefined;
+  return { region, here: deps.identity.region, source: decidingRegion(home) };
+}
+
+/** Throws `region_rebuilt`. */
+export function requireNotRebuilt(call: Pick<OperationCall, "deps">, region: string): void {
+  const facts = rebuiltDetails(call, region);
+  if (facts !== undefined) throw refuseCall("region_rebuilt", facts);
+}
+
+/** Whether the region has this region's identities, or is about to. */
+export function isParticipant(view: Pick<StateView, "record">, region: string): boolean {
+  return identityHome(view)?.regions.includes(region) === true && !isRebuilt(view, region);
+}
+
+/**
+ * Records whether an offer's sender lacks the tables added after 0.1.0. Once upgraded, a follower
+ * receives them within a round; a source lacks them until this region has sent its records back.
+ */
+export async function noteRelease(
+  call: ProposingCall,
+  { region, lacksTables: lacked = false }: KnownRegion,
+  { identityFormat, identityEpoch }: Fields<"RegionOffer">,
+): Promise<void> {
+  const isSource = counterOf(identityEpoch, "an epoch") > 0;
+  const lacksTables = (identityFormat ?? 0) === 0 || (lacked && isSource);
+  if (lacksTables === lacked) return;
+  await changeRecords(call, (records) => {
+    putGaps(records, region, { lacksTables });
+  });
+}
+
+/** Whether this region shares identities with `region` and has received or originated them. */
+export function isSharedWith(view: Pick<StateView, "record">, region: string): boolean {
+  // Epoch 0 means that this region is set to follow but has not received the identities yet.
+  return (identityHome(view)?.epoch ?? 0) > 0 && isParticipant(view, region);
+}

@@ -1,0 +1,148 @@
+// Reconciles the replicas in one region with the protection rules for it. A sweep visits every
+// secret; between sweeps only changed secrets are visited. No progress is persisted, because a new
+// leader starts with a sweep.
+import { isLeased } from "../../../core/secrets/owning-service.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { KnownRegion, StoredRule } from "../../../generated/record-types.ts";
+import type { PlacementChange } from "../../../core/secrets/commands/place-secret.ts";
+import { isReplica } from "../../../core/secrets/placement.ts";
+import type { SecretRecord } from "../../../core/secrets/secret.ts";
+import { changeRecords } from "../../../core/services/change-records.ts";
+import type { OperationCall } from "../../../core/services/operation-call.ts";
+import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
+import { recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
+import type { RegionWire } from "../region-wire.ts";
+import { withoutRuleReplica, withRuleReplica, dependenciesOf } from "./rules.ts";
+import { fetchTargetStatus } from "./target-status.ts";
+import { isMatched } from "../stored-rules.ts";
+
+const { protectionRules: table } = recordTables;
+/** Secrets in one Raft entry. */
+const batchSize = 200;
+const eventPageSize = 1_000;
+/**
+ * A sweep also finds what emits no event, such as a failback or the removal of an explicit replica.
+ * The interval grows with the region, so that sweeps take about 1% of a core.
+ */
+const sweepInterval = { minMs: 30_000, perSecretMs: 5 };
+
+interface Sweep {
+  /** The revision of the rules that the sweep applied. */
+  readonly revision: number;
+  readonly nextMs: number;
+  readonly dependencies: Set<string>;
+  /** Changes up to this log index have been visited. */
+  through: LogIndex;
+}
+
+export class RuleApplier {
+  readonly #wire: RegionWire;
+  /** Creates an internal call, made by the node itself, with a fresh deadline. */
+  readonly #call: () => OperationCall;
+  #sweep: Sweep | undefined;
+
+  constructor(wire: RegionWire, call: () => OperationCall) {
+    this.#wire = wire;
+    this.#call = call;
+  }
+
+  /** Throws `RefusedError` and `RegionUnreachable`; the next run repeats what was left. */
+  async run(to: KnownRegion): Promise<void> {
+    const { group, clock } = this.#call().deps;
+    const stored = group.view.record({ table: table.name, id: to.region });
+    if (stored === undefined) return;
+    const { rules } = table.decode(stored.content);
+    const last = this.#sweep;
+    const isCurrent = last?.revision === stored.revision && clock.monotonicMs() < last.nextMs;
+    if (isCurrent && (await this.#visitChanges(to.region, rules, last))) return;
+    this.#sweep = undefined;
+    // Add no replicas until the region shares identities: its own principals could read the values.
+    if (rules.length > 0 && !(await fetchTargetStatus(this.#wire, to, {})).acceptsRules) return;
+    this.#sweep = await this.#visitAll(to.region, rules, stored.revision);
+    if (rules.length > 0) return;
+    await changeRecords(this.#call(), (records) => {
+      if (records.get(table, to.region)?.rules.length === 0) records.remove(table, to.region);
+    });
+  }
+
+  async #visitAll(region: string, rules: readonly StoredRule[], revision: number): Promise<Sweep> {
+    const call = this.#call();
+    const { group, clock } = call.deps;
+    const through = await group.readBarrier(call.caller);
+    const dependencies = await allDependencies(call, rules);
+    const plan = planner(call, region, { rules, dependencies });
+    const needsChange = (secret: SecretRecord): boolean => plan(secret) !== undefined;
+    let batch: string[] = [];
+    for await (const { name } of sharedSecrets(group.view, needsChange, call.caller)) {
+      batch.push(name);
+      if (batch.length < batchSize) continue;
+      await placeSecrets(this.#call(), batch, plan);
+      batch = [];
+    }
+    await placeSecrets(this.#call(), batch, plan);
+    const { minMs, perSecretMs } = sweepInterval;
+    const nextMs = clock.monotonicMs() + minMs + perSecretMs * group.view.counters().secretCount;
+    return { revision, nextMs, dependencies, through };
+  }
+
+  /** Visits the secrets changed since the last visit. False if those events are no longer kept. */
+  async #visitChanges(region: string, rules: readonly StoredRule[], sweep: Sweep) {
+    const { dependencies } = sweep;
+    for (;;) {
+      const call = this.#call();
+      const { view } = call.deps.group;
+      const page = await view.eventsAfter(sweep.through, eventPageSize);
+      if (page === "too_old") return false;
+      const changed = new Set(page.events.map(({ event }) => event.name));
+      for (const name of changed) {
+        const secret = view.secret(name, "once");
+        if (secret === undefined || !isProtectedHere(rules, secret)) continue;
+        for (const each of dependenciesOf(call, secret)) {
+          dependencies.add(each);
+          changed.add(each);
+        }
+      }
+      const plan = planner(call, region, { rules, dependencies });
+      const names = [...changed];
+      for (let at = 0; at < names.length; at += batchSize) {
+        await placeSecrets(this.#call(), names.slice(at, at + batchSize), plan);
+      }
+      sweep.through = page.through;
+      if (page.events.length < eventPageSize) return true;
+    }
+  }
+}
+
+function isProtectedHere(rules: readonly StoredRule[], secret: SecretRecord): boolean {
+  return !isReplica(secret) && isMatched(rules, secret);
+}
+
+/** The names of the superuser secrets that the rules' secrets depend on. */
+async function allDependencies(
+  call: OperationCall,
+  rules: readonly StoredRule[],
+): Promise<Set<string>> {
+  const dependencies = new Set<string>();
+  if (rules.length === 0) return dependencies;
+  const mayDepend = (secret: SecretRecord): boolean =>
+    (secret.rotation !== undefined || isLeased(secret)) && isMatched(rules, secret);
+  for await (const secret of sharedSecrets(call.deps.group.view, mayDepend, call.caller)) {
+    for (const name of dependenciesOf(call, secret)) dependencies.add(name);
+  }
+  return dependencies;
+}
+
+interface Wanted {
+  readonly rules: readonly StoredRule[];
+  readonly dependencies: ReadonlySet<string>;
+}
+
+function planner({ deps, keyring }: OperationCall, region: string, wanted: Wanted) {
+  return (secret: SecretRecord): PlacementChange | undefined => {
+    const isWanted = isMatched(wanted.rules, secret) || wanted.dependencies.has(secret.name);
+    const target = { region, keyring, now: deps.clock.now() };
+    const placement = (isWanted ? withRuleReplica : withoutRuleReplica)(secret, target);
+    return placement && { kind: "placed", placement };
+  };
+}

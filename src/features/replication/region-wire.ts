@@ -1,0 +1,130 @@
+// Calls between regions, and their encoding. A node sends them over the network, tests in process.
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
+import { OpenError } from "../../core/crypto/open-error.ts";
+import type { KnownRegion } from "../../generated/record-types.ts";
+import {
+  MalformedBytesError,
+  decodeAs,
+  encodeAs,
+  internal,
+  type Codec,
+  type Fields,
+} from "../../core/storage/codecs/internal-codec.ts";
+
+export interface RegionWire {
+  /**
+   * Calls the region's leader. Throws `RegionUnreachable` without a response, and `RefusedError`
+   * for a rejection. In both cases the call may have taken effect.
+   */
+  ask<Call extends Exclude<LinkCall, "join">>(
+    region: KnownRegion,
+    call: Call,
+    request: LinkRequest<Call>,
+  ): Promise<LinkResponse<Call>>;
+}
+
+/** Sends an empty offer. It claims a backlog, so that the peer keeps its last announcement. */
+export function probe(wire: RegionWire, region: KnownRegion): Promise<LinkResponse<"offer">> {
+  return wire.ask(region, "offer", { secrets: [], owed: 1 });
+}
+
+/** No node of the region responded; the message says why. */
+export class RegionUnreachable extends Error {
+  override readonly name = "RegionUnreachable";
+}
+
+/** Turns `RegionUnreachable` into `region_unreachable`, for a caller's request. */
+export async function reached<Reply>(send: () => Promise<Reply>): Promise<Reply> {
+  try {
+    return await send();
+  } catch (error) {
+    if (!(error instanceof RegionUnreachable)) throw error;
+    throw refuseCall("region_unreachable", { reason: error.message });
+  }
+}
+
+/**
+ * Whether an error concerns only one link. A malformed response or an invalid key from another
+ * region does, because treating it as fatal would stop every leader in turn. Unreadable local data
+ * is a `CorruptionError`.
+ */
+export function isLinkError(error: unknown): boolean {
+  return [RefusedError, RegionUnreachable, MalformedBytesError, OpenError].some(
+    (kind) => error instanceof kind,
+  );
+}
+
+// Undecodable input is rejected as malformed. No field is trusted to have a valid length or range.
+
+/** The request and the response of each call. */
+const calls = {
+  join: [internal.RegionJoin, internal.RegionCard],
+  trust: [internal.RegionTrust, internal.RegionTrustAnswer],
+  offer: [internal.RegionOffer, internal.RegionOfferAnswer],
+  deliver: [internal.RegionParcel, internal.RegionParcelAnswer],
+  compare: [internal.RegionDigests, internal.RegionDigestsAnswer],
+  relay: [internal.RelayedCall, internal.RelayedResponse],
+  reads: [internal.RegionReads, internal.RegionReadsAnswer],
+  readiness: [internal.RegionReadiness, internal.RegionReadinessAnswer],
+  rules: [internal.RegionRules, internal.RegionRulesAnswer],
+  survey: [internal.RegionSurvey, internal.RegionSurveyAnswer],
+  fetch: [internal.RegionFetch, internal.RegionFetchAnswer],
+} as const;
+
+export type LinkCall = keyof typeof calls;
+
+export interface LinkMessages {
+  readonly join: [Fields<"RegionJoin">, Fields<"RegionCard">];
+  readonly trust: [Fields<"RegionTrust">, Fields<"RegionTrustAnswer">];
+  readonly offer: [Fields<"RegionOffer">, Fields<"RegionOfferAnswer">];
+  readonly deliver: [Fields<"RegionParcel">, Fields<"RegionParcelAnswer">];
+  readonly compare: [Fields<"RegionDigests">, Fields<"RegionDigestsAnswer">];
+  readonly relay: [Fields<"RelayedCall">, Fields<"RelayedResponse">];
+  readonly reads: [Fields<"RegionReads">, Fields<"RegionReadsAnswer">];
+  readonly readiness: [Fields<"RegionReadiness">, Fields<"RegionReadinessAnswer">];
+  readonly rules: [Fields<"RegionRules">, Fields<"RegionRulesAnswer">];
+  readonly survey: [Fields<"RegionSurvey">, Fields<"RegionSurveyAnswer">];
+  readonly fetch: [Fields<"RegionFetch">, Fields<"RegionFetchAnswer">];
+}
+
+export type LinkRequest<Call extends LinkCall> = LinkMessages[Call][0];
+export type LinkResponse<Call extends LinkCall> = LinkMessages[Call][1];
+
+export function linkCallNamed(text: string): LinkCall | undefined {
+  return Object.hasOwn(calls, text) ? (text as LinkCall) : undefined;
+}
+
+export function encodeLinkRequest<Call extends LinkCall>(
+  call: Call,
+  request: LinkRequest<Call>,
+): Uint8Array {
+  const [codec]: readonly [Codec<object>, Codec<object>] = calls[call];
+  return encodeAs(codec, request);
+}
+
+/** Throws `MalformedBytesError`, as `decodeLinkResponse` does. */
+export function decodeLinkRequest<Call extends LinkCall>(
+  call: Call,
+  bytes: Uint8Array,
+): LinkRequest<Call> {
+  return decodeAs(calls[call][0] as Codec<object>, bytes, "another region's request");
+}
+
+export function encodeLinkResponse<Call extends LinkCall>(
+  call: Call,
+  response: LinkResponse<Call>,
+): Uint8Array {
+  const [, codec]: readonly [Codec<object>, Codec<object>] = calls[call];
+  return encodeAs(codec, response);
+}
+
+export function decodeLinkResponse<Call extends LinkCall>(
+  call: Call,
+  bytes: Uint8Array,
+): LinkResponse<Call> {
+  return decodeAs(calls[call][1] as Codec<object>, bytes, "another region's answer");
+}
+
+export type ItemAnswer = Fields<"ItemAnswer">;
+
+export const outcomes = internal.ItemOutcome;

@@ -1,0 +1,64 @@
+// The source applies a follower's revocations before its own records replace the follower's.
+import type { KnownRegion, Revocation } from "../../../generated/record-types.ts";
+import { featureLevel } from "../../../core/machine/feature-level.ts";
+import { applyNarrowing, narrowedKind } from "../../../core/services/access/narrowings.ts";
+import { mergeRevocation } from "../../../core/services/access/revocations.ts";
+import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
+import { impliedRevocations } from "../../../core/services/exposure/shared-credentials.ts";
+import { identityHomeId } from "../../../core/services/regions/identity-home.ts";
+import { revocationId } from "../../../core/services/regions/revocation-records.ts";
+import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
+import { bytesOr } from "../../../core/storage/codecs/message-fields.ts";
+import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import type { PushDeps } from "./push-documents.ts";
+
+/** In one Raft entry. */
+export const revocationBatch = 200;
+/** Each comes with a record, and changes one, that may hold ten policies. */
+export const narrowingBatch = 10;
+
+const { revocation: table, identityHome: homes } = recordTables;
+
+/** Throws `MalformedBytesError` and the transport's errors. */
+export async function mergeRevocations(
+  { call, wire }: PushDeps,
+  follower: KnownRegion,
+  standing: Fields<"IdentityStanding">,
+): Promise<void> {
+  const { view } = call.deps.group;
+  const received = (standing.revocations ?? []).map((bytes) => table.decode(bytes));
+  const level = featureLevel(view);
+  const merge = (batch: readonly Revocation[], first?: (records: PlannedRecords) => void) =>
+    changeRecords(call, (records) => {
+      first?.(records);
+      for (const each of batch) {
+        // The session key was replaced when that region was forgotten, and is in use again.
+        if (each.kind === "keys-replaced" && follower.wasForgotten) {
+          records.put(table, revocationId(each), each);
+        } else mergeRevocation(records, each, level);
+      }
+      const home = records.get(homes, identityHomeId);
+      // Rewrite `identity-home` to advance the fence, as a local revocation does.
+      if (home !== undefined && records.writes.length > 0) records.put(homes, identityHomeId, home);
+    });
+  // These come first, because a narrower grant is accepted only in place of the wider one.
+  const narrowings = received
+    .filter((each) => each.kind === narrowedKind && !readRecord(view, table, revocationId(each)))
+    .sort((one, other) => one.at - other.at);
+  for (let at = 0; at < narrowings.length; at += narrowingBatch) {
+    const batch = narrowings.slice(at, at + narrowingBatch);
+    const asked = { owed: 1, narrowed: batch.map(({ holder }) => holder) };
+    const { narrowed } = await wire.ask(follower, "offer", asked);
+    const theirs = new Map(
+      narrowed?.map((each) => [`${each.table} ${each.id}`, bytesOr(each.content)]),
+    );
+    await merge(batch, (records) => {
+      // An earlier release passes these revocations on, but does not know what they ask for.
+      for (const each of theirs.size > 0 ? batch : []) applyNarrowing(records, each, theirs);
+    });
+  }
+  const rest = [...(await impliedRevocations(call.deps, follower, received)), ...received];
+  for (let at = 0; at < rest.length; at += revocationBatch) {
+    await merge(rest.slice(at, at + revocationBatch));
+  }
+}

@@ -1,0 +1,297 @@
+// The source region's side of shared identities. It keeps no state for a follower: the follower
+// reports its revision and receives the changes since.
+import { createHash } from "node:crypto";
+import { hasSameBytes } from "../../../base/bytes.ts";
+import type { IdentityHome, KnownRegion } from "../../../generated/record-types.ts";
+import type { FoundRecord } from "../../../core/machine/record-place.ts";
+import type { QueryView } from "../../../core/machine/state-view.ts";
+import { changeRecords } from "../../../core/services/change-records.ts";
+import { requireKeyring } from "../../../core/services/deps.ts";
+import { identityHomeId } from "../../../core/services/regions/identity-home.ts";
+import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
+import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
+import { recordTables } from "../../../core/storage/codecs/record-table.ts";
+import {
+  afterLearningOf,
+  identityHome,
+  isLater,
+  isSameTerm,
+  type SourceTerm,
+} from "../identity-source.ts";
+import { identityFormat, linkedTables, type LinkedTable } from "../linked-tables.ts";
+import type { Keyring } from "../../../core/crypto/keyring.ts";
+import type { PushDeps } from "./push-documents.ts";
+import { shareSessionKey } from "./session-key.ts";
+import { pruneAccessChanges } from "../../../core/services/access/access-changes.ts";
+import { mergeRevocations, revocationBatch } from "./merge-revocations.ts";
+import { isRebuilt, putGaps } from "../peer-gaps.ts";
+import { mergePeople } from "../unsent-people.ts";
+import { recordsOf } from "../../../core/services/all-records.ts";
+
+/** A batch exceeds this by one change at most. */
+const maxPieceBytes = 524_288;
+
+/** The most revocation records that are kept, so that they fit into the response to an offer. */
+export const maxRevocations = 10_000;
+const { revocation: revocations } = recordTables;
+
+/**
+ * Returns the next batch of records for the follower, which the caller must wipe. Undefined if this
+ * region is not its source or it is up to date. Throws `node_locked`.
+ */
+export async function identitiesFor(
+  deps: PushDeps,
+  follower: KnownRegion,
+  standing: Fields<"IdentityStanding"> | null | undefined,
+): Promise<Fields<"IdentityPiece"> | undefined> {
+  const [{ call }, to] = [deps, follower.region];
+  const { group, keys } = call.deps;
+  const home = identityHome(group.view);
+  if (home?.regions.includes(to) !== true || !standing) return undefined;
+  const theirs = { region: textOr(standing.region), epoch: counterOf(standing.epoch, "an epoch") };
+  if (!(await isSourceFor(call, to, { theirs, home }))) return undefined;
+  const term = termFor(home, to);
+  await mergeRevocations(deps, follower, standing);
+  await mergePeople(call, standing.people ?? []);
+  await shareSessionKey(deps, follower);
+  await mergeRetained(call, to, standing);
+  const listing = await linkedRows(group.view);
+  const theirDigest = bytesOr(standing.digest);
+  if (isSameTerm(theirs, term) && hasSameBytes(listing.digest, theirDigest)) return undefined;
+  const known = counterOf(standing.revision, "a revision");
+  // A follower whose revision is ahead of ours followed this region before a restore. Send
+  // everything again.
+  const since = known > (group.view.counters().recordRevision ?? 0) ? 0 : known;
+  const gone = deletedSince(listing, standing);
+  const changes = changesSince(since, { listing, gone, keyring: requireKeyring(keys) });
+  const { before, included } = identityHome(group.view) ?? home;
+  const lineage = { before, included: [...included] };
+  const state = { format: identityFormat, fence: standing.fence, atMs: listing.at, ...lineage };
+  await pruneRevocations(call, listing);
+  await pruneAccessChanges(call);
+  return { ...term, regions: [...home.regions], ...state, ...changes };
+}
+
+/**
+ * Whether this region is the source for `to`. Also records what that region's term reveals: that
+ * there is a later source, or that its rebuild is complete.
+ */
+async function isSourceFor(
+  call: PushDeps["call"],
+  to: string,
+  { theirs, home }: Readonly<Record<"theirs" | "home", SourceTerm>>,
+): Promise<boolean> {
+  if (!(await mayReceive(call, to, { theirs, home }))) return false;
+  if (!isLater(theirs, home)) return home.region === call.deps.identity.region;
+  await followLater({ call }, theirs);
+  return false;
+}
+
+/**
+ * A rebuilt region receives identities only once an operator makes it follow, and counts as rebuilt
+ * until it has them. One in a later epoch has them already: this region's backup predates that.
+ */
+async function mayReceive(
+  call: PushDeps["call"],
+  to: string,
+  { theirs, home }: Readonly<Record<"theirs" | "home", SourceTerm>>,
+): Promise<boolean> {
+  if (!isRebuilt(call.deps.group.view, to)) return true;
+  if (theirs.region === to && theirs.epoch <= home.epoch) return false;
+  if (theirs.epoch === 0) return true;
+  await changeRecords(call, (records) => {
+    putGaps(records, to, { rebuilt: false, wasForgotten: undefined });
+  });
+  return true;
+}
+
+/**
+ * Restores from the follower the records that this region could not store while it ran 0.1.0.
+ * Throws `MalformedBytesError`.
+ */
+async function mergeRetained(
+  call: PushDeps["call"],
+  from: string,
+  { retained, lent }: Fields<"IdentityStanding">,
+): Promise<void> {
+  const { group, keys, clock } = call.deps;
+  const isLenderUnknown = lent === true && identityHome(group.view)?.before === undefined;
+  if (!retained?.length && !isLenderUnknown) return;
+  await changeRecords(call, (records) => {
+    const home = records.get(recordTables.identityHome, identityHomeId);
+    if (home !== undefined && isLenderUnknown) {
+      records.put(recordTables.identityHome, identityHomeId, { ...home, before: from });
+    }
+    const target = { view: group.view, records, keyring: requireKeyring(keys), now: clock.now() };
+    for (const record of retained ?? []) {
+      const place = { table: textOr(record.table), id: textOr(record.id) };
+      const table = linkedTables.find(({ name, isRetained }) => isRetained && name === place.table);
+      if (group.view.record(place) === undefined) {
+        table?.take(target, place.id, bytesOr(record.content));
+      }
+    }
+  });
+}
+
+/** Deletes the oldest revocations over the limit, one batch per call. Deletions replicate. */
+async function pruneRevocations(call: PushDeps["call"], { rows }: Listing): Promise<void> {
+  // No other record says that a person is offboarded, so deleting this one would reinstate them.
+  const kept = rows.filter(
+    ({ table, id }) => table.name === revocations.name && !id.startsWith("person-disabled "),
+  );
+  if (kept.length < maxRevocations + revocationBatch) return;
+  const oldest = kept
+    .map(({ id, content }) => ({ id, at: revocations.decode(content).at }))
+    .sort((one, other) => one.at - other.at);
+  await changeRecords(call, (records) => {
+    for (const { id } of oldest.slice(0, revocationBatch)) records.remove(revocations, id);
+  });
+}
+
+/** The term to send. In a handover it names the successor, effective with the last batch. */
+function termFor(
+  { region, epoch, givenTo, returnable = false }: IdentityHome,
+  to: string,
+): SourceTerm & { readonly returnable?: boolean } {
+  return givenTo === to ? { region: to, epoch: epoch + 1, returnable } : { region, epoch };
+}
+
+/** Packs as many changes as fit. The last batch also says which records to delete. */
+function changesSince(
+  since: number,
+  {
+    listing: { rows, digest, revision: listed },
+    gone,
+    keyring,
+  }: {
+    readonly listing: Listing;
+    readonly gone: readonly string[] | undefined;
+    readonly keyring: Keyring;
+  },
+): Fields<"IdentityPiece"> {
+  const changed = rows.filter(({ revision }) => revision > since);
+  const packed = packedRows(changed, since, keyring);
+  // A change made during the listing may be only partly included. Cap the revision to resend it.
+  const piece = { ...packed, revision: Math.min(packed.revision, listed) };
+  if (changed.some(({ revision }) => revision > packed.revision)) return piece;
+  const left =
+    gone === undefined ? { present: rows.map(placeOf) } : { tellsGone: true, gone: [...gone] };
+  return { ...piece, digest, isWhole: true, ...left };
+}
+
+/** Follows a region that took over as the source. This region then rejects identity changes. */
+export async function followLater(
+  { call }: Pick<PushDeps, "call">,
+  term: SourceTerm,
+): Promise<void> {
+  const { identityHome: table } = recordTables;
+  await changeRecords(call, (records) => {
+    const home = records.get(table, identityHomeId);
+    if (home === undefined || !isLater(term, home)) return;
+    records.put(table, identityHomeId, afterLearningOf(term, home, call.deps.identity.region));
+  });
+}
+
+interface LinkedRow extends FoundRecord {
+  readonly table: LinkedTable;
+}
+
+export function placeOf({ table, id }: Pick<LinkedRow, "table" | "id">): string {
+  return `${table.name} ${id}`;
+}
+
+/** Packs rows in revision order, and never splits the rows of one revision. */
+function packedRows(
+  rows: readonly LinkedRow[],
+  since: number,
+  keyring: Keyring,
+): { readonly records: Fields<"LinkedRecord">[]; readonly revision: number } {
+  const records: Fields<"LinkedRecord">[] = [];
+  let [bytes, last] = [0, since];
+  for (const { table, id, content, revision } of rows) {
+    if (bytes > maxPieceBytes && revision !== last) break;
+    last = revision;
+    const packed = table.pack(content, keyring);
+    if (packed === undefined) continue;
+    records.push({ table: table.name, id, content: packed });
+    bytes += packed.length;
+  }
+  return { records, revision: last };
+}
+
+/** Covers the participants too, because a region that takes over must know where to send. */
+function digestOf(rows: readonly LinkedRow[], regions: readonly string[]): Uint8Array {
+  const digest = createHash("sha256").update(`${regions.join(" ")}\n`);
+  for (const row of rows) digest.update(`${placeOf(row)} ${row.revision}\n`);
+  return digest.digest();
+}
+
+interface Listing {
+  readonly revision: number;
+  /** The time of the last entry applied when the listing began. */
+  readonly at: number;
+  readonly rows: readonly LinkedRow[];
+  readonly digest: Uint8Array;
+  /** The deletions between the earlier listings, oldest first. */
+  readonly deletions: readonly Deletions[];
+}
+
+interface Deletions {
+  /** The digest of the last listing that contained these records. */
+  readonly digest: Uint8Array;
+  readonly places: readonly string[];
+}
+
+/** A follower that is more than this many listings behind gets all records' keys instead. */
+const maxDeletionSets = 100;
+
+/** Cached by revision, because most rounds find no change. */
+const listings = new WeakMap<QueryView, Listing>();
+
+/** Lists all shared records. Tables are read one by one, so a concurrent change causes a retry. */
+async function linkedRows(view: QueryView, retries = 2): Promise<Listing> {
+  const { recordRevision: revision = 0, lastAt: at } = view.counters();
+  const known = listings.get(view);
+  if (known?.revision === revision) return known;
+  const rows = await readRows(view);
+  if (retries > 0 && rows.some((row) => row.revision > revision)) {
+    return linkedRows(view, retries - 1);
+  }
+  const deletions = known === undefined ? [] : [...known.deletions, deletionsFrom(known, rows)];
+  const digest = digestOf(rows, identityHome(view)?.regions ?? []);
+  const listing = { revision, at, rows, digest, deletions: deletions.slice(-maxDeletionSets) };
+  listings.set(view, listing);
+  return listing;
+}
+
+async function readRows(view: QueryView): Promise<readonly LinkedRow[]> {
+  const rows: LinkedRow[] = [];
+  for (const table of linkedTables) {
+    for await (const found of recordsOf(view, table.name)) rows.push({ ...found, table });
+  }
+  return rows.sort((one, other) => one.revision - other.revision);
+}
+
+function deletionsFrom({ rows, digest }: Listing, now: readonly LinkedRow[]): Deletions {
+  const present = new Set(now.map(placeOf));
+  return { digest, places: rows.map(placeOf).filter((place) => !present.has(place)) };
+}
+
+/**
+ * The records deleted since the follower's listing; undefined if that listing is no longer cached.
+ */
+function deletedSince(
+  { rows, deletions }: Listing,
+  { takesGone, digest: reported }: Fields<"IdentityStanding">,
+): readonly string[] | undefined {
+  // An earlier release accepts only the keys of all records.
+  if (takesGone !== true) return undefined;
+  const theirDigest = bytesOr(reported);
+  const first = deletions.findIndex(({ digest }) => hasSameBytes(digest, theirDigest));
+  if (first < 0) return undefined;
+  const gone = deletions.slice(first).flatMap(({ places }) => places);
+  if (gone.length === 0) return [];
+  // Some may have been created again.
+  const present = new Set(rows.map(placeOf));
+  return gone.filter((place) => !present.has(place));
+}

@@ -1,0 +1,46 @@
+// A region's protection rules and stand-ins as they are stored, and which secrets a rule matches.
+import type { StoredRule } from "../../generated/record-types.ts";
+import type { StateView } from "../../core/machine/state-view.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { standInId } from "../../core/services/authorization/known-principals.ts";
+import type { PlannedRecords } from "../../core/services/change-records.ts";
+import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+
+const { standIn } = recordTables;
+/** The maximum number of rules for each peer region. */
+export const maxRules = 100;
+
+export type RuleFilter = Pick<StoredRule, "prefix" | "tags">;
+
+export function rulesFor(view: Pick<StateView, "record">, region: string): readonly StoredRule[] {
+  return readRecord(view, recordTables.protectionRules, region)?.rules ?? [];
+}
+
+export function isMatched(
+  rules: readonly RuleFilter[],
+  { name, tags = [] }: SecretRecord,
+): boolean {
+  return rules.some(
+    (rule) =>
+      name.startsWith(rule.prefix) &&
+      rule.tags.every(({ key, value }) =>
+        tags.some((tag) => tag.key === key && tag.value === value),
+      ),
+  );
+}
+
+export function isSameFilter(one: RuleFilter, other: RuleFilter): boolean {
+  const text = ({ prefix, tags }: RuleFilter): string =>
+    JSON.stringify([prefix, tags.map(({ key, value }) => [key, value])]);
+  return text(one) === text(other);
+}
+
+export function writeStandIn(
+  records: PlannedRecords,
+  region: string,
+  added: readonly string[],
+): void {
+  const known = records.get(standIn, standInId)?.regions ?? [];
+  const regions = [...known.filter((each) => each !== region), ...added].sort();
+  if (regions.join() !== known.join()) records.put(standIn, standInId, { regions });
+}

@@ -1,0 +1,91 @@
+// CheckRotation: a dry run in which the rotation function tests what a rotation will need.
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { findLiveSecret } from "../../core/services/secrets/find-secret.ts";
+import { callWith, type Handler, type Handlers } from "../../core/services/operation-call.ts";
+import {
+  findRotationFunction,
+  resolveFunctionName,
+  type FunctionPlace,
+} from "./rotation-functions.ts";
+import {
+  RotationError,
+  type Finding,
+  type RotationFunction,
+} from "./functions/rotation-function.ts";
+import { HostedSecrets, inNameOf } from "./hosted-secrets.ts";
+
+export type FunctionAt = (place: FunctionPlace) => RotationFunction;
+
+const timeoutMs = 40_000;
+/** Limit on concurrent checks: each may hold driver processes that are connected to a target. */
+const maxChecks = 4;
+
+/** `functionAt` must resolve functions in the same way as for a real rotation. */
+export function checkHandlers(functionAt: FunctionAt): Handlers {
+  let underWay = 0;
+  const checkRotation: Handler<"CheckRotation"> = async (call, given) => {
+    const secret = findLiveSecret(call, given.secretId);
+    const request = { rotationLambdaArn: resolveFunctionName(call.deps, given.rotationLambdaArn) };
+    const functionArn = request.rotationLambdaArn ?? secret.rotation?.functionArn;
+    if (functionArn === undefined) throw refuseCall("rotation_not_configured", {});
+    requireArn(functionArn);
+    const { group, identity, functionRules } = call.deps;
+    const place = findRotationFunction({ view: group.view, identity, functionRules }, functionArn);
+    if (place === undefined) throw refuseCall("rotation_function_denied", {});
+    const { name, arn, rotation } = secret;
+    // As in RotateSecret, a caller who names a function becomes the rotation's principal. Otherwise
+    // the principal who configured the rotation stays.
+    const responding = request.rotationLambdaArn === undefined ? rotation : undefined;
+    const deps = { ...call.deps, authorize: () => undefined };
+    const ownCall = () => callWith(call, { deps });
+    const secrets = new HostedSecrets({
+      target: { name, arn },
+      attempt: undefined,
+      ownCall,
+      callInName: () => (responding === undefined ? call : inNameOf(call, responding)),
+    });
+    const signal = AbortSignal.timeout(timeoutMs);
+    if (underWay >= maxChecks) throw refuseCall("overloaded", { full: "rotation_checks" });
+    underWay += 1;
+    try {
+      const check = { secretArn: arn, signal, secrets, metadata: metadataOf(secret) };
+      const findings = await findingsOf(functionAt, place, check);
+      return {
+        passed: findings.every(({ verdict }) => verdict !== "fails"),
+        complete: findings.every(({ verdict }) => verdict === "works"),
+        findings,
+      };
+    } finally {
+      underWay -= 1;
+    }
+  };
+  return { CheckRotation: checkRotation };
+}
+
+/** Rejects a name that did not resolve to an ARN: no function has that name. */
+function requireArn(name: string): void {
+  if (!name.startsWith("arn:")) throw refuseCall("rotation_function_unknown", { name });
+}
+
+function metadataOf({ rotation }: SecretRecord): CheckCall["metadata"] {
+  return rotation?.partner?.metadata;
+}
+
+type CheckCall = Parameters<NonNullable<RotationFunction["check"]>>[0];
+
+async function findingsOf(
+  functionAt: FunctionAt,
+  place: FunctionPlace,
+  call: CheckCall,
+): Promise<readonly Finding[]> {
+  try {
+    const found = functionAt(place);
+    if (found.check !== undefined) return await found.check(call);
+    const sentence = `The function ${place.name} has no check. Watch the first rotation.`;
+    return [{ verdict: "untried", sentence }];
+  } catch (error) {
+    if (!(error instanceof RotationError)) throw error;
+    return [{ verdict: "fails", sentence: error.message }];
+  }
+}

@@ -1,0 +1,67 @@
+// Changes one secret's rotation state optimistically, planning again after a conflicting write. The
+// same command appends the event to the rotation history.
+import { refuseCall } from "../../../contract/errors/errors.ts";
+import type { EpochMs } from "../../../base/ids.ts";
+import type { RotationRun, SecretRotation } from "../../../core/secrets/rotation.ts";
+import type { NewVersion, SecretRecord, SecretTarget } from "../../../core/secrets/secret.ts";
+import { recordTables, readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { planUntilApplied } from "../../../core/services/change-records.ts";
+import { propose, type OperationCall, type ProposingCall } from "../../../core/services/operation-call.ts";
+import { withEndByHand, withNote, type RunNote } from "./rotation-history.ts";
+import { auditAbandoned } from "../../../core/services/secrets/audit-events.ts";
+
+export interface PlannedRotation {
+  readonly rotation: SecretRotation;
+  /** The event to add to the history, and the run that it belongs to. */
+  readonly note?: (RunNote & { readonly run: RotationRun }) | undefined;
+  /** The copy of the current value that a test rotation uses. */
+  readonly version?: NewVersion | undefined;
+}
+
+/**
+ * Commits the change that `plan` returns, if any. Resolves with the secret's resulting state.
+ * Throws what `plan` throws, `secret_not_found`, and `records_changed` if every attempt conflicts.
+ */
+export async function changeRotation(
+  call: ProposingCall,
+  target: SecretTarget,
+  plan: (secret: SecretRecord, now: EpochMs) => PlannedRotation | undefined,
+): Promise<SecretRecord> {
+  const { deps, caller } = call;
+  await deps.group.readBarrier(caller);
+  return planUntilApplied({}, async () => {
+    const authorizing = call.reauthorize?.();
+    if (authorizing !== undefined) await authorizing;
+    const secret = currentRecord(call, target);
+    const now = deps.group.stateTime();
+    const planned = plan(secret, now);
+    if (planned === undefined) return secret;
+    await proposeRotation(call, secret, planned, now);
+    auditAbandoned(deps, secret);
+    return currentRecord(call, target);
+  });
+}
+
+function currentRecord(
+  { deps }: Pick<OperationCall, "deps">,
+  { name, arn }: SecretTarget,
+): SecretRecord {
+  const secret = deps.group.view.secret(name);
+  if (secret?.arn !== arn) throw refuseCall("secret_not_found", {});
+  return secret;
+}
+
+async function proposeRotation(
+  call: Pick<OperationCall, "deps" | "caller">,
+  { name, arn, rotation: before }: SecretRecord,
+  { rotation, note, version }: PlannedRotation,
+  at: EpochMs,
+): Promise<void> {
+  const { rotationHistory } = recordTables;
+  const kept = readRecord(call.deps.group.view, rotationHistory, arn) ?? { rotations: [] };
+  const recorded = withEndByHand(kept, before?.run);
+  const history = note && rotationHistory.encode(withNote(recorded, note.run, { ...note, at }));
+  const expectedRevision = before?.revision ?? 0;
+  const change = { expectedRevision, rotation, version, history };
+  await propose(call, { kind: "change_rotation", name, arn, ...change });
+}

@@ -1,0 +1,58 @@
+// The rotations that need an operator's attention, for metrics and listings.
+import type { EpochMs } from "../../../base/ids.ts";
+import type { QueryView } from "../../../core/machine/state-view.ts";
+import { hourMs } from "../../../core/secrets/rotation-window.ts";
+
+export interface RotationCounts {
+  /** Rotations for which the leader has work to do now. */
+  readonly due: number;
+  /** Secrets whose latest rotation failed. */
+  readonly failed: number;
+  /** Rotations that are due, about to be retried, or failed, and past their deadline (`dueBy`). */
+  readonly overdue: number;
+  /** The time since the oldest missed deadline, in milliseconds; 0 if there is none. */
+  readonly oldestMs: number;
+}
+
+/** The longest wait between two attempts. */
+const soonMs = hourMs;
+
+/** The most entries read from each index: beyond this, an exact count is of no use. */
+const maxCount = 1_000;
+
+type RotationView = Pick<QueryView, "indexed" | "secret">;
+
+export async function countRotations(view: RotationView, now: EpochMs): Promise<RotationCounts> {
+  const { due, failed, overdue } = await troubledRotations(view, now);
+  const oldestMs = now - (overdue[0]?.dueBy ?? now);
+  return { due, failed, overdue: overdue.length, oldestMs };
+}
+
+export interface OverdueRotation {
+  readonly name: string;
+  readonly dueBy: EpochMs;
+}
+
+export function byDeadline(one: OverdueRotation, other: OverdueRotation): number {
+  return one.dueBy - other.dueBy || Number(one.name > other.name) - Number(one.name < other.name);
+}
+
+/** `overdue` is sorted `byDeadline`. */
+export async function troubledRotations(
+  view: RotationView,
+  now: EpochMs,
+): Promise<{ due: number; failed: number; overdue: readonly OverdueRotation[] }> {
+  const page = { prefix: "", direction: "ascending", after: undefined, limit: maxCount } as const;
+  const [planned, failed] = await Promise.all([
+    view.indexed({ index: "rotation", ...page }),
+    view.indexed({ index: "rotation-failed", ...page }),
+  ]);
+  const due = planned.filter(({ term }) => Number(term) <= now);
+  const soon = planned.filter(({ term }) => Number(term) <= now + soonMs);
+  const names = new Set([...soon, ...failed].map(({ name }) => name));
+  const overdue = [...names]
+    .map((name) => ({ name, dueBy: view.secret(name, "once")?.rotation?.dueBy ?? now }))
+    .filter(({ dueBy }) => dueBy < now)
+    .sort(byDeadline);
+  return { due: due.length, failed: failed.length, overdue };
+}

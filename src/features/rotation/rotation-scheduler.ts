@@ -1,0 +1,163 @@
+// The leader's background job that starts due rotations and resumes those in progress. It reads
+// them from an index in the replicated state, ordered by due time, so a new leader continues where
+// the last one stopped, and secrets that are not due cost nothing.
+import { RefusedError } from "../../contract/errors/errors.ts";
+import type { IndexPlace } from "../../core/machine/state-view.ts";
+import type { SecretTarget } from "../../core/secrets/secret.ts";
+import { countRotations, type RotationCounts } from "./operations/rotation-counts.ts";
+import { ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
+import { isPostponed, LoginChecks } from "./login-checks.ts";
+import { targetPlace, Turns, maxTurns, type TargetPlace } from "./turns.ts";
+import { BackgroundJob, type JobDeps } from "../../core/services/background-job.ts";
+import { isOnHold } from "../../core/storage/recovery-hold.ts";
+
+export interface RotationSchedulerDeps extends RotationHost {
+  /** Called when an attempt throws anything other than `RefusedError`. */
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** Maximum time between scans, because clocks can be adjusted and leaders change. */
+const pollMs = 60_000;
+/** Delay after a failed scan, or after an attempt whose outcome could not be committed. */
+const restMs = 5_000;
+/** Minimum time between two counts of the rotations. */
+const countMs = 10_000;
+/** Leaves room for the rotations in progress, which are also due and sort first. */
+const pageLimit = 2 * maxTurns + 1;
+/** Per scan. Many secrets may wait for one server, so the next scan resumes after them. */
+const maxPages = 12;
+const goOnMs = 1_000;
+
+export class RotationScheduler {
+  readonly #deps: RotationSchedulerDeps;
+  readonly #turns = new Turns();
+  /** Targets of waiting secrets, by name. Cached so that a scan need not decrypt them again. */
+  readonly #places = new Map<string, TargetPlace>();
+
+  /** Aborted when this node loses leadership or closes. */
+  #office: AbortController | undefined;
+  #seenRevision = -1;
+  /** Where the next scan resumes. If undefined, it starts at the earliest due time. */
+  #goOnAfter: IndexPlace | undefined;
+  #counted: { readonly atMs: number; readonly counts: RotationCounts } | undefined;
+  readonly #job: BackgroundJob;
+  readonly #logins: LoginChecks;
+
+  constructor(deps: RotationSchedulerDeps & Pick<JobDeps, "jobs">) {
+    this.#deps = deps;
+    // `poll` wakes the job. It counts rotations even while it may not start any.
+    const pace = { firstMs: 0, retryMs: restMs, maxRetryMs: restMs };
+    this.#job = new BackgroundJob(deps, { name: "rotation", round: () => this.#round(), ...pace });
+    this.#logins = new LoginChecks(deps);
+  }
+
+  /** Called whenever an entry was applied or leadership may have changed. Cheap. */
+  poll(): void {
+    const { group } = this.#deps.services;
+    this.#logins.poll();
+    const isLeading = group.leadership().kind === "leader";
+    if (!isLeading) {
+      this.#office?.abort();
+      this.#office = undefined;
+      this.#places.clear();
+      this.#goOnAfter = undefined;
+      return;
+    }
+    // Every change to a rotation writes a record, and so advances this revision.
+    const revision = group.view.counters().recordRevision ?? 0;
+    if (this.#office !== undefined && revision === this.#seenRevision) return;
+    this.#office ??= new AbortController();
+    this.#seenRevision = revision;
+    this.#job.runIn(0);
+  }
+
+  /** The counts from a recent scan. Undefined unless this node is the leader. */
+  get counts(): RotationCounts | undefined {
+    return this.#office === undefined ? undefined : this.#counted?.counts;
+  }
+
+  /** Resolves when no attempt is in progress any more. */
+  async close(): Promise<void> {
+    const closing = Promise.all([this.#job.close(), this.#logins.close()]);
+    this.#office?.abort();
+    await closing;
+    await this.#turns.allEnded();
+  }
+
+  async #round(): Promise<number> {
+    const signal = this.#office?.signal;
+    if (signal === undefined || signal.aborted) return this.#idle(Infinity);
+    await this.#count();
+    return this.#beginDue(signal);
+  }
+
+  #idle(nextMs: number): number {
+    this.#job.setOutcome("idle");
+    return nextMs;
+  }
+
+  async #count(): Promise<void> {
+    const { services } = this.#deps;
+    const atMs = services.clock.monotonicMs();
+    if (this.#counted !== undefined && atMs - this.#counted.atMs < countMs) return;
+    const counts = await countRotations(services.group.view, services.group.stateTime());
+    this.#counted = { atMs, counts };
+  }
+
+  /** Returns the milliseconds until the next scan. */
+  async #beginDue(signal: AbortSignal): Promise<number> {
+    const { services } = this.#deps;
+    if (services.keys.keyring() === undefined || isOnHold(services.group.view)) {
+      return this.#idle(restMs);
+    }
+    const now = services.group.stateTime();
+    let after = this.#goOnAfter;
+    for (let pages = 0; pages < maxPages; pages += 1) {
+      const range = { index: "rotation", prefix: "", direction: "ascending", after } as const;
+      const entries = await services.group.view.indexed({ ...range, limit: pageLimit });
+      for (const { term, name } of entries) {
+        if (Number(term) > now) return this.#endAt(Math.min(Number(term) - now, pollMs));
+        if (this.#turns.isFull) return pollMs;
+        if (!this.#turns.has(name)) this.#beginInTurn(name, signal);
+      }
+      if (entries.length < pageLimit) return this.#endAt(pollMs);
+      after = entries.at(-1);
+    }
+    this.#goOnAfter = after;
+    return goOnMs;
+  }
+
+  /** Ends a scan that passed the last due entry. If it began midway, a full scan follows soon. */
+  #endAt(nextCheckMs: number): number {
+    const isWhole = this.#goOnAfter === undefined;
+    this.#goOnAfter = undefined;
+    return isWhole ? nextCheckMs : Math.min(nextCheckMs, goOnMs);
+  }
+
+  #beginInTurn(name: string, signal: AbortSignal): void {
+    const secret = this.#deps.services.group.view.secret(name);
+    if (secret === undefined || isPostponed(this.#deps.services.group.view, secret)) return;
+    const place = this.#places.get(name) ?? targetPlace(ownCall(this.#deps), secret);
+    if (place === undefined || this.#turns.hasOneFor(place)) this.#begin(secret, place, signal);
+    else this.#places.set(name, place);
+  }
+
+  #begin({ name, arn }: SecretTarget, place: TargetPlace | undefined, signal: AbortSignal): void {
+    const ended = (nextCheckMs: number): void => {
+      this.#turns.end(name);
+      this.#job.runIn(nextCheckMs);
+    };
+    const run = runRotation(this.#deps, { name, arn }, signal).then(
+      () => {
+        ended(0);
+      },
+      (error: unknown) => {
+        // A `RefusedError`, such as for lost leadership, is not fatal: the leader will retry.
+        if (!(error instanceof RefusedError)) this.#deps.onFatal(error);
+        ended(restMs);
+      },
+    );
+    this.#places.delete(name);
+    this.#turns.begin(name, { place, ended: run });
+  }
+}

@@ -1,0 +1,208 @@
+// The events that webhooks send: their types, those that a change of a secret causes, and the two
+// shapes of a request body.
+import type { RegionIdentity } from "../../base/arn.ts";
+import { digestOf } from "../../core/crypto/digest.ts";
+import type { Webhook } from "../../generated/record-types.ts";
+import type { EventPage } from "../../core/machine/state-view.ts";
+import type { PrimaryState } from "../replication/primary-states.ts";
+import type { SecretEvent, SecretEventKind } from "../../core/secrets/secret-event.ts";
+import { currentLabel } from "../../core/secrets/secret.ts";
+
+/** The `detail-type` of each type that a webhook can subscribe to. */
+const subscribable = {
+  "secret.created": "Secret Created",
+  "secret.changed": "Secret Label Updated",
+  "secret.metadata_changed": "Secret Metadata Updated",
+  "secret.deleted": "Secret Deletion Scheduled",
+  "secret.restored": "Secret Restored",
+  "secret.purged": "Secret Purged",
+  "secret.expiring": "Secret Expiring",
+  "rotation.succeeded": "Secret Rotation Succeeded",
+  "rotation.failed": "Secret Rotation Failed",
+  "rotation.overdue": "Secret Rotation Overdue",
+  "certificate.expiring": "Certificate Expiring",
+  "region.lagging": "Region Lagging",
+  "backup.failed": "Backup Failed",
+  "lease.stuck": "Lease Revocation Stuck",
+  "lease.failing": "Leased Secret Failing",
+  "access.requested": "Access Requested",
+  "access.decided": "Access Request Decided",
+  "access.break_glass": "Break-Glass Access Granted",
+} as const;
+
+const detailTypes = {
+  ...subscribable,
+  "webhook.test": "Webhook Test",
+  "webhook.dropped": "Webhook Events Dropped",
+} as const;
+
+export type EventType = keyof typeof detailTypes;
+export const eventTypes = Object.keys(subscribable) as readonly EventType[];
+
+export interface WebhookEvent {
+  readonly type: EventType;
+  /** Identifies the event, and is the same on every leader. The event's ID is derived from it. */
+  readonly key: string;
+  readonly at: number;
+  /** A human-readable message of one or two sentences. */
+  readonly summary: string;
+  /** Never a secret value, nor a message from a rotation target. */
+  readonly detail: Readonly<Record<string, string | number | boolean | null>>;
+  /** The secret that the event concerns, with its tags at the time of the event. */
+  readonly secret?: Pick<SecretEvent, "name" | "arn" | "tags">;
+  /** The prefix of an access request. */
+  readonly folder?: string;
+  /** A page of the console. */
+  readonly url?: string | undefined;
+}
+
+/** `pattern` is a type, or a group such as `rotation.*`. */
+export function isOfType(type: EventType, pattern: string): boolean {
+  return pattern === type || pattern === type.replace(/\..*/, ".*");
+}
+
+/** A UUID of version 8. Two webhooks never share one, because receivers deduplicate by it. */
+export function eventId({ id }: Pick<Webhook, "id">, { type, key }: WebhookEvent): string {
+  const digest = digestOf(`${id} ${type} ${key}`);
+  return digest.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
+}
+
+export function isoTime(ms: number): string {
+  return new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
+}
+
+// Changes of secrets.
+
+type ChangeRow = readonly [type: EventType, predicate: string];
+
+const changes: Partial<Record<SecretEventKind, ChangeRow>> = {
+  created: ["secret.created", "was created."],
+  described: ["secret.metadata_changed", "has a new description, key, tags, policy or settings."],
+  deletion_planned: ["secret.deleted", "is scheduled for deletion."],
+  restored: ["secret.restored", "is no longer scheduled for deletion."],
+  removed: ["secret.purged", "was permanently deleted."],
+  rotation_succeeded: ["rotation.succeeded", "was rotated."],
+  rotation_failed: ["rotation.failed", 'failed to rotate. "holdfast rotation show" has the cause.'],
+  test_rotation_failed: [
+    "rotation.failed",
+    'failed the test of its rotation settings. "holdfast rotation show" has the cause.',
+  ],
+};
+
+/** The types that a change of a secret can cause. */
+export const changeTypes: readonly EventType[] = [
+  "secret.changed",
+  ...Object.values(changes).map(([type]) => type),
+];
+
+export interface ChangeEvent extends WebhookEvent {
+  readonly index: number;
+  readonly secret: SecretEvent;
+}
+
+/** Only a secret's primary region announces its changes. */
+export function changeEvents({ events }: EventPage): readonly ChangeEvent[] {
+  let ordinal = 0;
+  return events.flatMap(({ index, event }, at) => {
+    ordinal = events[at - 1]?.index === index ? ordinal + 1 : 0;
+    if (event.isOfReplica === true) return [];
+    // The time distinguishes the entries of two clusters that were restored from one backup.
+    const key = `${index} ${ordinal} ${event.at} ${event.arn}`;
+    return contentsOf(event).map((content, part) => ({
+      ...content,
+      index,
+      key: `${key} ${part}`,
+      at: event.at,
+      secret: event,
+    }));
+  });
+}
+
+/** A secret's present state, for a receiver whose last event about it may be out of date. */
+export function restatedEvent(
+  {
+    index,
+    secret,
+  }: { readonly index: number; readonly secret: NonNullable<WebhookEvent["secret"]> },
+  state: PrimaryState,
+  at: number,
+): WebhookEvent {
+  const { name } = secret;
+  const { versionId = null, changedAt } = state;
+  const [type, predicate] = restatement(state);
+  const label = type === "secret.changed" && { labelUpdated: currentLabel };
+  return {
+    type,
+    key: `restated ${index} ${changedAt} ${secret.arn}`,
+    at,
+    summary: `Secret ${name} has a new primary region, and ${predicate}`,
+    detail: { name, ...label, versionId, restated: true },
+    secret,
+  };
+}
+
+function restatement({ versionId, isDeleted, isPurged }: PrimaryState): ChangeRow {
+  if (isPurged) return ["secret.purged", "was permanently deleted."];
+  if (isDeleted) return ["secret.deleted", "is scheduled for deletion."];
+  if (versionId === undefined) return ["secret.metadata_changed", "has no value."];
+  return ["secret.changed", `${currentLabel} is on version ${versionId}.`];
+}
+
+type Content = Pick<WebhookEvent, "type" | "summary" | "detail">;
+
+function contentsOf(event: SecretEvent): readonly Content[] {
+  const { kind, name, labels, movedLabels = [currentLabel] } = event;
+  if (kind === "value_changed") {
+    return movedLabels.map((label) => {
+      const versionId = labels.get(label) ?? null;
+      const where = versionId === null ? "was removed" : `is now on version ${versionId}`;
+      const summary = `Secret ${name} changed: ${label} ${where}.`;
+      return { type: "secret.changed", summary, detail: { name, labelUpdated: label, versionId } };
+    });
+  }
+  const row = changes[kind];
+  if (row === undefined) return [];
+  const detail = { name, versionId: labels.get(currentLabel) ?? null };
+  return [{ type: row[0], summary: `Secret ${name} ${row[1]}`, detail }];
+}
+
+// Request bodies.
+
+export function bodyOf(webhook: Webhook, event: WebhookEvent, identity: RegionIdentity): string {
+  const { region, account } = identity;
+  const { type, summary } = event;
+  if (webhook.format === "slack") return slackBody(`Holdfast ${region}: ${summary}`, event.url);
+  return JSON.stringify({
+    version: "0",
+    id: eventId(webhook, event),
+    "detail-type": detailTypes[type],
+    // AWS has this one event too. It keeps AWS's source, so that existing patterns match it.
+    source: type === "secret.changed" ? "aws.secretsmanager" : "holdfast",
+    account,
+    time: isoTime(event.at),
+    region,
+    resources: event.secret === undefined ? [] : [event.secret.arn],
+    detail: { type, summary, ...event.detail },
+  });
+}
+
+/** Slack rejects a longer section. */
+const maxSlackText = 3_000;
+
+/** Escapes `<`, which Slack's mentions and links need. Plain text disables all other markup. */
+function slackBody(message: string, url: string | undefined): string {
+  const whole = message.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
+  const start = whole.slice(0, maxSlackText - 1).replace(/&\w*$|[\ud800-\udbff]$/, "");
+  const text = whole.length > maxSlackText ? `${start}…` : whole;
+  return JSON.stringify({
+    text,
+    mrkdwn: false,
+    unfurl_links: false,
+    blocks: [
+      { type: "section", text: { type: "plain_text", text, emoji: false } },
+      ...(url === undefined
+        ? []
+        : [{ type: "section", text: { type: "mrkdwn", text: `<${url}|Open the request>` } }]),
+    ],
+  });
+}

@@ -1,0 +1,198 @@
+// The operations on webhooks.
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
+import { epochMs, optionalTime } from "../../base/ids.ts";
+import { generateSigningKey } from "../../core/crypto/webhook-signature.ts";
+import type { Webhook, WebhookProgress } from "../../generated/record-types.ts";
+import { requireSupport } from "../../core/machine/feature-level.ts";
+import { changeRecords } from "../../core/services/change-records.ts";
+import type { Handler, Handlers, OperationCall } from "../../core/services/operation-call.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
+import { decodePrincipal, encodePrincipal, storedPrincipal } from "../../core/services/principal-codec.ts";
+import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { changeEvents, eventId, eventTypes, isOfType, type WebhookEvent } from "./events.ts";
+import { allWebhooks, namesId, Subscription } from "./registry.ts";
+import { attemptTimeoutMs, checkUrl, encryptCredentials, send } from "./send.ts";
+import { pageAfter } from "./sender.ts";
+import { webhookArn } from "../../core/services/cluster/requirements.ts";
+import { isOnHold, requireNotOnHold } from "../../core/storage/recovery-hold.ts";
+
+const { webhook: table, webhookNames, webhookProgress, webhookConditions } = recordTables;
+
+type WebhookSummary = NonNullable<ResponseOf<"DescribeWebhook">["webhook"]>;
+
+const maxWebhooks = 20;
+/** DescribeWebhook stops counting the backlog after this many changes. */
+const maxExamined = 5_000;
+
+const noProgress: WebhookProgress = {
+  cursor: 0,
+  delivered: 0,
+  consecutiveFailures: 0,
+  dropped: 0,
+  gaps: 0,
+  reportedLosses: 0,
+};
+
+const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
+  const { deps, caller } = call;
+  const { name, url } = request;
+  const problem = problemOf(request, deps);
+  if (problem !== undefined) throw refuseCall("webhook_invalid", { problem });
+  // An older leader would send nothing, and would apply a checkpoint differently.
+  requireSupport(deps.group.view, "webhook");
+  const [id, signingKey] = [deps.entropy.uuid(), generateSigningKey(deps.entropy)];
+  const webhook: Webhook = {
+    name,
+    id,
+    origin: new URL(url).origin,
+    credentials: encryptCredentials(call.keyring, id, { url, signingKey }),
+    format: request.format ?? "eventbridge",
+    eventTypes: [...(request.eventTypes ?? [])],
+    secretPrefixes: [...(request.secretPrefixes ?? [])],
+    caCertificates: request.caCertificates,
+    creator: encodePrincipal(storedPrincipal(caller.principal), caller),
+    createdAt: deps.group.stateTime(),
+  };
+  const cursor = await deps.group.readBarrier(caller);
+  await changeRecords(call, (records) => {
+    const names = records.get(webhookNames, namesId)?.names ?? [];
+    if (names.includes(name)) throw refuseCall("webhook_exists", { name });
+    if (names.length >= maxWebhooks) throw refuseCall("too_many_webhooks", { limit: maxWebhooks });
+    records.put(webhookNames, namesId, { names: [...names, name].sort() });
+    records.put(table, name, webhook);
+    records.put(webhookProgress, name, { ...noProgress, cursor });
+  });
+  return { webhook: summaryOf(deps, webhook), signingKey };
+};
+
+function problemOf(
+  { url, eventTypes: patterns = [], caCertificates }: RequestOf<"CreateWebhook">,
+  { functionRules }: ServiceDeps,
+): string | undefined {
+  const checked = checkUrl(url, functionRules);
+  if ("problem" in checked) return checked.problem;
+  if (caCertificates?.includes("-----BEGIN CERTIFICATE-----") === false) {
+    return "The CA certificates are not in PEM format.";
+  }
+  const unknown = patterns.find((pattern) => !eventTypes.some((type) => isOfType(type, pattern)));
+  if (unknown === undefined) return undefined;
+  return `There is no event type ${JSON.stringify(unknown)}. Use a group such as rotation.*, or one of: ${eventTypes.join(", ")}.`;
+}
+
+const listWebhooks: Handler<"ListWebhooks"> = async (call) => {
+  const { deps } = call;
+  return { webhooks: allWebhooks(deps.group.view).map((each) => summaryOf(deps, each)) };
+};
+
+const describeWebhook: Handler<"DescribeWebhook"> = async (call, { name }) => {
+  const { deps } = call;
+  const webhook = needWebhook(call, name);
+  const summary = summaryOf(deps, webhook);
+  const subscription = new Subscription(deps, webhook);
+  const isSuspended = subscription.suspension() !== undefined;
+  const isPending = (event: WebhookEvent): boolean =>
+    subscription.matches(event) && (isSuspended || subscription.maySee(event));
+  let { cursor } = progressOf(deps, name);
+  let [backlog, examined] = [0, 0];
+  let oldest: number | undefined;
+  while (examined < maxExamined) {
+    const { page } = await pageAfter(deps.group.view, cursor);
+    if (page.events.length === 0) break;
+    const pending = changeEvents(page).filter(isPending);
+    oldest ??= pending[0]?.at;
+    backlog += pending.length;
+    examined += page.events.length;
+    cursor = page.through;
+  }
+  const backlogTruncated = examined >= maxExamined;
+  return { webhook: summary, backlog, backlogTruncated, oldestPendingDate: optionalTime(oldest) };
+};
+
+const testWebhook: Handler<"TestWebhook"> = async (call, { name }) => {
+  const { deps, caller } = call;
+  const webhook = needWebhook(call, name);
+  requireNotOnHold(deps.group.view);
+  const suspension = new Subscription(deps, webhook).suspension();
+  if (suspension !== undefined) return { delivered: false, failure: suspension };
+  const event: WebhookEvent = {
+    type: "webhook.test",
+    key: deps.entropy.uuid(),
+    at: deps.clock.now(),
+    summary: `This is a test of webhook ${name}.`,
+    detail: { webhook: name },
+  };
+  // Time out before the caller's deadline, so that an unresponsive receiver is reported as such.
+  const leftMs = (caller.deadlineMs - deps.clock.monotonicMs()) * 0.8;
+  const signal = AbortSignal.timeout(Math.max(1, Math.floor(Math.min(attemptTimeoutMs, leftMs))));
+  const { failure, statusCode } = await send(deps, webhook, event, signal);
+  const delivered = failure === undefined;
+  return { delivered, eventId: eventId(webhook, event), statusCode, failure };
+};
+
+const deleteWebhook: Handler<"DeleteWebhook"> = async (call, { name }) => {
+  needWebhook(call, name);
+  await changeRecords(call, (records) => {
+    const names = records.get(webhookNames, namesId)?.names ?? [];
+    records.put(webhookNames, namesId, { names: names.filter((each) => each !== name) });
+    for (const each of [table, webhookProgress, webhookConditions]) records.remove(each, name);
+  });
+  return {};
+};
+
+/** A node reports which of its certificates expire soon, for the leader to announce. */
+const noteCertificates: Handler<"NoteCertificates"> = async (call, { nodeId, server, peer }) => {
+  await changeRecords(call, (records) => {
+    records.put(recordTables.expiringCertificates, nodeId, {
+      ...(server > 0 && { server }),
+      ...(peer > 0 && { peer }),
+    });
+  });
+  return {};
+};
+
+export const webhookHandlers: Handlers = {
+  CreateWebhook: createWebhook,
+  ListWebhooks: listWebhooks,
+  DescribeWebhook: describeWebhook,
+  TestWebhook: testWebhook,
+  DeleteWebhook: deleteWebhook,
+  NoteCertificates: noteCertificates,
+};
+
+function needWebhook(call: OperationCall, name: string): Webhook {
+  const webhook = readRecord(call.deps.group.view, table, name);
+  if (webhook === undefined) throw refuseCall("webhook_not_found", { name });
+  return webhook;
+}
+
+function progressOf({ group }: ServiceDeps, name: string): WebhookProgress {
+  return readRecord(group.view, webhookProgress, name) ?? noProgress;
+}
+
+export function summaryOf(deps: ServiceDeps, webhook: Webhook): WebhookSummary {
+  const { name, origin, format, eventTypes: types, secretPrefixes } = webhook;
+  const progress = progressOf(deps, name);
+  const { delivered, lastEventType, consecutiveFailures, dropped, gaps } = progress;
+  const suspension = new Subscription(deps, webhook).suspension();
+  const state = consecutiveFailures > 0 || suspension !== undefined ? "failing" : "active";
+  return {
+    name,
+    arn: webhookArn(deps.identity, name),
+    origin,
+    format,
+    eventTypes: types,
+    secretPrefixes,
+    createdBy: decodePrincipal(webhook.creator).arn,
+    createdDate: epochMs(webhook.createdAt),
+    state: isOnHold(deps.group.view) ? "on_hold" : state,
+    delivered,
+    lastDeliveryDate: optionalTime(progress.lastDeliveryAt),
+    lastEventType,
+    consecutiveFailures,
+    lastFailureDate: optionalTime(progress.lastFailureAt),
+    lastFailure: suspension ?? progress.lastFailure,
+    dropped,
+    gaps,
+  };
+}

@@ -1,0 +1,75 @@
+// The stored webhooks, and which events each one may receive.
+import type { Webhook } from "../../generated/record-types.ts";
+import type { StateView } from "../../core/machine/state-view.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
+import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
+import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { changeTypes, isOfType, type WebhookEvent } from "./events.ts";
+import { isMet, required, toList } from "../../core/services/requirements.ts";
+import { clusterRequirements } from "../../core/services/cluster/requirements.ts";
+import { resourceOfEvent } from "../../core/services/secrets/find-secret.ts";
+import { toSeeEvent } from "../../core/services/secrets/requirements.ts";
+import { overlaps } from "../../core/access/grant-scope.ts";
+import { mayOnFolder } from "../grants/folders.ts";
+
+/** The ID of the only record of table `webhook-names`. */
+export const namesId = "all";
+
+export function webhookNames(view: Pick<StateView, "record">): readonly string[] {
+  return readRecord(view, recordTables.webhookNames, namesId)?.names ?? [];
+}
+
+export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[] {
+  return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);
+}
+
+type Subject = Pick<WebhookEvent, "type" | "secret" | "folder">;
+
+/** A webhook's filters, and its creator's permissions as they are at the time of each call. */
+export class Subscription {
+  readonly #webhook: Webhook;
+  readonly #creator;
+
+  constructor(services: ServiceDeps, webhook: Webhook) {
+    this.#webhook = webhook;
+    const principal = decodePrincipal(webhook.creator);
+    this.#creator = { deps: services, caller: { principal, ...decodeOrigin(webhook.creator) } };
+  }
+
+  /** Why delivery is suspended, if the creator may no longer create this webhook. */
+  suspension(): string | undefined {
+    if (this.#may("CreateWebhook", { name: this.#webhook.name })) return undefined;
+    return `Its creator, ${this.#creator.caller.principal.arn}, is disabled, deleted or no longer allowed holdfast:CreateWebhook. Restore the permission, or create the webhook again.`;
+  }
+
+  matches({ type, secret, folder }: Subject): boolean {
+    const { eventTypes, secretPrefixes } = this.#webhook;
+    if (type.startsWith("webhook.")) return true;
+    if (eventTypes.length > 0 && !eventTypes.some((each) => isOfType(type, each))) return false;
+    if (secretPrefixes.length === 0) return true;
+    if (folder !== undefined) return secretPrefixes.some((prefix) => overlaps(prefix, folder));
+    return secret === undefined || secretPrefixes.some((prefix) => secret.name.startsWith(prefix));
+  }
+
+  /** Whether the webhook may receive any kind of change event for the secret. */
+  follows(secret: NonNullable<Subject["secret"]>): boolean {
+    const events = changeTypes.map((type) => ({ type, secret }));
+    const event = events.find((each) => this.matches(each));
+    return event !== undefined && (this.suspension() !== undefined || this.maySee(event));
+  }
+
+  /**
+   * Secret events need Watch's permissions. Certificate and backup events need none, as in Status.
+   */
+  maySee({ type, secret, folder }: Subject): boolean {
+    if (folder !== undefined) return mayOnFolder(this.#creator, "ListAccessRequests", folder);
+    if (type === "region.lagging") return this.#may("ListRegions", {});
+    if (secret === undefined) return true;
+    const resource = resourceOfEvent(this.#creator.deps.group.view, secret);
+    return isMet(this.#creator, [toList(this.#creator), toSeeEvent(resource)]);
+  }
+
+  #may(operation: "CreateWebhook" | "ListRegions", request: { readonly name?: string }): boolean {
+    return isMet(this.#creator, required(clusterRequirements, this.#creator, operation, request));
+  }
+}

@@ -1,0 +1,38 @@
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { packageFolder } from "../../../src/base/package-folder.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-table.ts";
+import {
+  kindOfJournal,
+  kindOfRow,
+  kindOfTable,
+  storedState,
+} from "../../../src/contract/stored-state.ts";
+
+describe("the table of stored state", () => {
+  it("has a kind for every journal that the source names", () => {
+    const folder = join(packageFolder(), "src");
+    const named = readdirSync(folder, { recursive: true, encoding: "utf8" })
+      .filter((path) => path.endsWith(".ts"))
+      .flatMap(
+        (path) => readFileSync(join(folder, path), "utf8").match(/(?<=")journal-[a-z-]+/g) ?? [],
+      );
+    const known = [
+      ...Object.values(recordTables).map(({ name }) => name),
+      ...Object.keys(kindOfJournal),
+    ];
+    assert.ok(named.includes("journal-history"));
+    assert.deepEqual(
+      named.filter((name) => !known.includes(name)),
+      [],
+    );
+  });
+
+  it("has no kind that nothing stores", () => {
+    const used = [kindOfTable, kindOfRow, kindOfJournal].flatMap((kinds) => Object.values(kinds));
+    // Settings are in each node's configuration file.
+    const unused = Object.keys(storedState).filter((kind) => !used.some((each) => each === kind));
+    assert.deepEqual(unused, ["deletions", "settings"]);
+  });
+});

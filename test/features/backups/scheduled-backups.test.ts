@@ -1,0 +1,360 @@
+import { rmSync, fstatSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { open, type FileHandle } from "node:fs/promises";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import assert from "node:assert/strict";
+import { clusterId } from "../../../src/base/ids.ts";
+import {
+  backupMetrics,
+  backupStatusOf,
+  ScheduledBackups,
+} from "../../../src/features/backups/scheduled-backups.ts";
+import { backupName, type BackupStore } from "../../../src/features/backups/backup-store.ts";
+import { directoryStore } from "../../../src/features/backups/open-store.ts";
+import { BackupService } from "../../../src/features/backups/create-backup.ts";
+import { holdPlace, holdRecord } from "../../../src/core/storage/new-cluster.ts";
+import { serviceNode, type ServiceNode } from "../../core/services/service-node.ts";
+import {
+  backupIdentity,
+  bytesOfBackup,
+  fewRows,
+  sourceOf,
+} from "../../core/storage/backups/backup-bytes.ts";
+import { SetTimers } from "../../support/set-timers.ts";
+import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
+import { nodeCaller } from "../../../src/core/services/node-caller.ts";
+import type { BackgroundJob } from "../../../src/core/services/background-job.ts";
+import { until } from "../../support/waiting.ts";
+
+const hour = 3_600_000;
+
+describe("scheduled backups", () => {
+  let folder: TemporaryFolder;
+  let first: ServiceNode;
+  let fatal: unknown[];
+  let keep: number;
+  /** Replaces methods of the real store. */
+  let faults: (store: BackupStore) => Partial<BackupStore>;
+
+  beforeEach(async () => {
+    folder = await temporaryFolder();
+    first = await serviceNode();
+    const addresses = { peer: "h:1", grpc: "h:2", https: "h:3" };
+    const { nodeId } = backupIdentity;
+    await first.group.propose({ kind: "announce_member", nodeId, addresses, featureLevel: 13 });
+    fatal = [];
+    faults = () => ({});
+    keep = 2;
+  });
+
+  afterEach(async () => {
+    await folder[Symbol.asyncDispose]();
+    assert.deepEqual(fatal, []);
+  });
+
+  const settings = () => ({ to: folder.path, every: "1h", keep });
+  const files = () => readdirSync(folder.path).sort();
+  const sequences = () => files().map((name) => Number(/_(\d+)\.hfb/.exec(name)?.[1]));
+  const statusDeps = (identity = backupIdentity) => ({
+    configuration: { ...identity, backup: settings() },
+    node: first.group,
+    clock: first.clock,
+  });
+  const status = () => backupStatusOf(statusDeps());
+
+  function scheduleOn({ parts, clock }: ServiceNode, identity = backupIdentity) {
+    const timers = new SetTimers();
+    const backups = new BackupService({
+      settings: "{}",
+      group: parts.group,
+      identity,
+      openSnapshot: () => ({
+        ...sourceOf(fewRows),
+        [Symbol.asyncDispose]: () => Promise.resolve(),
+      }),
+      authorize: () => undefined,
+      clock,
+      onCorruption: (error) => fatal.push(error),
+    });
+    const ignore = (): void => undefined;
+    const jobs: BackgroundJob[] = [];
+    const schedule = new ScheduledBackups({
+      jobs,
+      settings: settings(),
+      identity,
+      services: parts,
+      caller: (options) => nodeCaller(parts, identity.nodeId, options),
+      backups,
+      openStore: async ({ to }, signal) => {
+        const store = directoryStore(to, signal);
+        return { ...store, ...faults(store) };
+      },
+      log: { notice: ignore, warn: ignore, error: ignore },
+      later: timers.later,
+      onFatal: (error) => fatal.push(error),
+    });
+    const round = async (afterMs = 0): Promise<void> => {
+      clock.advance(afterMs);
+      await timers.run(0);
+      await until("the round ends", () => timers.waits.length > 0);
+    };
+    return { schedule, round, jobs };
+  }
+
+  it("are one for each interval, whichever node leads, and the newest are kept", async () => {
+    const second = await serviceNode({ peer: first });
+    second.group.follow();
+    const [one, other] = [scheduleOn(first), scheduleOn(second)];
+    assert.equal(status()?.lastVerifiedAt, undefined);
+
+    await one.round();
+    await other.round();
+    await one.round(hour / 2);
+    assert.deepEqual(sequences(), [1]);
+    assert.equal(status()?.ageSeconds, 1_800);
+
+    first.group.follow();
+    second.group.lead(2);
+    await other.round();
+    assert.deepEqual(sequences(), [1]);
+    await other.round(hour / 2);
+    assert.deepEqual(sequences(), [1, 2]);
+    await other.round(5 * hour);
+    await other.round();
+    assert.deepEqual(sequences(), [2, 3]);
+    assert.equal(status()?.location, join(folder.path, files()[1] ?? ""));
+    assert.equal(second.parts.trail.of("StoreBackup", "RemoveBackup").length, 3);
+  });
+
+  for (const [moment, expected] of [
+    ["before", [2]],
+    ["after", [1]],
+  ] as const) {
+    it(`are neither skipped nor doubled when the lead is lost ${moment} the file is complete`, async () => {
+      const one = scheduleOn(first);
+      const depose = (): void => {
+        first.group.follow();
+        one.schedule.poll();
+      };
+      faults = (store) => ({
+        write: async (name, pieces) => {
+          if (moment === "before") depose();
+          await store.write(name, pieces);
+          depose();
+        },
+      });
+      await one.round();
+      assert.equal(status()?.lastVerifiedAt, undefined);
+
+      faults = () => ({});
+      const other = scheduleOn(await serviceNode({ peer: first }));
+      await other.round(1_000);
+      await other.round(1_000);
+
+      assert.deepEqual(sequences(), expected);
+      assert.equal(status()?.location, join(folder.path, files()[0] ?? ""));
+      assert.equal(status()?.lastFailure, undefined);
+    });
+  }
+
+  it("remove nothing while new ones do not read back, and report it until one does", async () => {
+    const { round, jobs } = scheduleOn(first);
+    await round();
+    await round(hour);
+    const [good, verifiedAt] = [files(), status()?.lastVerifiedAt];
+    faults = (store) => ({
+      write: async (name, pieces) => {
+        await store.write(name, pieces);
+        writeFileSync(store.locationOf(name), readFileSync(store.locationOf(name)).subarray(0, -9));
+      },
+    });
+
+    for (let attempt = 0; attempt < 3; attempt += 1) await round(hour);
+    await round();
+
+    assert.deepEqual([files().slice(0, 2), sequences()], [good, [1, 2, 5]]);
+    assert.deepEqual([status()?.failing, status()?.lastVerifiedAt], [true, verifiedAt]);
+    assert.match(status()?.lastFailure ?? "", /^Cannot store a verified backup in .*truncated/);
+    assert.equal(jobs[0]?.status.lastError, "backup_failed");
+
+    faults = () => ({});
+    await round(20_000);
+    assert.deepEqual([sequences(), status()?.failing], [[2, 6], false]);
+    assert.notEqual(status()?.lastFailureAt, undefined);
+  });
+
+  it("do not take another intact backup for the one that was written", async () => {
+    const other = await bytesOfBackup(sourceOf(fewRows.slice(1)));
+    faults = () => ({ read: () => Readable.from([other]) });
+    const { round } = scheduleOn(first);
+
+    await round();
+    await round(60_000);
+
+    assert.equal(status()?.lastVerifiedAt, undefined);
+    assert.match(status()?.lastFailure ?? "", /reads back as a different backup/);
+  });
+
+  it("go on where nothing can be removed, and say so", async () => {
+    faults = () => ({ remove: () => Promise.reject(new Error("AccessDenied")) });
+    const { round } = scheduleOn(first);
+
+    for (let count = 0; count < 4; count += 1) await round(hour);
+
+    assert.deepEqual(
+      [sequences(), status()?.ageSeconds, status()?.failing],
+      [[1, 2, 3, 4], 0, true],
+    );
+    assert.match(status()?.lastFailure ?? "", /is verified, but older ones cannot be removed/);
+  });
+
+  it("count only when a listing finds them, and are still taken once in each interval", async () => {
+    faults = () => ({ list: () => Promise.resolve([]) });
+    const { round } = scheduleOn(first);
+
+    for (const afterMs of [0, 60_000, hour, 60_000]) await round(afterMs);
+
+    assert.deepEqual([sequences(), status()?.lastVerifiedAt], [[1, 2], undefined]);
+    assert.match(status()?.lastFailure ?? "", /a listing does not show it/);
+
+    faults = () => ({});
+    await round(300_000);
+    assert.deepEqual([sequences(), status()?.failing], [[1, 2], false]);
+  });
+
+  it("are taken again within the interval if the last one disappears", async () => {
+    const { round } = scheduleOn(first);
+    await round(0);
+    rmSync(join(folder.path, files()[0] ?? ""));
+
+    await round(600_000);
+
+    assert.deepEqual([sequences(), status()?.failing], [[2], false]);
+  });
+
+  describe("in a destination that is full", () => {
+    function holdAtMost(count: number): void {
+      const full = Object.assign(new Error("ENOSPC: no space left on device"), { code: "ENOSPC" });
+      faults = (store) => ({
+        write: (name, pieces) =>
+          files().length < count ? store.write(name, pieces) : Promise.reject(full),
+      });
+    }
+
+    async function afterBackups(count: number): Promise<(afterMs: number) => Promise<void>> {
+      keep = 28;
+      const { round } = scheduleOn(first);
+      for (let taken = 0; taken < count; taken += 1) await round(hour);
+      return round;
+    }
+
+    it("replace the oldest, and say so", async () => {
+      const round = await afterBackups(3);
+      holdAtMost(3);
+
+      await round(hour);
+      await round(60_000);
+
+      assert.deepEqual([sequences(), status()?.failing], [[2, 3, 5], false]);
+      assert.match(status()?.lastFailure ?? "", /ENOSPC.*Removed 1 .*lower backup\.keep/);
+    });
+
+    it("give up only three if that does not help, and more when `keep` is lowered", async () => {
+      const round = await afterBackups(8);
+      holdAtMost(3);
+      for (let attempt = 0; attempt < 6; attempt += 1) await round(hour);
+      assert.deepEqual([sequences(), status()?.failing], [[4, 5, 6, 7, 8], true]);
+
+      keep = 3;
+      const restarted = scheduleOn(first);
+      await restarted.round(hour);
+      await restarted.round(300_000);
+
+      assert.deepEqual([sequences(), status()?.failing], [[7, 8, 16], false]);
+    });
+
+    it("never remove the last verified one, or another cluster's", async () => {
+      const foreign = backupName(0, { region: "us-east-1", clusterId: "other", sequence: 1 });
+      writeFileSync(join(folder.path, foreign), "");
+      const round = await afterBackups(2);
+      holdAtMost(0);
+
+      for (let attempt = 0; attempt < 3; attempt += 1) await round(hour);
+
+      assert.deepEqual([files()[0], sequences()], [foreign, [1, 2]]);
+    });
+  });
+
+  it("are synced before they get their name, and then their directory is", async () => {
+    const directory = join(folder.path, "new");
+    await using handle = await open(folder.path);
+    const prototype = Object.getPrototypeOf(handle) as {
+      sync: (this: FileHandle) => Promise<void>;
+    };
+    const { sync } = prototype;
+    const synced: unknown[] = [];
+    prototype.sync = function () {
+      const stats = fstatSync(this.fd);
+      synced.push([stats.isFile() ? `${stats.size} bytes` : stats.ino, ...readdirSync(directory)]);
+      return sync.call(this);
+    };
+
+    await directoryStore(directory)
+      .write("one", Readable.from([Buffer.from("first")]))
+      .finally(() => (prototype.sync = sync));
+
+    assert.deepEqual(synced, [
+      ["5 bytes", "one.partial"],
+      [statSync(directory).ino, "one"],
+      [statSync(folder.path).ino, "one"],
+    ]);
+  });
+
+  it("are not stopped by one that a fast clock dated in the future", async () => {
+    const { round } = scheduleOn(first);
+    first.clock.leap(480 * hour);
+    await round();
+    first.clock.leap(-480 * hour);
+
+    await round();
+    await round(hour);
+
+    assert.deepEqual(sequences(), [2, 3]);
+  });
+
+  it("of a restored cluster wait for its hold, and never remove a file that is not its own", async () => {
+    const original = scheduleOn(first);
+    await original.round();
+    await original.round(hour);
+    for (const name of ["manual.hfb", "manual.hfb.partial"]) {
+      writeFileSync(join(folder.path, name), "");
+    }
+    const foreign = files();
+    const restored = { ...backupIdentity, clusterId: clusterId("restored") };
+    const at = first.clock.now();
+    const record = holdRecord({ kind: "restored", ...backupIdentity, at, backupAt: at });
+    first.group.view.absorb([{ row: "record", place: holdPlace, record }]);
+    const { round } = scheduleOn(first, restored);
+    const figures = async () =>
+      (await Promise.all(backupMetrics(statusDeps(restored)).map(async ({ read }) => read())))
+        .slice(0, 2)
+        .map((samples) => samples[0]?.[1]);
+
+    await round(hour);
+    assert.deepEqual([files(), await figures()], [foreign, [1, Infinity]]);
+
+    await first.call("ResumeCluster", {});
+    await round();
+    const leftByCrash = `${backupName(at, { ...restored, sequence: 1 })}.partial`;
+    writeFileSync(join(folder.path, leftByCrash), "");
+    for (let count = 0; count < 3; count += 1) await round(hour);
+
+    assert.equal(files().filter((name) => name.includes("_restored_")).length, 2);
+    assert.deepEqual(
+      files().filter((name) => !name.includes("_restored_")),
+      foreign,
+    );
+    assert.deepEqual(await figures(), [0, 0]);
+  });
+});

@@ -1,0 +1,460 @@
+// Regions in one thread: real services over real state machines with real keys, and between them a
+// network that a test writes. Everything that travels is bytes, as between real regions.
+import assert from "node:assert/strict";
+import type { Principal } from "../../../src/core/access/principal.ts";
+import type { Entropy } from "../../../src/base/entropy.ts";
+import { RefusedError } from "../../../src/contract/errors/errors.ts";
+import { clusterId, nodeId } from "../../../src/base/ids.ts";
+import type { KnownRegion } from "../../../src/generated/record-types.ts";
+import { ownFeatureLevel } from "../../../src/core/machine/feature-level.ts";
+import { MemoryState } from "../../support/memory-state.ts";
+import { votersOnly, type Configuration } from "../../../src/core/raft/configuration.ts";
+import { listenerHandlers } from "../../../src/features/replication/receiving/announce-listener.ts";
+import { identityHandlers } from "../../../src/features/replication/operations/identity-handlers.ts";
+import {
+  decodeLinkResponse,
+  decodeLinkRequest,
+  encodeLinkResponse,
+  encodeLinkRequest,
+  type LinkResponse,
+  type LinkCall,
+  type LinkRequest,
+  RegionUnreachable,
+  type RegionWire,
+} from "../../../src/features/replication/region-wire.ts";
+import { protectionHandlers } from "../../../src/features/replication/operations/protection-handlers.ts";
+import { RegionProtection } from "../../../src/features/replication/protection/region-protection.ts";
+import { ownLinkKeys } from "../../../src/features/replication/sending/own-link-keys.ts";
+import {
+  pushRound,
+  type PushDeps,
+  type PushRound,
+} from "../../../src/features/replication/sending/push-documents.ts";
+import { listRegions, regionHandlers } from "../../../src/features/replication/operations/region-handlers.ts";
+import { RegionLinks } from "../../../src/features/replication/sending/region-links.ts";
+import {
+  linkHandlers,
+  admitRegion,
+  type LinkHandler,
+} from "../../../src/features/replication/receiving/link-handlers.ts";
+import type { RegionServiceDeps } from "../../../src/features/replication/known-regions.ts";
+import { readRecord, recordTables } from "../../../src/core/storage/codecs/record-table.ts";
+import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
+import { KeyringService } from "../../../src/core/services/unsealing/keyring-service.ts";
+import { nodeCaller } from "../../../src/core/services/node-caller.ts";
+import type { DraftOf, OperationName, ResponseOf } from "../../../src/contract/operations.ts";
+import { resumeCluster } from "../../../src/core/services/cluster/resume-cluster.ts";
+import { serviceHandlers } from "../../../src/core/services/dispatch/handlers.ts";
+import { holdPlace, holdRecord } from "../../../src/core/storage/new-cluster.ts";
+import { unsealKeyOf } from "../../core/services/service-node.ts";
+import { keptState, stateFrom, type KeptState } from "../../support/kept-state.ts";
+import { keyInHand } from "../../support/key-in-hand.ts";
+import { ListedMembership } from "../../support/listed-membership.ts";
+import { numberedEntropy } from "../../support/numbered-entropy.ts";
+import { SetClock } from "../../support/set-clock.ts";
+import { SoloRaftGroup } from "../../support/solo-raft-group.ts";
+import { servicePartsOf, type ServedParts } from "../../support/service-parts.ts";
+import { RegionHealth } from "../../../src/core/health/region-health.ts";
+import { webhookHandlers } from "../../../src/features/webhooks/handlers.ts";
+import { leaseHandlers } from "../../../src/features/leases/handlers.ts";
+import { Leases } from "../../../src/features/leases/leases.ts";
+import { memoryEngine } from "./memory-database.ts";
+import { RegionTime } from "./region-time.ts";
+import { RegionMachine } from "./region-machine.ts";
+import { requireNotOnHold } from "../../../src/core/storage/recovery-hold.ts";
+import { rotationHandlers } from "../../../src/features/rotation/operations/handlers.ts";
+import { incidentHandlers } from "../../../src/features/incidents/handlers.ts";
+
+const account = "000000000000";
+const administrator: Principal = {
+  arn: `arn:aws:iam::${account}:user/administrator`,
+  account,
+  kind: "administrator",
+};
+
+/** A call on its way between two regions. */
+export interface Travelling {
+  readonly from: string;
+  readonly to: string;
+  readonly call: LinkCall;
+  readonly body: Uint8Array;
+}
+
+/** Brings a call to its region and the answer back, or not. */
+export type Network = (
+  sent: Travelling,
+  deliver: (body: Uint8Array) => Promise<Uint8Array>,
+) => Promise<Uint8Array>;
+
+/** The test says when a region tells another one something. */
+class QuietLinks extends RegionLinks {
+  override poll(): void {
+    return undefined;
+  }
+}
+
+export class RegionInProcess {
+  readonly name: string;
+  readonly life: number;
+  readonly group: SoloRaftGroup;
+  readonly parts: ServedParts;
+  readonly service: RegionServiceDeps;
+  readonly links: RegionLinks;
+  readonly time: RegionTime;
+  readonly protection: RegionProtection;
+  readonly machine: RegionMachine;
+  readonly health: RegionHealth;
+  readonly leases: Leases;
+  readonly #keys: KeyringService;
+  readonly #dispatcher: Dispatcher;
+  readonly #wire: RegionWire;
+  /** Where the next round of telling a region goes on. */
+  readonly #resumeAfter = new Map<string, PushRound["resumeAfter"]>();
+
+  /** `life`: counts the clusters that the region was. */
+  constructor(fleet: FleetInProcess, name: string, life = 1, state = foundedState(name)) {
+    this.name = name;
+    this.life = life;
+    const { clock } = (this.time = fleet.timeIn(name));
+    this.group = new SoloRaftGroup(clock, state);
+    const entropy = fleet.entropyOf(`${name} ${life}`);
+    const home = { clusterId: clusterId(`cluster-${life}-of-${name}`), region: name };
+    const inHand = keyInHand(unsealKeyOf(name.length));
+    const keys = new KeyringService({ ...inHand, group: this.group, home, clock, entropy });
+    this.#keys = keys;
+    const parts = servicePartsOf({
+      group: this.group,
+      keys,
+      clock,
+      entropy,
+      nodeId: `${name}-n1`,
+      membership: new ListedMembership(this.group, clock),
+      identity: { region: name, account },
+    });
+    this.parts = Object.assign(parts, { leases: () => this.leases });
+    this.machine = new RegionMachine(this.parts);
+    const regions = () => ({ list: listRegions(this), protection: this.protection });
+    this.health = new RegionHealth({ ...this.machine.healthDeps, regions });
+    const service = {
+      services: this.parts,
+      health: this.health,
+      clusterId: home.clusterId,
+      authority: `the authority of ${name}`,
+      caller: (options: { readonly deadlineMs: number }) =>
+        nodeCaller(this.parts, nodeId(`${name}-n1`), options),
+    };
+    this.#wire = { ask: (to, call, request) => fleet.ask(name, to.region, { call, request }) };
+    const later = () => () => undefined;
+    const onFatal = (error: unknown): void => {
+      throw error;
+    };
+    const job = { later, onFatal };
+    this.links = new QuietLinks({ service, wire: this.#wire, ...job });
+    const troubleWith = () => undefined;
+    this.protection = new RegionProtection({ service, wire: this.#wire, ...job, troubleWith });
+    this.service = { ...service, onContact: this.links.onContact.bind(this.links) };
+    const join = (ticket: { readonly region: string }, request: LinkRequest<"join">) =>
+      fleet.ask(name, ticket.region, { call: "join", request });
+    this.leases = new Leases({
+      ...service,
+      ...job,
+      engineFor: () => memoryEngine(fleet.clock, fleet.databaseUsers),
+      send: (caller, request) => this.#dispatcher.call("IssueLease", caller, request),
+    });
+    this.#dispatcher = new Dispatcher(this.parts, {
+      ...serviceHandlers,
+      ...rotationHandlers,
+      ...regionHandlers({ service, links: this.links, wire: this.#wire, join }),
+      ...protectionHandlers(this.protection),
+      ...this.health.handlers,
+      ...leaseHandlers(this.leases),
+      ...webhookHandlers,
+      ...incidentHandlers,
+      ...identityHandlers,
+      ...listenerHandlers,
+      ResumeCluster: resumeCluster,
+    });
+  }
+
+  async open(): Promise<void> {
+    const node = nodeId(`${this.name}-n1`);
+    const addresses = { peer: "here:1", grpc: "here:2", https: "here:3" };
+    const featureLevel = ownFeatureLevel;
+    await this.group.propose({ kind: "announce_member", nodeId: node, addresses, featureLevel });
+    await this.#keys.poll();
+    const caller = this.service.caller({ deadlineMs: this.parts.clock.monotonicMs() + 5_000 });
+    const announcement = { nodeId: node, address: `${this.name}:4` };
+    await this.#dispatcher.call("AnnounceListener", caller, announcement);
+  }
+
+  call<Name extends OperationName>(
+    operation: Name,
+    draft: DraftOf<Name>,
+    principal = administrator,
+  ): Promise<ResponseOf<Name>> {
+    const deadlineMs = this.parts.clock.monotonicMs() + 60_000;
+    const caller = { principal, requestId: "request-1", deadlineMs };
+    return this.#dispatcher.call(operation, caller, draft);
+  }
+
+  /** One round of telling another region what it is owed. */
+  async push(to: string): Promise<PushRound> {
+    const known = this.known(to);
+    assert.ok(known !== undefined, `${this.name} knows ${to}`);
+    const round = await pushRound(await this.pushParts(), known, this.#resumeAfter.get(to));
+    this.#resumeAfter.set(to, round.resumeAfter);
+    return round;
+  }
+
+  /** One run of the protection rules for another region, if there are any. */
+  async applyRules(to: string): Promise<void> {
+    const known = this.known(to);
+    if (known !== undefined) await this.protection.applyRules(known);
+  }
+
+  async pushParts(): Promise<PushDeps> {
+    const keyring = this.parts.keys.keyring();
+    assert.ok(keyring !== undefined);
+    const caller = this.service.caller({ deadlineMs: this.parts.clock.monotonicMs() + 60_000 });
+    const call = { deps: this.parts, caller };
+    const keys = await ownLinkKeys(call, keyring);
+    return { call, clusterId: this.service.clusterId, keys, wire: this.#wire };
+  }
+
+  /** Sets the feature level of its only node, even to a lower one. */
+  announceLevel(featureLevel: number): void {
+    const node = nodeId(`${this.name}-n1`);
+    const member = this.group.view.member(node);
+    assert.ok(member !== undefined);
+    this.group.view.absorb([{ row: "member", nodeId: node, record: { ...member, featureLevel } }]);
+  }
+
+  /** Its node opens no value any more. */
+  lock(): void {
+    this.#keys.lock();
+  }
+
+  /** What a backup of now would bring back. */
+  keep(): KeptState {
+    return keptState(this.group.view, this.service.clusterId);
+  }
+
+  known(region: string): KnownRegion | undefined {
+    return readRecord(this.group.view, recordTables.region, region);
+  }
+
+  async value(secretId: string, versionId?: string): Promise<string | undefined> {
+    return (await this.call("GetSecretValue", { secretId, versionId })).secretString;
+  }
+
+  /** The id of an orphan of the secret that has this value. */
+  async orphanWith(name: string, value: string): Promise<string | undefined> {
+    let after: string | undefined;
+    do {
+      const { orphans = [], next } = await this.call("ListOrphans", { prefix: `${name} `, after });
+      for (const { id } of orphans.filter(({ versionId }) => versionId !== undefined)) {
+        if ((await this.call("GetOrphan", { id })).secretString === value) return id;
+      }
+      after = next;
+    } while (after !== undefined);
+    return undefined;
+  }
+}
+
+function foundersOf(region: string): Configuration {
+  return votersOnly([nodeId(`${region}-n1`)]);
+}
+
+function foundedState(region: string): MemoryState {
+  return new MemoryState(foundersOf(region));
+}
+
+export class FleetInProcess {
+  readonly clock = new SetClock();
+  /** The passwords of the leased users in the one database of all regions. */
+  readonly databaseUsers = new Map<string, string>();
+  readonly #times = new Map<string, RegionTime>();
+  readonly #entropies = new Map<string, Entropy>();
+  #regions: readonly RegionInProcess[];
+  /** As a calm network does. */
+  network: Network = (sent, deliver) => deliver(sent.body);
+  /** Every text that must be seen by nobody between two regions. */
+  readonly canaries = new Set<string>();
+
+  private constructor(names: readonly string[]) {
+    this.#regions = names.map((name) => new RegionInProcess(this, name));
+  }
+
+  /** Regions that know each other. */
+  static async open(...names: readonly string[]): Promise<FleetInProcess> {
+    const fleet = new FleetInProcess(names);
+    for (const region of fleet.regions) await region.open();
+    for (const [place, host] of fleet.regions.entries()) {
+      for (const guest of fleet.regions.slice(place + 1)) {
+        await fleet.introduce(host, guest);
+      }
+    }
+    return fleet;
+  }
+
+  get regions(): readonly RegionInProcess[] {
+    return this.#regions;
+  }
+
+  timeIn(region: string): RegionTime {
+    const time = this.#times.get(region) ?? new RegionTime(this.clock);
+    this.#times.set(region, time);
+    return time;
+  }
+
+  /** A new leader continues the sequence, so that it repeats none of its cluster's IDs. */
+  entropyOf(cluster: string): Entropy {
+    const entropy = this.#entropies.get(cluster) ?? numberedEntropy(cluster);
+    this.#entropies.set(cluster, entropy);
+    return entropy;
+  }
+
+  /** Another node leads the region: with its state, and nothing that the one before remembered. */
+  lead({ name, life, group }: RegionInProcess): Promise<RegionInProcess> {
+    return this.#replace(new RegionInProcess(this, name, life, group.view));
+  }
+
+  /**
+   * Brings a region back from what was kept of it, and resumes it. It is a new cluster, which no
+   * other region knows until they are introduced again.
+   */
+  async restore(region: RegionInProcess, kept: KeptState): Promise<RegionInProcess> {
+    const restored = await this.restoreOnHold(region, kept);
+    await restored.call("ResumeCluster", {});
+    return restored;
+  }
+
+  restoreOnHold(region: RegionInProcess, kept: KeptState): Promise<RegionInProcess> {
+    return this.#replace(this.#restored(region, kept));
+  }
+
+  /** The region has lost its disks, and starts again as a cluster that knows nothing. */
+  rebuild({ name, life }: RegionInProcess): Promise<RegionInProcess> {
+    return this.#replace(new RegionInProcess(this, name, life + 1));
+  }
+
+  /** A cluster from a backup of the region, which itself goes on running. */
+  async restoreBeside(region: RegionInProcess, kept: KeptState): Promise<RegionInProcess> {
+    const scratch = this.#restored(region, kept);
+    await scratch.open();
+    return scratch;
+  }
+
+  #restored({ name, life, service, parts }: RegionInProcess, kept: KeptState): RegionInProcess {
+    const at = parts.clock.now();
+    const state = stateFrom(kept, foundersOf(name), at);
+    const step = { kind: "restored", clusterId: service.clusterId, at } as const;
+    const record = holdRecord({ ...step, backupAt: kept.keptAt });
+    state.absorb([{ row: "record", place: holdPlace, record }]);
+    return new RegionInProcess(this, name, life + 1, state);
+  }
+
+  /** A region that no other knows yet. */
+  async add(name: string): Promise<RegionInProcess> {
+    this.#regions = [...this.#regions, new RegionInProcess(this, name)];
+    return this.#replace(this.region(name));
+  }
+
+  async introduce(host: RegionInProcess, guest: RegionInProcess): Promise<void> {
+    const { ticket } = await host.call("InviteRegion", {});
+    await guest.call("JoinRegion", { ticket });
+  }
+
+  async #replace(region: RegionInProcess): Promise<RegionInProcess> {
+    await region.open();
+    this.#regions = this.#regions.map((each) => (each.name === region.name ? region : each));
+    return region;
+  }
+
+  region(name: string): RegionInProcess {
+    const found = this.regions.find((region) => region.name === name);
+    assert.ok(found !== undefined, `there is a region ${name}`);
+    return found;
+  }
+
+  /** Repeats the call as the command line does, while another region hands over its identities. */
+  async failOver(name: string, request: DraftOf<"FailOver">): Promise<ResponseOf<"FailOver">> {
+    for (let calls = 1; ; calls += 1) {
+      const response = await this.region(name).call("FailOver", request);
+      if (response.complete === true || calls === 5) return response;
+      for (const other of this.regions) {
+        if (other.name !== request.from && other.known(name)) await orRefused(other.push(name));
+      }
+    }
+  }
+
+  /** Lets every region tell every other one until nobody has anything to tell. */
+  async settle(among = this.regions): Promise<void> {
+    const ways = among.flatMap((from) =>
+      among
+        .filter((to) => to !== from && Boolean(from.known(to.name)?.clusterId))
+        .map((to) => [from, to.name] as const),
+    );
+    for (let round = 0; round < 200; round += 1) {
+      const told: PushRound[] = [];
+      for (const [from, to] of ways) await from.applyRules(to);
+      for (const [from, to] of ways) told.push(await from.push(to));
+      this.clock.advance(10);
+      if (told.every(({ answered, hasMore }) => answered === 0 && !hasMore)) return;
+    }
+    assert.fail("the regions still have something to tell after 200 rounds");
+  }
+
+  async ask<Call extends LinkCall>(
+    from: string,
+    to: string,
+    { call, request }: { readonly call: Call; readonly request: LinkRequest<Call> },
+  ): Promise<LinkResponse<Call>> {
+    const ends = this.regions.filter(({ name }) => name === from || name === to);
+    for (const { group } of ends) requireNotOnHold(group.view);
+    const body = encodeLinkRequest(call, request);
+    this.#checkSecrecy(body);
+    const answer = await this.network({ from, to, call, body }, (bytes) =>
+      this.deliver({ from, to, call, body: bytes }),
+    );
+    this.#checkSecrecy(answer);
+    return decodeLinkResponse(call, answer);
+  }
+
+  async deliver({ from, to, call, body }: Travelling): Promise<Uint8Array> {
+    const region = this.region(to);
+    const { service } = region;
+    if (call === "join") {
+      return encodeLinkResponse(call, await admitRegion(service, decodeLinkRequest(call, body)));
+    }
+    const caller = region.known(from);
+    // As their certificates say it.
+    const isKnown =
+      caller?.clusterId === this.region(from).service.clusterId &&
+      this.region(from).known(to)?.clusterId === service.clusterId;
+    if (!isKnown) throw new RegionUnreachable(`${to} and ${from} do not know each other`);
+    const handler = linkHandlers[call] as LinkHandler<typeof call>;
+    return encodeLinkResponse(call, await handler(service, decodeLinkRequest(call, body), caller));
+  }
+
+  #checkSecrecy(bytes: Uint8Array): void {
+    for (const canary of this.canaries) {
+      const isSeen = Buffer.from(bytes).includes(canary);
+      assert.ok(!isSeen, `the value ${canary} travels in the clear`);
+    }
+  }
+}
+
+/** Whether a call was refused or not answered: both may happen to anybody. */
+export async function orRefused<Answer>(call: Promise<Answer>): Promise<Answer | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof RefusedError || error instanceof RegionUnreachable) return undefined;
+    throw error;
+  }
+}
+
+export function versionToken(number: number): string {
+  return `00000000-0000-4000-8000-${String(number).padStart(12, "0")}`;
+}

@@ -1,0 +1,105 @@
+// A rotated password differs between two runs, because a failover may lose a rotation. So each run
+// checks that its secret logs in, unless `doctor` says that it does not.
+import assert from "node:assert/strict";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { inFourSteps } from "../../../../src/features/rotation/functions/four-steps.ts";
+import { misconfigured } from "../../../../src/features/rotation/functions/rotation-function.ts";
+import { RotationScheduler } from "../../../../src/features/rotation/rotation-scheduler.ts";
+import type { RegionInProcess } from "../fleet-in-process.ts";
+import { clientOf } from "./clients.ts";
+import type { Step } from "./workload.ts";
+
+export const rotatedName = "app/rotated";
+const secretId = rotatedName;
+
+/** An account with a superuser, and the rotation function that changes its password. */
+export class RotatedAccount {
+  #password = "password-0";
+  #count = 0;
+  readonly #function = inFourSteps("account", {
+    next: async () => `password-${(this.#count += 1)}`,
+    set: async (call, pending) => {
+      const current = await call.secrets.getSecretValue(call.secretArn);
+      const isKnown = [current, pending].includes(this.#password);
+      if (!isKnown && call.isAccountProven !== true) throw misconfigured("No value logs in.");
+      await call.confirm?.();
+      this.#password = pending;
+    },
+    test: async (_call, pending) => {
+      assert.equal(pending, this.#password);
+    },
+    tryCurrent: async (_call, current) => ({
+      verdict: current === this.#password ? "works" : "repairable",
+    }),
+  });
+
+  /** Lets the region's leader do what is due, without waiting for longer than a replica does. */
+  async work({ parts, service, group }: RegionInProcess): Promise<void> {
+    if (group.view.secret(secretId) === undefined) return;
+    const due = new Set<() => void>();
+    const errors: unknown[] = [];
+    const scheduler = new RotationScheduler({
+      services: parts,
+      caller: service.caller,
+      functionAt: () => this.#function,
+      later: (ms, callback) => {
+        if (ms <= 100) due.add(callback);
+        return () => due.delete(callback);
+      },
+      onEvent: () => undefined,
+      onInternalError: (error) => errors.push(error),
+      onFatal: (error) => errors.push(error),
+    });
+    scheduler.poll();
+    while (due.size > 0) {
+      const callbacks = [...due];
+      due.clear();
+      for (const callback of callbacks) callback();
+      await nextTurn();
+      scheduler.poll();
+    }
+    await scheduler.close();
+    assert.deepEqual(errors, []);
+  }
+
+  /** `isSettled`: every region is back, so nothing may be left to repair. */
+  async check(region: RegionInProcess, { isSettled }: { isSettled: boolean }): Promise<void> {
+    await this.work(region);
+    if (!region.group.view.secret(secretId) || (await region.value(secretId)) === this.#password) {
+      return;
+    }
+    const { findings } = await clientOf(region).checkHealth({});
+    const isSaid = findings.some(
+      ({ status, message }) => status === "error" && message?.includes(secretId),
+    );
+    assert.ok(
+      isSaid && !isSettled,
+      `${secretId} does not log in, and doctor ${isSaid ? "says so" : "is silent"}`,
+    );
+  }
+}
+
+export function rotate(text = `Rotate ${secretId}`): Step {
+  return {
+    text,
+    changes: [],
+    run: async ({ region, client, account }) => {
+      await account.work(region);
+      await client.rotateSecret({ secretId, rotationLambdaArn: "random-value" });
+      await account.work(region);
+      await account.check(region, { isSettled: true });
+    },
+  };
+}
+
+export function createRotated(): Step {
+  const { text, run } = rotate(`Create and rotate ${secretId}`);
+  return {
+    text,
+    changes: [],
+    run: async (context) => {
+      await context.client.createSecret({ name: secretId, secretString: "password-0" });
+      return run(context);
+    },
+  };
+}

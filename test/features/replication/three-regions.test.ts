@@ -1,0 +1,194 @@
+import assert from "node:assert/strict";
+import { beforeEach, describe, it } from "mocha";
+import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
+import { refuseCall } from "../../../src/contract/errors/errors.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { outcomeOf } from "./protected-fleet.ts";
+
+const [us, eu, ap] = ["us-east-1", "eu-west-1", "ap-south-1"] as const;
+const secretId = "app/db";
+
+describe("three regions", () => {
+  let fleet: FleetInProcess;
+  let tokens = 0;
+  const at = (name: string) => fleet.region(name);
+  const written = (secretString: string) => ({
+    secretString,
+    clientRequestToken: versionToken((tokens += 1)),
+  });
+  const put = (region: string, value: string) =>
+    at(region).call("PutSecretValue", { secretId, ...written(value) });
+
+  async function without(...away: readonly string[]): Promise<void> {
+    fleet.network = (sent, deliver) =>
+      away.includes(sent.from) || away.includes(sent.to)
+        ? Promise.reject(new RegionUnreachable("It is away."))
+        : deliver(sent.body);
+    // Long enough for the rules to need the other region again.
+    fleet.clock.advance(60_000);
+    await fleet.settle(fleet.regions.filter(({ name }) => !away.includes(name)));
+  }
+
+  async function failBack(region: string) {
+    await at(region).call("FailBack", {});
+    await fleet.settle();
+    return at(region).call("FailBack", {});
+  }
+
+  beforeEach(async () => {
+    fleet = await FleetInProcess.open(us, eu, ap);
+    for (const region of [eu, ap]) {
+      await at(us).call("ProtectRegion", { to: region, prefix: "app/" });
+      await at(region).call("FollowIdentities", { region: us });
+      await fleet.settle();
+      await at(region).call("SetStandIn", { region: us, enabled: true });
+    }
+    for (const name of [secretId, "app/gone"]) {
+      await at(us).call("CreateSecret", { name, ...written("old") });
+    }
+    await fleet.settle();
+  });
+
+  describe("of which the one that takes over lags", () => {
+    beforeEach(async () => {
+      await without(ap);
+      await put(us, "new");
+      await at(us).call("CreateSecret", { name: "app/late", ...written("late") });
+      const addReplicaRegions = [{ region: eu }];
+      await at(us).call("CreateSecret", {
+        name: "only-europe",
+        addReplicaRegions,
+        ...written("theirs"),
+      });
+      await at(us).call("DeleteSecret", { secretId: "app/gone", forceDeleteWithoutRecovery: true });
+      await at(us).call("CreatePrincipal", { principal: "user/late" });
+      await without(ap);
+      await without(us);
+    });
+
+    it("previews what is newer elsewhere, and changes nothing", async () => {
+      const { consulted } = await at(ap).call("FailOver", { from: us, dryRun: true });
+
+      assert.deepEqual(consulted, [{ region: eu, newer: 2, others: 1, hasNewerIdentities: true }]);
+      assert.equal(await at(ap).value(secretId), "old");
+    });
+
+    it("takes the newest secrets, deletions and identities, but no secret that it is not to hold", async () => {
+      const { complete, problems } = await fleet.failOver(ap, { from: us });
+      await without(us);
+
+      assert.deepEqual([complete, problems], [true, []]);
+      for (const region of [ap, eu].map(at)) {
+        assert.deepEqual(
+          [await region.value(secretId), await region.value("app/late")],
+          ["new", "late"],
+        );
+        assert.equal(await outcomeOf(region.value("app/gone")), "secret_not_found");
+        await region.call("DescribePrincipal", { principal: "user/late" });
+        assert.deepEqual((await region.call("ListOrphans", {})).orphans, []);
+      }
+      assert.equal(await outcomeOf(at(ap).value("only-europe")), "secret_not_found");
+    });
+
+    it("says whom it could not ask, and that region retains what it loses", async () => {
+      await without(us, eu);
+      const { consulted = [] } = await fleet.failOver(ap, { from: us });
+      await without(us);
+
+      assert.deepEqual(
+        consulted.map(({ region, problem }) => [region, problem]),
+        [[eu, "It is away."]],
+      );
+      assert.ok(await at(eu).orphanWith(secretId, "new"));
+    });
+
+    it("says so of a region on an earlier release", async () => {
+      const { network } = fleet;
+      fleet.network = (sent, deliver) =>
+        sent.call === "survey"
+          ? Promise.reject(refuseCall("unknown_operation", {}))
+          : network(sent, deliver);
+
+      const { consulted = [] } = await at(ap).call("FailOver", { from: us, dryRun: true });
+
+      assert.equal(consulted[0]?.problem, "It runs an earlier release.");
+    });
+
+    it("leaves a secret alone that the other region has already taken over and changed", async () => {
+      await without(us, ap);
+      await fleet.failOver(eu, { from: us });
+      await put(eu, "newest");
+      fleet.network = (sent, deliver) =>
+        sent.to === us ? Promise.reject(new RegionUnreachable("")) : deliver(sent.body);
+
+      await fleet.failOver(ap, { from: us });
+
+      assert.equal(await at(ap).value(secretId), "newest");
+      assert.equal(await outcomeOf(put(ap, "rival")), "replica_read_only");
+      assert.equal((await at(ap).call("ListRegions", {})).identityHome, eu);
+    });
+  });
+
+  describe("after two failovers", () => {
+    beforeEach(async () => {
+      await without(us);
+      await fleet.failOver(eu, { from: us });
+      await without(us);
+      await without(us, eu);
+      await fleet.failOver(ap, { from: eu });
+      await put(ap, "third");
+    });
+
+    it("fail back to the first, also while the second is still away", async () => {
+      await without(eu);
+      await at(ap).call("FailBack", {});
+      await without(eu);
+
+      assert.deepEqual((await at(ap).call("FailBack", {})).problems, []);
+      await put(us, "back");
+      assert.equal((await at(us).call("ListRegions", {})).identityHome, us);
+    });
+
+    it("name the region that has the secrets, to a failback in the second", async () => {
+      await without();
+
+      const { problems = [] } = await failBack(eu);
+
+      assert.match(problems.join(), /ap-south-1 has taken over secrets of us-east-1/);
+    });
+
+    it("have nothing to fail back once a third failover has brought everything home", async () => {
+      await without(eu);
+      await without(eu, ap);
+      await fleet.failOver(us, { from: ap });
+      await without();
+
+      assert.deepEqual((await failBack(us)).to, []);
+      await put(us, "home");
+    });
+  });
+
+  it("are not ready while two standbys are not linked", async () => {
+    await at(eu).call("ForgetRegion", { region: ap });
+
+    const { findings = [] } = await at(us).call("CheckReadiness", { to: eu });
+
+    assert.deepEqual(
+      findings.map(({ kind, examples }) => [kind, examples]),
+      [["link_missing", [ap]]],
+    );
+  });
+
+  it("all stop trusting a region that one of them reports as stolen", async () => {
+    await without(us);
+    await fleet.failOver(eu, { from: us });
+    await at(eu).call("ForgetRegion", { region: us, stolen: true });
+    await without(us);
+
+    assert.deepEqual(
+      [eu, ap].map((name) => at(name).known(us)?.authority),
+      ["", ""],
+    );
+    assert.deepEqual((await at(ap).call("ListProtection", {})).standsInFor, [us]);
+  });
+});

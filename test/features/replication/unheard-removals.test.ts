@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { beforeEach, describe, it } from "mocha";
+import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
+import { applyCommand } from "../../../src/core/machine/apply.ts";
+import { dayMs } from "../../../src/core/secrets/limits.ts";
+import { PurgeJob } from "../../../src/core/services/jobs/purge-job.ts";
+import { assertRefused } from "../../core/services/service-node.ts";
+import { SetTimers } from "../../support/set-timers.ts";
+import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+
+const secretId = "db";
+
+describe("a secret whose recovery window ends before its former copy has heard", () => {
+  let fleet: FleetInProcess;
+  let home: RegionInProcess;
+  let timers: SetTimers;
+
+  beforeEach(async () => {
+    fleet = await FleetInProcess.open("us-east-1", "eu-west-1");
+    home = fleet.region("us-east-1");
+    await home.call("CreateSecret", {
+      name: secretId,
+      clientRequestToken: versionToken(1),
+      secretString: "first",
+      addReplicaRegions: [{ region: "eu-west-1" }],
+    });
+    await fleet.settle();
+    fleet.network = () => Promise.reject(new RegionUnreachable("it is away"));
+    const removeReplicaRegions = ["eu-west-1"];
+    await home.call("RemoveRegionsFromReplication", { secretId, removeReplicaRegions });
+    await home.call("DeleteSecret", { secretId, recoveryWindowInDays: 7 });
+    timers = new SetTimers();
+    new PurgeJob({
+      isTimeConfirmed: () => true,
+      onTimeGap: () => undefined,
+      services: home.parts,
+      caller: home.service.caller,
+      later: timers.later,
+      onFatal: (error) => {
+        throw error;
+      },
+    }).poll();
+  });
+
+  it("has no value any more, and is not restored", async () => {
+    fleet.clock.advance(7 * dayMs);
+
+    await timers.run();
+
+    assert.equal(home.group.view.contents().values.size, 0);
+    await assertRefused(home.call("RestoreSecret", { secretId }), "secret_not_found");
+  });
+
+  it("is gone in both regions once that has heard", async () => {
+    fleet.clock.advance(7 * dayMs);
+    await timers.run();
+    fleet.network = (sent, deliver) => deliver(sent.body);
+
+    await fleet.settle();
+
+    for (const { group } of fleet.regions) assert.equal(group.view.secret(secretId), undefined);
+  });
+
+  it("is kept when it was restored at the last moment", async () => {
+    fleet.clock.advance(7 * dayMs);
+    const { view } = home.group;
+    const { arn } = view.secret(secretId) ?? assert.fail("it is there");
+    home.group.beforeNextApply(() => {
+      const command = { kind: "restore_secret", name: secretId, arn } as const;
+      view.absorb(applyCommand(view, { at: fleet.clock.now(), command }).changes);
+    });
+
+    await timers.run();
+
+    assert.equal(await home.value(secretId), "first");
+  });
+});
