@@ -1,9 +1,12 @@
 // Project lint rules, in the ESLint plugin format that oxlint loads.
+import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, relative, resolve } from "node:path";
 
 /** @typedef {Parameters<import("oxlint/plugins-dev").RuleTester["run"]>[1]} Rule */
 
 const src = resolve(import.meta.dirname, "../src");
+
+const inCore = (/** @type {string} */ name) => `core/${name}`;
 
 /** Bottom up. A folder may import itself and any folder on an earlier line; never a neighbour. */
 const layers = [
@@ -11,17 +14,13 @@ const layers = [
   // Code made from proto/: types of the public contract, codecs of the internal one.
   ["generated"],
   ["contract"],
-  ["raft", "secrets", "access", "keys", "crypto", "audit", "observability"],
-  ["machine", "http2"],
-  ["storage"],
-  ["consensus"],
-  ["services"],
-  ["rotation", "replication"],
-  ["webhooks"],
-  ["leases"],
-  ["health"],
-  ["api"],
-  ["transport"],
+  ["raft", "secrets", "access", "keys", "crypto", "audit", "observability", "aws"].map(inCore),
+  ["machine", "http2"].map(inCore),
+  ...["storage", "consensus", "services", "health", "api", "transport", "feature"].map((name) => [
+    inCore(name),
+  ]),
+  // Each of these may import only the features that it declares as `needs`.
+  ["features"],
   ["node"],
   // Only the entry point that installed service units name.
   ["server"],
@@ -37,8 +36,8 @@ const outside = new Map([
 
 /** Packages that exactly one folder may touch. */
 const packageOwners = new Map([
-  ["tweetnacl", "crypto"],
-  ["level", "storage"],
+  ["tweetnacl", "core/crypto"],
+  ["level", "core/storage"],
 ]);
 
 const vagueName =
@@ -95,6 +94,7 @@ export default {
         messages: {
           up: "src/{{from}} may not import src/{{to}}.",
           unknown: "src/{{from}} is not on the map of layers.",
+          undeclared: "src/features/{{from}} imports {{to}}, which is not among its `needs`.",
           owned: "Only src/{{owner}} may import {{name}}.",
         },
       },
@@ -112,7 +112,12 @@ export default {
             }
             return;
           }
-          const to = folderOf(resolve(dirname(context.filename), specifier));
+          const target = resolve(dirname(context.filename), specifier);
+          const [own, other] = [featureOf(context.filename), featureOf(target)];
+          if (own && other && own !== other && !needsOf(own).includes(other)) {
+            context.report({ node, messageId: "undeclared", data: { from: own, to: other } });
+          }
+          const to = folderOf(target);
           if (!allowed.includes(to)) context.report({ node, messageId: "up", data: { from, to } });
         }
         return {
@@ -257,5 +262,20 @@ function importableFrom(folder) {
 
 /** @param {string} file */
 function folderOf(file) {
-  return relative(src, file).split("/")[0] ?? "";
+  const [top = "", inner = ""] = relative(src, file).split("/");
+  return top === "core" ? inCore(inner) : top;
+}
+
+/** @param {string} file */
+function featureOf(file) {
+  const [top, name] = relative(src, file).split("/");
+  return top === "features" ? name : undefined;
+}
+
+/** The folders of the features in a feature's `needs`. @param {string} feature */
+function needsOf(feature) {
+  const file = resolve(src, "features", feature, "feature.ts");
+  const [, names = ""] =
+    /needs: \[(.*?)\]/s.exec(existsSync(file) ? readFileSync(file, "utf8") : "") ?? [];
+  return names.split(",").map((name) => name.trim().replace(/[A-Z]/g, "-$&").toLowerCase());
 }

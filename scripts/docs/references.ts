@@ -14,7 +14,10 @@ import {
 } from "../../src/core/access/secret-actions.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { NodeMetrics } from "../../src/core/observability/node-metrics.ts";
-import { backupMetrics, type BackupStatusDeps } from "../../src/features/backups/scheduled-backups.ts";
+import {
+  backupMetrics,
+  type BackupStatusDeps,
+} from "../../src/features/backups/scheduled-backups.ts";
 import { limitsSection } from "../../src/node/config/sections.ts";
 import { addNodeMetrics, type MeasuredNode } from "../../src/node/metrics.ts";
 import { webhookMetrics, type WebhookDelivery } from "../../src/features/webhooks/delivery.ts";
@@ -27,6 +30,12 @@ import { storedState, type StateRow } from "../../src/contract/stored-state.ts";
 import { alertFile } from "./health.ts";
 import { code, table } from "./pages.ts";
 import { jobMetrics } from "../../src/node/job-metrics.ts";
+import { rotationMetrics } from "../../src/features/rotation/operations/rotation-counts.ts";
+import {
+  regionMetrics,
+  type MeasuredLinks,
+} from "../../src/features/replication/monitoring/link-metrics.ts";
+import { shippingMetrics } from "../../src/features/audit-shipping/health.ts";
 
 export function errorReference(): string {
   const rows = Object.entries(wireStatus)
@@ -74,6 +83,12 @@ export function metricReference(): string {
   const metrics = new NodeMetrics();
   // The node is only consulted when the metrics are scraped.
   addNodeMetrics(metrics, {} as MeasuredNode);
+  const ofFeatures = [
+    rotationMetrics({ counts: undefined }),
+    regionMetrics({} as MeasuredLinks),
+    shippingMetrics(() => []),
+  ];
+  for (const figure of ofFeatures.flat()) metrics.add(figure);
   for (const figure of webhookMetrics({} as WebhookDelivery)) metrics.add(figure);
   for (const figure of leaseMetrics({} as Leases)) metrics.add(figure);
   for (const figure of jobMetrics([])) metrics.add(figure);

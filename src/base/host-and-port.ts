@@ -15,3 +15,19 @@ export function hostAndPort(address: string): { readonly host: string; readonly 
 export function serverNameOf(host: string): string {
   return isIP(host) === 0 ? host : "holdfast.invalid";
 }
+
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Splits `host:port`. An IPv6 host is written in brackets, and returned without them. */
+export function parseAddress(text: string): Address | undefined {
+  const groups = /^(?:\[(?<ipv6>[0-9a-fA-F:.]+)\]|(?<host>[A-Za-z0-9.-]+)):(?<port>\d{1,5})$/.exec(
+    text,
+  )?.groups;
+  const host = groups?.["ipv6"] ?? groups?.["host"];
+  const port = Number(groups?.["port"]);
+  if (host === undefined || port < 1 || port > 65_535) return undefined;
+  return { host, port };
+}

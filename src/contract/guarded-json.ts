@@ -105,3 +105,5 @@ function inBrackets(items: Iterable<unknown>, eachMore: number): number {
   }
   return tokens + Math.max(0, count - 1);
 }
+
+export const tooManyFields = "There are too many header fields.";

@@ -3,8 +3,7 @@
 import type { RateGroup } from "./errors/requests.ts";
 import type { Refusal, RefusalCode, ErrorDetailsByCode } from "./errors/errors.ts";
 import type { LimitName } from "./limit-names.ts";
-import { nestedTooDeeply, tooManyValues } from "./guarded-json.ts";
-import { tooManyFields } from "../core/api/auth/sigv4.ts";
+import { nestedTooDeeply, tooManyValues, tooManyFields } from "./guarded-json.ts";
 
 type LimitOf = {
   readonly [Code in RefusalCode]?:

@@ -8,43 +8,33 @@ import { LoginThrottle } from "../core/api/auth/login-throttle.ts";
 import { Pipeline } from "../core/api/pipeline.ts";
 import { systemEntropy as entropy } from "../base/entropy.ts";
 import { RateLimits } from "../core/services/rate-limits.ts";
-import { WatchService } from "../features/watch/watch-secrets.ts";
 import { listenGrpc } from "../core/transport/grpc/listen.ts";
 import { AwsGateway } from "../core/transport/https/aws-gateway.ts";
 import { listenHttps, unrouted } from "../core/transport/https/listen.ts";
 import { healthRoutes, metricsRoute, type Readiness } from "../core/transport/https/monitoring.ts";
-import { parseAddress } from "./config/config.ts";
-import { watchLimits } from "./config/sections.ts";
-import type { Components, NodeContext } from "./assembly.ts";
 import { expectedRead } from "../core/services/secrets/expected-read.ts";
 import { visibleStatus } from "../core/services/cluster/visible-status.ts";
-import { healthOf, isUpToDate, statusOf } from "./node-status.ts";
-import { consoleRoute } from "./open-console.ts";
+import { healthOf, isUpToDate, statusOf, type OpenedNode } from "./node-status.ts";
+import { parseAddress } from "../base/host-and-port.ts";
+import type { AssembledNode } from "./node-context.ts";
+import type { Running } from "../core/feature/feature.ts";
 
 export interface Listeners {
+  /** Updates what the gRPC health service reports. Cheap. */
+  readonly poll: () => void;
   /** Lets calls in flight finish for `graceMs`. */
   close(graceMs: number): Promise<void>;
 }
 
-type NodeDeps = NodeContext & Components;
+type NodeDeps = AssembledNode & Pick<OpenedNode, "features">;
 
 export async function openListeners(
   deps: NodeDeps,
   administrator: CredentialStore,
 ): Promise<Listeners> {
-  const { configuration, log, clock, later, metrics } = deps;
+  const { configuration, log, clock, metrics } = deps;
   const { nodeId, region, listen, hostNames } = configuration;
-  const watches = new WatchService({
-    group: deps.node,
-    home: configuration,
-    keys: deps.keys,
-    authorize: deps.services.authorize,
-    clock,
-    limits: watchLimits(configuration.watch),
-    later,
-    onBroken: deps.onFatal,
-  });
-  const pipeline = pipelineOf(deps, administrator, watches);
+  const pipeline = pipelineOf(deps, administrator);
   const proxies = new TrustedProxies(configuration.trustedProxies);
   const shared = { pipeline, proxies, clock, entropy, onLimit: metrics.countLimit };
   const { total, perAddress } = configuration.limits.connections;
@@ -71,18 +61,19 @@ export async function openListeners(
           () => readinessOf(deps),
         ),
       ]),
-      console: consoleRoute(deps, shared),
+      console: deps.features.all("console")[0]?.route(shared),
       otherwise: unrouted(entropy),
       limits: { ...connections, onLimit: metrics.countLimit, proxies },
     }),
   ]);
   log.notice("The node is listening", { nodeId, region, address: listen.grpc });
-  deps.onServing((isServing) => {
-    grpc.setHealth(isServing ? "SERVING" : "NOT_SERVING");
-  });
   return {
+    poll: () => {
+      const isOpen =
+        deps.keys.status().kind === "open" && deps.audit.health()?.isWritable !== false;
+      grpc.setHealth(isOpen && deps.raft.status().leader !== undefined ? "SERVING" : "NOT_SERVING");
+    },
     close: async (graceMs) => {
-      watches.close();
       await Promise.all([grpc.close(graceMs), https.close(graceMs)]);
     },
   };
@@ -92,14 +83,10 @@ export async function openListeners(
 async function readinessOf(deps: NodeDeps): Promise<Readiness> {
   const { leader, auditFailing, nodeId } = healthOf(deps);
   if (leader === undefined || auditFailing || !(await isUpToDate(deps.services))) return "unready";
-  return deps.node.view.configuration().voters.has(nodeId) ? "voter" : "serving";
+  return deps.raft.view.configuration().voters.has(nodeId) ? "voter" : "serving";
 }
 
-function pipelineOf(
-  deps: NodeDeps,
-  administrator: CredentialStore,
-  watches: WatchService,
-): Pipeline {
+function pipelineOf(deps: NodeDeps, administrator: CredentialStore): Pipeline {
   const { configuration, log, clock, metrics, keys } = deps;
   const { region, account, limits } = configuration;
   const { access, functionRules: rules } = deps.services;
@@ -111,7 +98,7 @@ function pipelineOf(
     isOnHold: () => known.isOnHold(),
     authenticator: new Authenticator({
       credentials,
-      console: deps.consoleCredentials,
+      console: deps.features.all("console")[0]?.credentials ?? { principalOf: () => undefined },
       known,
       decisions,
       sightings,
@@ -127,15 +114,14 @@ function pipelineOf(
     handlers: {
       dispatcher: deps.dispatcher,
       expectedRead: (caller, draft) =>
-        configuration.audit.earlyRecords && deps.node.isReadPredictable
+        configuration.audit.earlyRecords && deps.raft.isReadPredictable
           ? expectedRead(deps.services, caller, draft)
           : undefined,
       status: (caller) =>
         Promise.resolve(visibleStatus({ deps: deps.services, caller }, statusOf(deps))),
-      streams: {
-        Watch: watches.watch.bind(watches),
-        CreateBackup: (caller) => deps.backups.create(caller),
-      },
+      streams: Object.assign({}, ...deps.features.all("streams")) as NonNullable<
+        Running["streams"]
+      >,
     },
     region,
     clock,

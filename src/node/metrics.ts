@@ -1,26 +1,24 @@
 // The metrics that a node reads from its current state at each scrape.
 import { createHistogram } from "node:perf_hooks";
-import type { Clock } from "../base/clock.ts";
 import type { RaftNode } from "../core/consensus/runtime/raft-node.ts";
 import type { RegionHealth } from "../core/health/region-health.ts";
 import type { Metric, NodeMetrics, Sample } from "../core/observability/node-metrics.ts";
-import type { RotationCounts } from "../features/rotation/operations/rotation-counts.ts";
 import type { KeyringHolder, ServiceDeps } from "../core/services/deps.ts";
 import type { NodeAudit } from "./node-audit.ts";
 import type { NodeCertificates } from "./certificates/live-certificates.ts";
-import type { LinkMetrics, NodeRegions } from "./open-regions.ts";
+import { RunningFeatures } from "../core/feature/running-features.ts";
+import { gauge, counter, only } from "../core/observability/metric-kinds.ts";
+import { isOnHold } from "../core/storage/recovery-hold.ts";
 
 export interface MeasuredNode {
-  readonly node: Pick<RaftNode, "status" | "regionClock" | "membership" | "peerReports">;
+  readonly node: Pick<RaftNode, "view" | "status" | "regionClock" | "membership" | "peerReports">;
   readonly nodeId: string;
   readonly keys: Pick<KeyringHolder, "status">;
-  readonly audit: Pick<NodeAudit, "health" | "shipping">;
+  readonly audit: Pick<NodeAudit, "health">;
+  readonly features: Pick<RunningFeatures, "fields">;
   readonly certificates: Pick<NodeCertificates, "states">;
-  readonly rotations: { readonly counts: RotationCounts | undefined };
-  readonly regions: Pick<NodeRegions, "figures">;
   readonly health: RegionHealth;
   readonly services: ServiceDeps;
-  readonly clock: Pick<Clock, "now">;
 }
 
 /** Returns a function that stops the sampling. */
@@ -33,8 +31,6 @@ export function addNodeMetrics(
     ...raftMetrics(parts),
     ...memberRoleMetrics(parts),
     ...certificateMetrics(parts),
-    ...rotationMetrics(parts),
-    ...regionMetrics(parts),
     gauge(
       "holdfast_health_findings",
       "Findings of the health checks, from the leader and from any node that knows no leader.",
@@ -89,10 +85,13 @@ function raftMetrics({ node, nodeId: self }: MeasuredNode): readonly Metric[] {
   ];
 }
 
-function memberRoleMetrics({ node, keys, audit }: MeasuredNode): readonly Metric[] {
+function memberRoleMetrics({ node, keys, audit, features }: MeasuredNode): readonly Metric[] {
   return [
     gauge("holdfast_sealed", "Whether the node is sealed and rejects API requests.", () =>
       Number(keys.status().kind === "locked"),
+    ),
+    gauge("holdfast_on_hold", "Whether a restored or forced cluster waits to be resumed.", () =>
+      Number(isOnHold(node.view)),
     ),
     gauge("holdfast_disk_low", "Whether the node's disk is nearly full.", () =>
       Number(node.status().space === "low"),
@@ -112,24 +111,11 @@ function memberRoleMetrics({ node, keys, audit }: MeasuredNode): readonly Metric
       "Audit records that will never reach standard output, the collector or the archive.",
       () =>
         only(
-          audit
-            .shipping()
-            .reduce((sum, { dropped }) => sum + dropped, audit.health()?.dropped ?? 0),
+          (features.fields("report").auditShipping ?? []).reduce(
+            (sum, { dropped }) => sum + dropped,
+            audit.health()?.dropped ?? 0,
+          ),
         ),
-    ),
-    gauge("holdfast_audit_lag_records", "Audit records that wait to be shipped.", {
-      labels: ["destination"],
-      read: () =>
-        audit.shipping().map(({ destination, lagRecords }) => [{ destination }, lagRecords]),
-    }),
-    gauge(
-      "holdfast_audit_lag_seconds",
-      "The wait of the oldest unshipped audit record, at most the node's uptime.",
-      {
-        labels: ["destination"],
-        read: () =>
-          audit.shipping().map(({ destination, lagSeconds }) => [{ destination }, lagSeconds]),
-      },
     ),
   ];
 }
@@ -157,104 +143,6 @@ function certificateMetrics({ certificates }: MeasuredNode): readonly Metric[] {
       labels,
     },
   ];
-}
-
-function rotationMetrics({ rotations }: MeasuredNode): readonly Metric[] {
-  const read = (pick: (counts: RotationCounts) => number) => (): readonly Sample[] =>
-    rotations.counts === undefined ? [] : only(pick(rotations.counts));
-  return [
-    gauge("holdfast_rotations_due", "Rotations that are due or in progress.", {
-      read: read(({ due }) => due),
-    }),
-    gauge("holdfast_rotations_failed", "Secrets whose newest rotation failed.", {
-      read: read(({ failed }) => failed),
-    }),
-    gauge("holdfast_rotations_overdue", "Rotations that are past their scheduled date.", {
-      read: read(({ overdue }) => overdue),
-    }),
-    gauge(
-      "holdfast_rotations_oldest_overdue_seconds",
-      "How long the oldest overdue rotation has been overdue.",
-      {
-        read: read(({ oldestMs }) => oldestMs / 1_000),
-      },
-    ),
-  ];
-}
-
-function regionMetrics({ regions, clock }: MeasuredNode): readonly Metric[] {
-  // The gauges of one scrape share one call, so the index is scanned once.
-  let underWay: Promise<readonly LinkMetrics[]> | undefined;
-  const linked = (): Promise<readonly LinkMetrics[]> =>
-    (underWay ??= regions.figures().finally(() => {
-      underWay = undefined;
-    }));
-  const read = (pick: (link: LinkMetrics) => number | undefined) => async () =>
-    (await linked()).flatMap((link): readonly Sample[] => {
-      const value = pick(link);
-      return value === undefined ? [] : [[{ region: link.region }, value]];
-    });
-  const labels = ["region"];
-  return [
-    gauge("holdfast_region_owed_secrets", "Secrets pending replication to another region.", {
-      labels,
-      read: read(({ owed }) => owed),
-    }),
-    gauge("holdfast_region_failed_secrets", "Secrets whose replica in another region has failed.", {
-      labels,
-      read: read(({ failed }) => failed),
-    }),
-    gauge("holdfast_region_lag_seconds", "The replication lag to another region.", {
-      labels,
-      read: read(({ behindSince = clock.now() }) => (clock.now() - behindSince) / 1_000),
-    }),
-    gauge(
-      "holdfast_region_silent_seconds",
-      "The time since the last contact with another region.",
-      {
-        labels,
-        read: read(({ heardAt }) =>
-          heardAt === undefined ? undefined : (clock.now() - heardAt) / 1_000,
-        ),
-      },
-    ),
-    gauge(
-      "holdfast_region_ready",
-      "Whether another region is ready for failover. Warnings do not count.",
-      {
-        labels,
-        read: read(({ findings }) => findings && Number(findings.length === 0)),
-      },
-    ),
-    gauge(
-      "holdfast_region_readiness_findings",
-      "Readiness findings that would affect a failover to a region.",
-      {
-        labels: ["region", "kind"],
-        read: async () =>
-          (await linked()).flatMap(({ region, findings = [] }) =>
-            findings.map(({ kind, count }): Sample => [{ region, kind }, count]),
-          ),
-      },
-    ),
-  ];
-}
-
-function only(value: number): readonly Sample[] {
-  return [[{}, value]];
-}
-
-function gauge(
-  name: string,
-  help: string,
-  how: (() => number) | Pick<Metric, "labels" | "read">,
-): Metric {
-  const read = typeof how === "function" ? { read: () => only(how()) } : how;
-  return { name, help, kind: "gauge", ...read };
-}
-
-function counter(name: string, help: string, read: Metric["read"]): Metric {
-  return { name, help, kind: "counter", read };
 }
 
 // Event loop lag, which delays every request by as much. Reading the metric resets nothing, so any

@@ -10,8 +10,6 @@ import { openTrailFolder } from "../core/audit/trail-writer.ts";
 import type { TrailSigner } from "../core/audit/trail-signature.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
-import { followFile } from "../base/followed-file.ts";
-import { maxFileBytes, readTextFile } from "../base/text-file.ts";
 import { certificatesIn } from "../core/crypto/certificate-text.ts";
 import type { StateView } from "../core/machine/state-view.ts";
 import type { Log } from "../core/observability/log.ts";
@@ -21,16 +19,10 @@ import type { Configuration } from "./config/config.ts";
 import { AuditGate } from "../core/api/audit-gate.ts";
 import type { NodeId } from "../base/ids.ts";
 import { members, type Configuration as Membership } from "../core/raft/configuration.ts";
-import type { ShippingStatus } from "../contract/health/finding.ts";
 import type { JobDeps } from "../core/services/background-job.ts";
-import { archive } from "../features/audit-shipping/archive.ts";
-import { collector, type CollectorAddress } from "../features/audit-shipping/collector.ts";
-import { Shipper } from "../features/audit-shipping/shipper.ts";
 
 export interface NodeAudit extends NodeTrail {
   readonly gate: AuditGate;
-  /** Undefined if auditing is off. */
-  readonly directory: string | undefined;
   /** Records changes of leadership, seal state and membership. Cheap; called on all progress. */
   poll(node: AuditedNode, keys: Pick<KeyringHolder, "status">): void;
   /** Records an operator command and its outcome. */
@@ -39,7 +31,10 @@ export interface NodeAudit extends NodeTrail {
   readonly head: () => ChainHead | undefined;
   /** Undefined if auditing is off. */
   readonly health: () => TrailHealth | undefined;
-  readonly shipping: () => readonly ShippingStatus[];
+  /** Undefined if auditing is off. */
+  readonly files:
+    | { readonly trail: AuditTrail; readonly home: ServiceEventDeps; readonly directory: string }
+    | undefined;
   /** Records the chain head that the region had committed. Rejects with `audit_unavailable`. */
   readonly recall: (committed: ChainHead) => Promise<void>;
   /** Signs all records on disk. Does nothing if auditing is off. */
@@ -67,7 +62,6 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
   const { region, account, nodeId } = configuration;
   const home = { region, account, nodeId, clock, uuid: () => entropy.uuid() };
   const trail = configuration.audit.enabled ? await openTrail(deps, home) : undefined;
-  const shippers = trail === undefined ? [] : startShippers(deps, home, trail);
   const report: NodeTrail["record"] = (...event) => {
     trail?.record(serviceEvent(home, ...event));
   };
@@ -77,7 +71,6 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
   const gate = new AuditGate({ region, account, clock, entropy, trail: trail ?? nowhere });
   return {
     gate,
-    directory: trail && directoryOf(configuration),
     poll: (node, keys) => {
       const { role, term } = node.status();
       events.poll({ role, term, isOpen: keys.status().kind === "open", view: node.view });
@@ -93,13 +86,12 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
     },
     head: () => trail?.head,
     health: () => trail?.health,
-    shipping: () => shippers.map(({ status }) => status),
+    files: trail && { trail, home, directory: directoryOf(configuration) },
     recall: async (committed) => trail?.recall(committed),
     sign: async (signer, appliedIndex) => trail?.sign(signer, appliedIndex),
     close: async () => {
       report("StopNode");
       await trail?.close();
-      await Promise.all(shippers.map((shipper) => shipper.close()));
     },
   };
 }
@@ -163,44 +155,6 @@ async function openTrail(
         "to a writable directory",
       { cause: error },
     );
-  }
-}
-
-function startShippers(deps: NodeAuditDeps, home: ServiceEventDeps, trail: AuditTrail): Shipper[] {
-  const { audit, backup, region } = deps.configuration;
-  const address = audit.https && collectorAddress(audit.https);
-  const inherited = backup?.to === audit.archive?.to ? backup : undefined;
-  const destinations = [
-    address && collector(address, home),
-    audit.archive && archive({ ...inherited, ...audit.archive }, region, trail.head.chainId),
-  ];
-  const shared = { ...home, ...deps, trail, directory: directoryOf(deps.configuration) };
-  return destinations.flatMap((each) => (each === undefined ? [] : new Shipper(shared, each)));
-}
-
-/** Its files are read again, so that a token or a CA can be replaced without a restart. */
-function collectorAddress({ url, caFile, tokenFile }: CollectorSettings): CollectorAddress {
-  const ca = followFile(caFile, textOf("audit.https.caFile", caFile));
-  const token = followFile(tokenFile, textOf("audit.https.tokenFile", tokenFile));
-  return {
-    url,
-    get ca() {
-      return ca();
-    },
-    get token() {
-      return token()?.trim();
-    },
-  };
-}
-
-type CollectorSettings = NonNullable<NodeAuditDeps["configuration"]["audit"]["https"]>;
-
-function textOf(field: string, path: string | undefined): string | undefined {
-  if (path === undefined) return undefined;
-  try {
-    return readTextFile(path, maxFileBytes.certificates);
-  } catch (error) {
-    throw new ConfigurationError(`${field} names ${path}, which cannot be read`, { cause: error });
   }
 }
 

@@ -2,40 +2,22 @@
 import type { NodeSettings } from "../contract/health/finding.ts";
 import { coversName } from "../core/crypto/certificate-text.ts";
 import { RegionHealth } from "../core/health/region-health.ts";
-import type { KeyringService } from "../core/services/unsealing/keyring-service.ts";
 import { ownCertificate } from "./certificates/certificate-check.ts";
-import type { NodeCertificates } from "./certificates/live-certificates.ts";
-import type { Configuration } from "./config/config.ts";
-import type { NodeAudit } from "./node-audit.ts";
-import { statusOf } from "./node-status.ts";
-import type { NodeRegions } from "./open-regions.ts";
+import { statusOf, type OpenedNode } from "./node-status.ts";
 
-type CheckedNode = Parameters<typeof statusOf>[0] & {
-  readonly configuration: Configuration;
-  readonly certificates: NodeCertificates;
-  readonly keys: KeyringService;
-  readonly audit: NodeAudit;
-  readonly regions: NodeRegions;
-};
-
-/** `running` is a function because the node's `regions` component depends on the result. */
-export function nodeHealth(running: () => CheckedNode): RegionHealth {
+export function nodeHealth(node: OpenedNode): RegionHealth {
   return new RegionHealth({
-    status: () => statusOf(running()),
-    regions: () => running().regions,
-    report: async () => {
-      const node = running();
-      return {
-        ...settingsOf(node),
-        unsealing: await node.keys.restartProblem(),
-        isAuditWritable: node.audit.health()?.isWritable ?? true,
-        auditShipping: node.audit.shipping(),
-      };
-    },
+    status: () => statusOf(node),
+    report: async () => ({
+      ...settingsOf(node),
+      unsealing: await node.keys.restartProblem(),
+      isAuditWritable: node.audit.health()?.isWritable ?? true,
+      ...node.features.fields("report"),
+    }),
   });
 }
 
-function settingsOf({ configuration, certificates }: CheckedNode): NodeSettings {
+function settingsOf({ configuration, certificates }: OpenedNode): NodeSettings {
   const { backup, rotation, console: web } = configuration;
   const { requestsPerSecond, connections, quotas } = configuration.limits;
   const limits = Object.entries({ requestsPerSecond, connections, quotas }).flatMap(

@@ -6,31 +6,33 @@ import type { Member } from "../core/consensus/membership/region-membership.ts";
 import type { PeerReport } from "../core/consensus/peers/peer-codec.ts";
 import type { RaftNode } from "../core/consensus/runtime/raft-node.ts";
 import type { ClusterMember, StatusResponse } from "../generated/public-contract.ts";
-import type { RotationCounts } from "../features/rotation/operations/rotation-counts.ts";
 import { memberView } from "../core/services/cluster/change-members.ts";
-import type { KeyringHolder, ServiceDeps } from "../core/services/deps.ts";
+import type { ServiceDeps } from "../core/services/deps.ts";
 import { holdOf } from "../core/services/cluster/resume-cluster.ts";
 import { digestBytes } from "../core/storage/codecs/state-digest.ts";
-import { backupStatusOf, type BackupStatusDeps } from "../features/backups/scheduled-backups.ts";
 import { earliestExpiry, type NodeCertificates } from "./certificates/live-certificates.ts";
 import type { Configuration } from "./config/config.ts";
 import type { NodeAudit } from "./node-audit.ts";
 import type { NodeHealth } from "../core/transport/https/monitoring.ts";
-import type { JobDeps } from "../core/services/background-job.ts";
+import { BackgroundJob } from "../core/services/background-job.ts";
+import { KeyringService } from "../core/services/unsealing/keyring-service.ts";
+import { RunningFeatures } from "../core/feature/running-features.ts";
 
-export interface StandingDeps {
-  readonly configuration: Pick<Configuration, "nodeId" | "region">;
-  readonly node: RaftNode;
-  readonly keys: KeyringHolder;
-  readonly rotations: { readonly counts: RotationCounts | undefined };
-  readonly certificates: Pick<NodeCertificates, "states">;
-  readonly audit: Pick<NodeAudit, "health">;
+/** A node whose data, audit log and keys are open. */
+export interface OpenedNode {
+  readonly configuration: Configuration;
+  readonly certificates: NodeCertificates;
+  readonly jobs: readonly BackgroundJob[];
+  readonly raft: RaftNode;
+  readonly keys: KeyringService;
+  readonly audit: NodeAudit;
+  readonly features: RunningFeatures;
 }
 
-export function healthOf(deps: StandingDeps): NodeHealth {
-  const { configuration, node, keys, rotations } = deps;
+export function healthOf(deps: OpenedNode): NodeHealth {
+  const { configuration, raft, keys } = deps;
   const { nodeId, region } = configuration;
-  const status = node.status();
+  const status = raft.status();
   return {
     nodeId,
     region,
@@ -40,10 +42,10 @@ export function healthOf(deps: StandingDeps): NodeHealth {
     leader: status.leader,
     locked: keys.status().kind === "locked",
     applied: logIndex(status.applied),
-    standing: node.membership.members().members.find((each) => each.nodeId === nodeId)?.standing,
+    standing: raft.membership.members().members.find((each) => each.nodeId === nodeId)?.standing,
     space: status.space,
     ...(deps.audit.health()?.isWritable === false && { auditFailing: true }),
-    rotations: rotations.counts,
+    ...deps.features.fields("health"),
   };
 }
 
@@ -71,13 +73,11 @@ export async function isReadyVoter(
   return isCurrent && services.group.view.configuration().voters.has(self);
 }
 
-export function statusOf(
-  deps: StandingDeps & BackupStatusDeps & Pick<JobDeps, "jobs">,
-): StatusResponse {
+export function statusOf(deps: OpenedNode): StatusResponse {
   const { nodeId, region, role, term: inTerm, leader, locked, applied } = healthOf(deps);
-  const { clusterId, members } = deps.node.membership.members();
-  const [backup, hold] = [backupStatusOf(deps), holdOf(deps.node.view)];
-  const storedTimeAheadMs = deps.node.stateTime() - deps.node.regionClock.now();
+  const { clusterId, members } = deps.raft.membership.members();
+  const hold = holdOf(deps.raft.view);
+  const storedTimeAheadMs = deps.raft.stateTime() - deps.raft.regionClock.now();
   return {
     nodeId,
     region,
@@ -86,26 +86,26 @@ export function statusOf(
     locked,
     ...(leader === undefined ? {} : { leader }),
     appliedIndex: applied,
-    stateDigest: Buffer.from(digestBytes(deps.node.stateDigest())).toString("hex"),
+    stateDigest: Buffer.from(digestBytes(deps.raft.stateDigest())).toString("hex"),
     clusterId,
     members: membersOf(deps, members),
     certificateExpiresAt: epochMs(earliestExpiry(deps.certificates)),
-    jobs: (deps.jobs ?? []).map(({ status }) => status),
-    ...(backup && { backup }),
+    jobs: deps.jobs.map(({ status }) => status),
+    ...deps.features.fields("status"),
     ...(hold && { hold }),
     ...(storedTimeAheadMs > 0 && { storedTimeAheadMs }),
   };
 }
 
-function membersOf(deps: StandingDeps, members: readonly Member[]): ClusterMember[] {
-  const { node } = deps;
+function membersOf(deps: OpenedNode, members: readonly Member[]): ClusterMember[] {
+  const { raft } = deps;
   const { nodeId: self, locked, space } = healthOf(deps);
   const certificateExpiresAt = earliestExpiry(deps.certificates);
   const own = { isLocked: locked, space, version: packageVersion(), certificateExpiresAt };
-  const [skews, reports] = [node.regionClock.skews(), node.peerReports()];
+  const [skews, reports] = [raft.regionClock.skews(), raft.peerReports()];
   return members.map((member) => {
     const clockSkewMs = skews.get(member.nodeId);
-    const featureLevel = node.view.member(member.nodeId)?.featureLevel;
+    const featureLevel = raft.view.member(member.nodeId)?.featureLevel;
     const report = member.nodeId === self ? own : reports.get(member.nodeId);
     return {
       ...memberView(member),

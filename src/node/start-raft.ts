@@ -5,7 +5,7 @@ import { randomInt } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
 import { ConfigurationError } from "../base/configuration-error.ts";
 import type { Clock } from "../base/clock.ts";
-import { RefusedError } from "../contract/errors/errors.ts";
+import { RefusedError, refuseCall } from "../contract/errors/errors.ts";
 import { joinRegion, type KnownPeers } from "../core/consensus/membership/join-region.ts";
 import { NodeRemovedError } from "../core/consensus/membership/region-membership.ts";
 import type { PeerCertificates } from "../core/consensus/peers/peer-identity.ts";
@@ -20,10 +20,11 @@ import { ownFeatureLevel } from "../core/machine/feature-level.ts";
 import { diskSizeAt, type SpaceSettings } from "../core/storage/disk-space.ts";
 import { markOfLimits } from "./config/sections.ts";
 import { earliestExpiry } from "./certificates/live-certificates.ts";
-import type { NodeContext } from "./assembly.ts";
 import { LruCache } from "../base/lru-cache.ts";
 import type { RecoveryWindowsDeps } from "../core/services/jobs/recovery-windows.ts";
 import { memoryPlan } from "../base/memory-plan.ts";
+import type { NodeContext } from "./node-context.ts";
+import type { ReceivedRequest, ForwardedResponse } from "../core/consensus/raft-group.ts";
 
 interface Beginning {
   /** The initial Raft membership, used only if the data directory is new. */
@@ -110,20 +111,38 @@ async function join(
   }
 }
 
-type RaftCallbacks = Pick<
-  Parameters<typeof RaftNode.start>[0],
-  "onFatal" | "onProgress" | "isLocked" | "onForwarded" | "requireLiveToken"
->;
+/** What Raft needs of the layers above it. */
+export interface RaftServices {
+  readonly isLocked: () => boolean;
+  readonly onForwarded: (request: ReceivedRequest) => Promise<ForwardedResponse>;
+  readonly requireLiveToken: NonNullable<Parameters<typeof RaftNode.start>[0]["requireLiveToken"]>;
+}
 
+function notServing(): never {
+  throw refuseCall("no_leader", {});
+}
+
+/** A member votes and replicates as soon as its data is open. It serves peers from `attach` on. */
 export async function startRaft(
-  { configuration, log, clock, metrics, certificates: all }: NodeContext,
-  callbacks: RaftCallbacks,
-): Promise<RaftNode> {
+  { configuration, log, clock, metrics, onFatal, certificates: all }: NodeContext,
+  onProgress: () => void,
+): Promise<{ readonly raft: RaftNode; readonly attach: (services: RaftServices) => void }> {
+  let above: RaftServices = {
+    isLocked: () => true,
+    onForwarded: notServing,
+    requireLiveToken: notServing,
+  };
   const { clusterId, region, nodeId, listen, advertise } = configuration;
   const certificates = all.peer;
   const { founders, peers } = await foundOrJoin({ configuration, certificates, log, clock });
-  return RaftNode.start({
-    ...callbacks,
+  const raft = await RaftNode.start({
+    onFatal,
+    onProgress,
+    isLocked: () => above.isLocked(),
+    onForwarded: (request) => above.onForwarded(request),
+    requireLiveToken: (digest) => {
+      above.requireLiveToken(digest);
+    },
     ...raftNotices(log),
     storage: {
       directory: configuration.dataDir,
@@ -150,6 +169,7 @@ export async function startRaft(
       metrics.countLimit("peer_message_bytes");
     },
   });
+  return { raft, attach: (services) => void (above = services) };
 }
 
 function spaceSettings({ reserveMiB, lowSpaceMiB }: Configuration["disk"]): SpaceSettings {

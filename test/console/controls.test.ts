@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, it } from "mocha";
 import type { Page } from "playwright-core";
-import { grantLevels, rankOf } from "../../src/core/access/grant-policy.ts";
+import { rankOf } from "../../src/core/access/grant-policy.ts";
 import { Background, holdfast } from "../cli/background.ts";
 import { allowAll, iam } from "../core/services/authorization/search/random-policies.ts";
 import { trusting } from "../core/services/authorization/search/region.ts";
@@ -14,6 +14,7 @@ import { fillFolder, locate, screensOf, type Call } from "./controls.ts";
 import { clientSecret, startIdentityProvider, type IdentityProvider } from "./identity-provider.ts";
 import { completeLogin, signOn } from "./sign-on.ts";
 import { navigate, shown, watchCalls } from "./steps.ts";
+import { grantLevels } from "../../src/contract/action-sets.ts";
 
 const [region, otherRegion] = ["eu-south-1", "eu-south-2"];
 const company = "provider/company";

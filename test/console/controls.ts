@@ -1,9 +1,9 @@
 // The controls that a grant decides, each with a call such as it makes.
 import type { Locator, Page } from "playwright-core";
-import type { GrantLevel } from "../../src/core/access/grant-policy.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import type { CallName } from "../../src/contract/operations.ts";
 import { policyText } from "../core/access/example-policy.ts";
+import type { GrantLevel } from "../../src/contract/action-sets.ts";
 
 /** With the lowest level that allows it. `policy`: no grant does. */
 export type Call = readonly [needs: GrantLevel | "policy", operation: CallName, request: object];

@@ -2,11 +2,11 @@
 // real keys, and with the secrets that the corpus speaks of.
 import { Dispatcher } from "../../src/core/services/dispatch/dispatcher.ts";
 import type { DraftOf, SecretOperationName } from "../../src/contract/operations.ts";
-import { serviceHandlers } from "../../src/core/services/dispatch/handlers.ts";
 import { callerOf, serviceNode, token, type ServiceNode } from "../core/services/service-node.ts";
 import { Chance } from "./chance.ts";
 import { canary } from "./corpus.ts";
 import { rotationHandlers } from "../../src/features/rotation/operations/handlers.ts";
+import { serviceHandlers } from "../support/service-handlers.ts";
 
 export interface FuzzNode {
   /** Answers as the wires do: refusals and everything else are thrown. */

@@ -8,7 +8,6 @@ import { ownFeatureLevel } from "../../src/core/machine/feature-level.ts";
 import { votersOnly } from "../../src/core/raft/configuration.ts";
 import { Dispatcher } from "../../src/core/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../src/core/services/unsealing/keyring-service.ts";
-import { serviceHandlers } from "../../src/core/services/dispatch/handlers.ts";
 import type { AwsAnswer } from "../conformance/aws-answer.ts";
 import { administrator } from "../core/services/service-node.ts";
 import { servicePartsOf } from "../support/service-parts.ts";
@@ -23,6 +22,7 @@ import { keyInHand } from "../support/key-in-hand.ts";
 import { ListedMembership } from "../support/listed-membership.ts";
 import { smallLimits } from "./node-in-process.ts";
 import { callDispatcher, type ServiceUnderTest, type Unknown } from "./service-under-test.ts";
+import { serviceHandlers } from "../support/service-handlers.ts";
 
 const region = "us-east-1";
 const settings = {

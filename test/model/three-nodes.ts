@@ -9,15 +9,20 @@ import { SecretKey } from "../../src/core/crypto/secret-key.ts";
 import type { Caller } from "../../src/core/services/authorization/caller.ts";
 import { Dispatcher } from "../../src/core/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../src/core/services/unsealing/keyring-service.ts";
-import { serviceHandlers } from "../../src/core/services/dispatch/handlers.ts";
 import type { AwsAnswer } from "../conformance/aws-answer.ts";
 import { openKeys } from "../core/consensus/open-keys.ts";
-import { cluster, region as regionName, RunningRegion, soon } from "../core/consensus/running-region.ts";
+import {
+  cluster,
+  region as regionName,
+  RunningRegion,
+  soon,
+} from "../core/consensus/running-region.ts";
 import { administrator } from "../core/services/service-node.ts";
 import { keyInHand } from "../support/key-in-hand.ts";
 import { smallLimits } from "./node-in-process.ts";
 import { callDispatcher, type ServiceUnderTest, type Unknown } from "./service-under-test.ts";
 import { servicePartsOf } from "../support/service-parts.ts";
+import { serviceHandlers } from "../support/service-handlers.ts";
 
 const names = ["n1", "n2", "n3"].map(nodeId);
 

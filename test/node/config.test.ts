@@ -4,13 +4,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import {
-  loadConfiguration,
-  parseAddress,
-  type Configuration,
-} from "../../src/node/config/config.ts";
+import { loadConfiguration, type Configuration } from "../../src/node/config/config.ts";
 import { serviceLimits } from "../../src/node/config/sections.ts";
 import { defaultRequestRates } from "../../src/core/services/rate-limits.ts";
+import { parseAddress } from "../../src/base/host-and-port.ts";
 
 const named = ["server.pem", "server.key", "ca.pem", "peer.pem", "peer.key", "root.key", "admin"];
 

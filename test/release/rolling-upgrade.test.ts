@@ -13,7 +13,7 @@ import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
-import { since, ownFeatureLevel } from "../../src/core/machine/feature-level.ts";
+import { ownFeatureLevel } from "../../src/core/machine/feature-level.ts";
 import { policyText } from "../core/access/example-policy.ts";
 import { installedFromTarball } from "../support/installed-package.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
@@ -27,6 +27,7 @@ import {
   type Version,
 } from "./released-build.ts";
 import { hangMs, until } from "../support/waiting.ts";
+import { since } from "../../src/contract/feature-levels.ts";
 
 for (const version of Object.keys(releases) as Version[]) {
   describe(`a rolling upgrade from release ${version}`, () => {

@@ -18,6 +18,11 @@ function importsIn(root: string): Import[] {
     );
 }
 
+/** A feature's declaration lies above all of its folder. The lint rule checks its imports. */
+function isDeclaration(file: string): boolean {
+  return posix.basename(file) === "feature.ts" && !file.startsWith("core/");
+}
+
 /** The two siblings that an import connects. `a/*` stands for the loose files of `a`. */
 function siblingsOf([from, to]: Import): Import {
   const [one, other] = [from, to].map((file) => posix.join(posix.dirname(file), "*").split("/"));
@@ -47,7 +52,7 @@ describe("imports between sub-folders", () => {
   it("form no cycle in src/", () => {
     // The console's client lies beside its entry points, and imports nothing of the console.
     const imports = importsIn(join(packageFolder(), "src")).filter(
-      ([, to]) => to !== "console/api.ts",
+      ([from, to]) => to !== "console/api.ts" && !isDeclaration(from) && !isDeclaration(to),
     );
 
     assert.ok(imports.length > 1000);

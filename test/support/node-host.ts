@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { later, systemClock } from "../../src/base/clock.ts";
-import type { NodeHost } from "../../src/node/assembly.ts";
 import { createLog } from "../../src/core/observability/log.ts";
+import type { NodeHost } from "../../src/node/node-context.ts";
 
 /** For a node in the test's process: real time, no log, and a fatal error fails the test. */
 export const quietHost: NodeHost = {

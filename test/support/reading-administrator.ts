@@ -1,7 +1,7 @@
 // The administrator of tests in process may read values, as that of a local fleet: the region's
 // records say so here without a change in any log.
-import { recordTables } from "../../src/core/storage/codecs/record-table.ts";
 import type { AccessSetting } from "../../src/core/services/authorization/authorization.ts";
+import { recordTables } from "../../src/core/storage/codecs/record-tables.ts";
 
 type RecordsView = ReturnType<AccessSetting["view"]>;
 

@@ -10,6 +10,8 @@ import { withReadingAdministrator } from "./reading-administrator.ts";
 import { ToldTrail } from "./told-trail.ts";
 import { CallCounts } from "../../src/core/services/notes/call-counts.ts";
 import type { ServicesWithUsage } from "../../src/core/services/notes/access-report.ts";
+import { extensionsOf } from "../../src/core/feature/feature.ts";
+import { features } from "../../src/node/features.ts";
 
 type Own = "group" | "membership" | "keys" | "clock" | "entropy" | "identity";
 
@@ -35,6 +37,7 @@ export function servicePartsOf(
     sendToMember: () => Promise.reject(refuseCall("timed_out", {})),
     accessNotes: new AccessNotes(clock),
     callCounts: new CallCounts(clock, () => `${nodeId}/${randomUUID()}`),
+    extensions: extensionsOf(features),
     trail: new ToldTrail(),
     functionRules: { builtIn: builtInFunctionNames, plainOnLoopback: true, hosts: undefined },
     ...accessOn({ view, region: identity.region, nodeId, clock, entropy }),

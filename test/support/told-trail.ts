@@ -1,8 +1,9 @@
 // A trail that only remembers what it was told.
-import type { AuditFields, ServiceEventName } from "../../src/core/audit/audit-event.ts";
+import type { AuditFields } from "../../src/core/audit/audit-event.ts";
 import type { Caller } from "../../src/core/services/authorization/caller.ts";
 import type { NodeTrail } from "../../src/core/services/deps.ts";
 import type { DraftOf, PublicOperationName, ResponseOf } from "../../src/contract/operations.ts";
+import type { ServiceEventName } from "../../src/contract/service-events.ts";
 
 export class ToldTrail implements NodeTrail {
   readonly told: (readonly [ServiceEventName, AuditFields | undefined])[] = [];

@@ -8,7 +8,6 @@ import { contextOf, purposes } from "../../src/core/crypto/purpose.ts";
 import { loadUnsealKeyFile } from "../../src/core/crypto/unseal-key-file.ts";
 import { keyRefOf, open } from "../../src/core/crypto/sealed-blob.ts";
 import { SecretKey } from "../../src/core/crypto/secret-key.ts";
-import { recordTables } from "../../src/core/storage/codecs/record-table.ts";
 import {
   decodeKeyring,
   decodeRecord,
@@ -18,6 +17,7 @@ import {
 import { nodePlaces, regionPlaces } from "../../cluster/local/places.ts";
 import type { Sought } from "./leak-search.ts";
 import { regionName, type TestRegion } from "./test-region.ts";
+import { recordTables } from "../../src/core/storage/codecs/record-tables.ts";
 
 /** `copy` is a folder that does not exist yet. */
 export async function keysOf(

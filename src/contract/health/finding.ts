@@ -1,5 +1,4 @@
 // What a health check reports.
-import type { CheckGroup, CheckOf } from "./checks.ts";
 
 export interface Problem {
   /** `error`: something fails now, or would at the next start. `warning`: it is at risk. */
@@ -79,10 +78,7 @@ export function isProblem({ status }: Problem): boolean {
 }
 
 /** Returns the problems that a check found, or one `ok` finding if there are none. */
-export function findingsOf(
-  check: CheckOf<Exclude<CheckGroup, "readiness">>,
-  ...[problems, allIsWell]: Verdict
-): Finding[] {
+export function findingsOf(check: string, ...[problems, allIsWell]: Verdict): Finding[] {
   const found = problems.flatMap((problem) => (problem ? [{ check, ...problem }] : []));
   return found.length > 0 ? found : [{ check, status: "ok", message: allIsWell }];
 }

@@ -2,9 +2,12 @@
 // earlier release also allow the operations that a later one adds to their level.
 import { compilePolicy, type CompiledPolicy } from "./compiled-policy.ts";
 import { exceptionsOf, secretOf, withoutExceptions } from "./grant-scope.ts";
-
-export const grantLevels = ["list", "read", "write", "manage"] as const;
-export type GrantLevel = (typeof grantLevels)[number];
+import {
+  grantLevels,
+  type GrantLevel,
+  type LevelActions,
+  actionsAddedBy,
+} from "../../contract/action-sets.ts";
 
 export interface GrantTerms {
   /** A level that only a later release knows allows nothing. */
@@ -13,61 +16,6 @@ export interface GrantTerms {
   readonly prefix: string;
   readonly expiresAt?: number | undefined;
 }
-
-interface LevelActions {
-  /** On the secrets in the folder. */
-  readonly secrets: readonly string[];
-  /** On `*`. */
-  readonly region: readonly string[];
-  /** On any key, only to use it for those secrets. Its key policy must allow that too. */
-  readonly keys: readonly string[];
-}
-
-const of = (service: string, names: string): string[] =>
-  names.split(" ").map((name) => `${service}:${name}`);
-
-/**
- * What each level adds to the one before. None can change a resource policy, which would give
- * access that outlasts the grant.
- */
-const added: Readonly<Record<GrantLevel, LevelActions>> = {
-  list: {
-    secrets: [
-      ...of("secretsmanager", "DescribeSecret ListSecretVersionIds"),
-      "holdfast:DescribeRotation",
-    ],
-    region: ["holdfast:ListPermittedSecrets"],
-    keys: [],
-  },
-  read: {
-    secrets: of("secretsmanager", "GetSecretValue GetResourcePolicy"),
-    region: ["secretsmanager:BatchGetSecretValue"],
-    keys: ["kms:Decrypt"],
-  },
-  write: {
-    secrets: [
-      ...of("secretsmanager", "CreateSecret PutSecretValue UpdateSecret UpdateSecretVersionStage"),
-      ...of("secretsmanager", "TagResource UntagResource RestoreSecret"),
-    ],
-    region: ["secretsmanager:GetRandomPassword"],
-    keys: ["kms:GenerateDataKey"],
-  },
-  manage: {
-    secrets: [
-      ...of("secretsmanager", "DeleteSecret RotateSecret CancelRotateSecret"),
-      ...of("secretsmanager", "ReplicateSecretToRegions RemoveRegionsFromReplication"),
-      ...of(
-        "holdfast",
-        "CheckRotation RetryRotation AbandonRotation PutGrant DeleteGrant ListGrants",
-      ),
-      ...of("holdfast", "CreateLeasedSecret UpdateLeasedSecret ListLeases RevokeLeases"),
-      ...of("holdfast", "PutApprovalRule DeleteApprovalRule ListApprovalRules ListAccessRequests"),
-      "holdfast:ListSecretAccess",
-    ],
-    region: of("holdfast", "ListRotationFunctions ListPeople"),
-    keys: ["kms:Encrypt"],
-  },
-};
 
 const deleteSecret = "secretsmanager:DeleteSecret";
 const invokeFunction = "lambda:InvokeFunction";
@@ -87,7 +35,7 @@ export function rankOf(level: string): number {
 }
 
 function actionsUpTo(level: string, kind: keyof LevelActions): string[] {
-  return grantLevels.slice(0, rankOf(level) + 1).flatMap((each) => added[each][kind]);
+  return grantLevels.slice(0, rankOf(level) + 1).flatMap((each) => actionsAddedBy[each][kind]);
 }
 
 /** Every action that a level allows, on any kind of resource. */
@@ -107,7 +55,7 @@ export function coreActionsOf(level: string): readonly string[] {
 /** The lowest level that allows an action on a secret. */
 export function levelFor(action: string): GrantLevel | undefined {
   if (action === deleteSecret) return "write";
-  return grantLevels.find((level) => added[level].secrets.includes(action));
+  return grantLevels.find((level) => actionsAddedBy[level].secrets.some((each) => each === action));
 }
 
 /** Undefined for an unknown level. */

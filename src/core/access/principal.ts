@@ -209,3 +209,10 @@ export function foldedAddress(name: string): string {
 export function signOnName(name: string): string {
   return name.replace(/[^\w+=,.@-]/g, "-").slice(0, 64);
 }
+
+export const bootstrapDescription = "given at the first start";
+
+/** The state holds only digests of tokens, but these are also in files such as admin.env. */
+export function isBootstrapToken({ description }: { readonly description: string }): boolean {
+  return description === bootstrapDescription;
+}

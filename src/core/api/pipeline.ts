@@ -55,7 +55,7 @@ export interface Handlers {
   readonly expectedRead: (caller: Caller, draft: object) => ExpectedRead | undefined;
   readonly status: (caller: Caller) => Promise<object>;
   readonly streams: Readonly<
-    Record<StreamName, (caller: Caller, request: object) => AsyncIterable<object>>
+    Partial<Record<StreamName, (caller: Caller, request: object) => AsyncIterable<object>>>
   >;
 }
 
@@ -370,7 +370,9 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
     let messages: AsyncIterable<object>;
     try {
       this.#limitRate(caller.principal.arn, name);
-      messages = audit.stream(caller, name, handlers.streams[name](caller, request));
+      const open = handlers.streams[name];
+      if (open === undefined) throw refuseCall("operation_unimplemented", { operation: name });
+      messages = audit.stream(caller, name, open(caller, request));
     } catch (error) {
       throw this.#reject(error);
     }

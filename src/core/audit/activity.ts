@@ -8,6 +8,7 @@ import {
 import { secretNameIn } from "../../contract/audit-search.ts";
 import type { AuditEvent, UserIdentity } from "./audit-event.ts";
 import { SupersededRecords } from "./superseded-records.ts";
+import { lastingOperations } from "../../contract/incidents/lasting-operations.ts";
 
 export interface ActivityFilter {
   readonly view: "reads" | "exposure" | "calls";
@@ -19,18 +20,6 @@ export interface ActivityFilter {
   /** ISO 8601. */
   readonly since?: string | undefined;
 }
-
-/** The operations whose result outlives its caller, and the response field that identifies it. */
-const creations: ReadonlyMap<string, string> = new Map([
-  ["CreateAccessKey", "accessKeyId"],
-  ["CreateToken", "tokenId"],
-  ["BindIdentity", "identityId"],
-  ["CreateBackup", ""],
-  ["RotateSecret", ""],
-  ["RegisterRotationFunction", ""],
-  ["CreateLeasedSecret", ""],
-  ["UpdateLeasedSecret", ""],
-]);
 
 /** The request fields that no permission depends on, and that would make every call a new row. */
 const incidental =
@@ -166,7 +155,7 @@ function secretIn({ resources, requestParameters }: AuditEvent): string | undefi
 }
 
 function creationIn(event: AuditEvent): ReturnType<View> {
-  const field = creations.get(event.eventName);
+  const field = lastingOperations.get(event.eventName);
   if (field === undefined || event.errorCode !== undefined) return undefined;
   const target = textOr(event.requestParameters?.["principal"]) ?? secretIn(event);
   return { target: target ?? event.awsRegion, id: textOr(event.responseElements?.[field]) };

@@ -12,7 +12,6 @@ import {
   type AuditEvent,
   type AuditFields,
   serviceEvent,
-  type ServiceEventName,
   type ServiceEventDeps,
 } from "./audit-event.ts";
 import type { AuditSink } from "./audit-sinks.ts";
@@ -20,6 +19,7 @@ import { ChainedLines, eventText, type ChainHead } from "./chain.ts";
 import { type RecalledHead, signatureOn, type TrailSigner } from "./trail-signature.ts";
 import { surplusFiles, takeUpTrail, type TrailEnd } from "./trail-files.ts";
 import { TrailWriter, type TrailFolder, type TrailPosition } from "./trail-writer.ts";
+import type { ServiceEventName } from "../../contract/service-events.ts";
 
 export interface AuditTrailDeps extends ServiceEventDeps {
   readonly clock: Pick<Clock, "now" | "monotonicMs">;

@@ -16,6 +16,7 @@ import { OpenError } from "./open-error.ts";
 import { BlobOpener, keyRefOf, open, seal } from "./sealed-blob.ts";
 import { keyBytes, SecretKey } from "./secret-key.ts";
 import { pad, valueIn } from "./value-padding.ts";
+import type { EncryptedField } from "../../contract/encrypted-fields.ts";
 
 /** The secret version that a value is bound to. The value decrypts as no other version. */
 export interface ValueHome {
@@ -300,40 +301,17 @@ export class Keyring implements Disposable {
     );
   }
 
-  /** Encrypts a webhook's URL and signing key, bound to its ID. */
-  sealWebhook(id: string, credentials: Plaintext): Uint8Array {
-    const { keyRef, material } = this.#newest();
-    const context = this.#accessKeyContext(id, keyRef, purposes.webhook);
-    return seal({ key: material, keyRef, context, plaintext: credentials.reveal() }, this.#entropy);
-  }
-
-  /** Throws `OpenError` unless `sealWebhook` of this region made it for the ID. */
-  openWebhook(id: string, sealed: Uint8Array): Plaintext {
-    return this.#openWithFirst(sealed, (keyRef) =>
-      this.#accessKeyContext(id, keyRef, purposes.webhook),
-    );
-  }
-
-  sealLease(id: string, login: Plaintext): Uint8Array {
+  /** Encrypts a field of a record, bound to the record's ID. */
+  sealField(field: EncryptedField, id: string, content: Plaintext): Uint8Array {
     const { keyRef, material: key } = this.#newest();
-    const context = this.#accessKeyContext(id, keyRef, purposes.lease);
-    return seal({ key, keyRef, context, plaintext: login.reveal() }, this.#entropy);
+    const context = this.#accessKeyContext(id, keyRef, purposes[field]);
+    return seal({ key, keyRef, context, plaintext: content.reveal() }, this.#entropy);
   }
 
-  openLease(id: string, sealed: Uint8Array): Plaintext {
-    return this.#openWithFirst(sealed, (ref) => this.#accessKeyContext(id, ref, purposes.lease));
-  }
-
-  sealSignOn(provider: string, clientSecret: Plaintext): Uint8Array {
-    const { keyRef, material: key } = this.#newest();
-    const context = this.#accessKeyContext(provider, keyRef, purposes.signOn);
-    return seal({ key, keyRef, context, plaintext: clientSecret.reveal() }, this.#entropy);
-  }
-
-  /** Throws `OpenError` unless `sealSignOn` of this region made it for the provider. */
-  openSignOn(provider: string, sealed: Uint8Array): Plaintext {
+  /** Throws `OpenError` unless `sealField` of this region made it for that field and ID. */
+  openField(field: EncryptedField, id: string, sealed: Uint8Array): Plaintext {
     return this.#openWithFirst(sealed, (keyRef) =>
-      this.#accessKeyContext(provider, keyRef, purposes.signOn),
+      this.#accessKeyContext(id, keyRef, purposes[field]),
     );
   }
 

@@ -1,8 +1,10 @@
 // Key purposes and encryption contexts. Every label that enters a derivation, an encryption or a
-// digest is listed here. A context is the label, a zero byte, then each field prefixed with its
+// digest is listed here, or in contract/encrypted-fields.ts.
+// A context is the label, a zero byte, then each field prefixed with its
 // length; no field is optional, and DESIGN.md gives their order.
 import { assert } from "../../base/assert.ts";
 import { setU32, byteText, shortLivedBytes, writeLatin1 } from "../../base/bytes.ts";
+import { encryptedFields } from "../../contract/encrypted-fields.ts";
 
 /**
  * Each derived key has one purpose, one algorithm and one label. Never reuse a label, even a
@@ -31,12 +33,8 @@ export const purposes = {
   principalAccessKey: "principal-access-key",
   /** Key material encrypts the private key of the region's CA. */
   authorityKey: "ca-key",
-  /** Key material encrypts the URL and the signing key of one webhook. */
-  webhook: "webhook",
-  /** Key material encrypts the login of one lease. */
-  lease: "lease",
-  /** Key material encrypts the OAuth client secret for one identity provider. */
-  signOn: "sign-on",
+  /** Key material encrypts one field of a record. */
+  ...encryptedFields,
   /** Key material encrypts a session's state into the token that the client presents. */
   sessionToken: "session-token",
   /** Key material wraps the key that regions share for their sessions. */

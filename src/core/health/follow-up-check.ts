@@ -1,17 +1,15 @@
 // The health check of what a disaster has left to do. It reads a bounded number of records.
 import { errorOf, warningOf, type Problem } from "../../contract/health/finding.ts";
 import type { QueryView } from "../machine/state-view.ts";
-import { identityHome } from "../../features/replication/identity-source.ts";
-import { knownRegions } from "../../features/replication/known-regions.ts";
-import { dismissCommand } from "../services/cluster/follow-ups.ts";
-import { readRecord, recordTables } from "../storage/codecs/record-table.ts";
+import { dismissCommand } from "../services/follow-ups.ts";
+import { recordTables } from "../storage/codecs/record-tables.ts";
 
-const { followUp: table, takeover } = recordTables;
+const { followUp: table } = recordTables;
 /** Of each kind. The rest share one finding. */
 const maxNamed = 5;
 const maxExamined = 1_000;
 
-export async function followUpProblems(view: QueryView, here: string): Promise<Problem[]> {
+export async function followUpProblems(view: QueryView): Promise<Problem[]> {
   const problems: Problem[] = [];
   for (let after: string | undefined; ;) {
     const [first] = await view.records({
@@ -28,7 +26,7 @@ export async function followUpProblems(view: QueryView, here: string): Promise<P
     // The semicolon follows the colon.
     after = kind === first.id ? kind : `${kind};`;
   }
-  return [...problems, ...(await unfinishedTakeovers(view, here))];
+  return problems;
 }
 
 function problemsOf(
@@ -57,19 +55,4 @@ function problemsOf(
   if (all.length === named.length) return named;
   const more = `At least ${all.length - named.length} more follow-ups are of the kind ${kind}.`;
   return [...named, warningOf(more, "They are shown as these are closed.")];
-}
-
-/** A later failover has moved on, and only this region knows what was created here meanwhile. */
-async function unfinishedTakeovers(view: QueryView, here: string): Promise<Problem[]> {
-  const home = identityHome(view);
-  return (await knownRegions(view))
-    .filter(
-      ({ region }) => home?.region === region && readRecord(view, takeover, region) !== undefined,
-    )
-    .map(({ region }) =>
-      warningOf(
-        `${here} had taken over from ${region}, and has not finished its failback.`,
-        `Run "holdfast region failback" in ${here}.`,
-      ),
-    );
 }

@@ -2,35 +2,31 @@
 // region's readiness. It keeps no state, and runs only on request.
 import { nodeId } from "../../base/ids.ts";
 import type { ForwardedResponse, ReceivedRequest } from "../consensus/raft-group.ts";
-import { checksOf, regionChecks, type RegionCheck } from "../../contract/health/checks.ts";
+import { regionChecks, type RegionCheck } from "../../contract/health/checks.ts";
 import {
   findingsOf,
   isProblem,
   notChecked,
   type Finding,
   type NodeReport,
-  type NodeSettings,
+  type Verdict,
 } from "../../contract/health/finding.ts";
 import { checkStatus, surveyFrom } from "../../contract/health/status-checks.ts";
 import type { StatusResponse } from "../../generated/public-contract.ts";
 import type { Sample } from "../observability/node-metrics.ts";
-import type { HealthSource, RegionSetup, TargetHealth } from "../../features/replication/known-regions.ts";
 import { visibleStatus } from "../services/cluster/visible-status.ts";
 import { nameVisibleTo } from "../services/listing/visible-secrets.ts";
 import type { ServiceDeps } from "../services/deps.ts";
-import { requirements } from "../services/dispatch/requirements.ts";
 import { nodeCaller } from "../services/node-caller.ts";
-import type { Handlers, OperationCall } from "../services/operation-call.ts";
+import type { OperationCall, HandlersFor } from "../services/operation-call.ts";
 import { queryMember, responseOf } from "../services/reports/member-queries.ts";
 import { isMet, own, required, type RequirementTable } from "../services/requirements.ts";
-import { webhookNames } from "../../features/webhooks/registry.ts";
-import { leaderChecks, type Evidence, type LinkedRegions } from "./leader-checks.ts";
+import type { Evidence } from "../services/extensions.ts";
 
 export interface HealthDeps {
   readonly status: () => StatusResponse;
   /** Returns this node's own report. */
   readonly report: () => Promise<NodeReport>;
-  readonly regions: () => LinkedRegions;
 }
 
 type Call = Omit<OperationCall, "keyring">;
@@ -39,34 +35,43 @@ type Needed = NonNullable<RegionCheck["needs"]>;
 /** A member that does not report in time is shown as not checked. */
 const reportTimeoutMs = 1_500;
 
-export class RegionHealth implements HealthSource {
+export class RegionHealth {
   readonly #deps: HealthDeps;
 
-  readonly handlers: Handlers = {
+  readonly handlers: HandlersFor<"CheckHealth"> = {
     CheckHealth: async (call) => {
-      const all = await this.#evaluate(call, await this.#reports(call));
+      const all = await this.evaluate(call, await this.reports(call));
       const isVisible = nameVisibleTo(call);
-      const findings = [...regionChecks].flatMap(([check, { needs, finds }]) => {
-        const denial = needs && denialOf(call, needs);
-        if (denial !== undefined) return [{ check, ...notChecked(denial) }];
-        const unnamed = {
-          message: `${finds}, of a secret that you may not see.`,
-          remedy: "Tell an administrator.",
-        };
-        return all
-          .filter((each) => each.check === check)
-          .map((each) =>
-            each.secret === undefined || isVisible(each.secret)
-              ? each
-              : { check, status: each.status, ...unnamed },
-          );
-      });
+      const evaluated = new Set(all.map(({ check }) => check));
+      const checks = [...new Set([...regionChecks.keys(), ...evaluated])];
+      const findings = checks
+        .filter((check) => evaluated.has(check))
+        .flatMap((check) => {
+          const { needs, finds = check } = regionChecks.get(check) ?? {};
+          const denial = needs && denialOf(call, needs);
+          if (denial !== undefined) return [{ check, ...notChecked(denial) }];
+          const unnamed = {
+            message: `${finds}, of a secret that you may not see.`,
+            remedy: "Tell an administrator.",
+          };
+          return all
+            .filter((each) => each.check === check)
+            .map((each) =>
+              each.secret === undefined || isVisible(each.secret)
+                ? each
+                : { check, status: each.status, ...unnamed },
+            );
+        });
       return { findings };
     },
   };
 
   constructor(deps: HealthDeps) {
     this.#deps = deps;
+  }
+
+  status(): StatusResponse {
+    return this.#deps.status();
   }
 
   /** Serves the leader's query for this node's report. Undefined for any other request. */
@@ -81,7 +86,7 @@ export class RegionHealth implements HealthSource {
     if (!isLeader && status.leader !== undefined) return [];
     const caller = nodeCaller(deps, nodeId(status.nodeId ?? ""), { deadlineMs: Infinity });
     const findings = isLeader
-      ? await this.#evaluate({ deps, caller }, await this.#reports({ deps, caller }))
+      ? await this.evaluate({ deps, caller }, await this.reports({ deps, caller }))
       : checkStatus(surveyFrom(status), deps.clock.now());
     const samples = new Map<string, Sample>();
     const count = (labels: Sample[0], more: number): void => {
@@ -97,52 +102,20 @@ export class RegionHealth implements HealthSource {
     return [...samples.values()];
   }
 
-  async neededSetup(call: Call): Promise<RegionSetup> {
-    const setup = setupOf(call, await this.#reports(call));
-    // A member's own address cannot move to another region.
-    const addresses = this.#deps
-      .status()
-      .members.flatMap(({ grpcAddress = "", httpsAddress = "" }) => [grpcAddress, httpsAddress])
-      .map((address) => address.replace(/^https:\/\/|:\d+\/?$/g, "").toLowerCase());
-    const fixed = new Set([...addresses, "localhost", "127.0.0.1", "[::1]"]);
-    const movable = (names: readonly string[]) => names.filter((name) => !fixed.has(name));
-    const { hostNames, certifiedNames } = setup;
-    return { ...setup, hostNames: movable(hostNames), certifiedNames: movable(certifiedNames) };
-  }
-
-  /**
-   * This region's health as a failover target. It cannot authorize the other region's caller, so a
-   * restricted check reports only that it has findings, without their details.
-   */
-  async asTarget(call: Call): Promise<TargetHealth> {
-    const reports = await this.#reports(call);
-    const problems = (await this.#evaluate(call, reports)).filter(isProblem);
-    const [failing, atRisk]: [string[], string[]] = [[], []];
-    for (const [check, { needs, stopsApplications, finds }] of regionChecks) {
-      const found = problems.filter((each) => each.check === check);
-      // This region's readiness to fail over in the other direction is irrelevant here.
-      if (found.length === 0 || needs === "CheckReadiness") continue;
-      if (needs !== undefined) atRisk.push(`${check}: ${finds}.`);
-      for (const { status, message, remedy = "" } of needs === undefined ? found : []) {
-        const list = stopsApplications && status === "error" ? failing : atRisk;
-        list.push(`${check}: ${message} ${remedy}`.trim());
-      }
-    }
-    return { ...setupOf(call, reports), failing, atRisk };
-  }
-
-  async #evaluate({ deps, caller }: Call, reports: Evidence["reports"]): Promise<Finding[]> {
-    const { list, protection } = this.#deps.regions();
-    const evidence = { deps, reports, protection, links: await list({ deps }, {}) };
-    const ofLeader = checksOf("leader").map(async (check) =>
-      findingsOf(check, ...(await leaderChecks[check](evidence))),
+  async evaluate({ deps, caller }: Call, reports: Evidence["reports"]): Promise<Finding[]> {
+    const verdicts = await Promise.all(
+      deps.extensions.checks.map((each) => each({ deps, reports })),
     );
-    const found = (await Promise.all(ofLeader)).flat();
+    const byCheck = new Map<string, Verdict>();
+    for (const [check, [problems, allIsWell]] of verdicts.flatMap(Object.entries<Verdict>)) {
+      byCheck.set(check, [[...(byCheck.get(check)?.[0] ?? []), ...problems], allIsWell]);
+    }
+    const found = [...byCheck].flatMap(([check, verdict]) => findingsOf(check, ...verdict));
     const status = visibleStatus({ deps, caller }, this.#deps.status());
     return [...checkStatus(surveyFrom(status), deps.clock.now()), ...found];
   }
 
-  async #reports({ deps, caller }: Call): Promise<Evidence["reports"]> {
+  async reports({ deps, caller }: Call): Promise<Evidence["reports"]> {
     const { nodeId: self, members } = this.#deps.status();
     const deadlineMs = Math.min(caller.deadlineMs, deps.clock.monotonicMs() + reportTimeoutMs);
     const call = { deps, caller: { ...caller, deadlineMs } };
@@ -157,7 +130,7 @@ export class RegionHealth implements HealthSource {
 
 /** A message that names the first permission for `operation` that the caller lacks, if any. */
 function denialOf(call: Call, operation: Needed): string | undefined {
-  const table = requirements as RequirementTable<Needed>;
+  const table = call.deps.extensions.requirements as RequirementTable<Needed>;
   // The findings name any secret, so the right to list one's own rotations is not enough.
   const needed =
     operation === "ListRotations"
@@ -165,24 +138,4 @@ function denialOf(call: Call, operation: Needed): string | undefined {
       : [...required(table, call, operation, {})];
   const lacking = needed.find((each) => !isMet(call, [each]));
   return lacking && "action" in lacking ? `you lack the permission ${lacking.action}` : undefined;
-}
-
-/** Any member may receive a request or become the leader, so only shared settings count. */
-function setupOf({ deps }: Call, byMember: Evidence["reports"]): RegionSetup {
-  const reports = [...byMember.values()].filter((report) => report !== undefined);
-  const common = (list: Exclude<keyof NodeSettings, "limits" | "hasBackups">): readonly string[] =>
-    (reports[0]?.[list] ?? []).filter((name) => reports.every((each) => each[list].includes(name)));
-  const limits: Record<string, number> = {};
-  for (const [key, value] of reports.flatMap((each) => Object.entries(each.limits))) {
-    limits[key] = Math.min(value, limits[key] ?? Infinity);
-  }
-  return {
-    webhooks: webhookNames(deps.group.view),
-    hostNames: common("hostNames"),
-    certifiedNames: common("certifiedNames"),
-    outboundHosts: common("outboundHosts"),
-    ssoProviders: common("ssoProviders"),
-    limits,
-    hasBackups: reports.every(({ hasBackups }) => hasBackups),
-  };
 }

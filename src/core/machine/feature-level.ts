@@ -3,58 +3,13 @@
 import { members } from "../raft/configuration.ts";
 import type { StateView } from "./state-view.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
+import { since } from "../../contract/feature-levels.ts";
 
 /** The highest feature level that this release supports. */
 export const ownFeatureLevel = 15;
 
 /** The level of the first release, 0.1.0. Every member supports it, announced or not. */
 export const firstFeatureLevel = 12;
-
-/** The first level that supports each feature. */
-export const since = {
-  /** Storing which principal let a replica overwrite another secret. */
-  overwriter: 13,
-  /** Replicas created by rules, and standing in for other regions. */
-  protection: 13,
-  /** Recording that a failback returned a secret. */
-  return: 13,
-  /** Findings in a forwarded response to PutPolicy. */
-  lint: 13,
-  /** Atomic batches and the history of secrets. */
-  batch: 13,
-  /** Webhooks, and journal records written by `change_records`. */
-  webhook: 13,
-  usage: 13,
-  /** OIDC discovery; sessions with managed policies, transitive tags, a source or web identity. */
-  federation: 13,
-  /** Secrets that a service manages. */
-  ownership: 13,
-  /** Stopping on data of a higher level. */
-  selfChecking: 13,
-  /** Persons, creators of join tokens, deactivations of tokens, and purged secrets' policies. */
-  accountability: 14,
-  /** Replicating history, and webhook events together with a secret. */
-  sharedHistory: 14,
-  /** Sharing role sessions and the states of keys with other regions. */
-  sharedSessions: 14,
-  /** Replacing the CA bundle of a linked region. */
-  caRotation: 14,
-  leases: 14,
-  /** History entries that are derived from versions. */
-  derivedHistory: 14,
-  /** Takeovers, copies of other regions' rules, and torn (partly replicated) atomic batches. */
-  recovery: 14,
-  /** Records of people, and whether a provider's addresses are trusted. */
-  people: 15,
-  /** Grants on one secret, and on a folder without some of the folders inside it. */
-  narrowGrants: 15,
-  /** The access under which a login was issued, and revocations that are done. */
-  leaseAccess: 15,
-  /** Keeping the schedule of a key through a rotation on demand. */
-  keySchedule: 15,
-  /** What a disaster has left to do, where a secret began, and narrowed access as revocations. */
-  followUps: 15,
-} as const;
 
 type MembersView = Pick<StateView, "configuration" | "member">;
 

@@ -17,7 +17,7 @@ import { compareMarks, isReplica } from "../secrets/placement.ts";
 import type { SecretRecord, Tag } from "../secrets/secret.ts";
 import { addedVersions } from "../secrets/versions.ts";
 import type { Command, Envelope } from "./command.ts";
-import { since, dataFeatureLevel } from "./feature-level.ts";
+import { dataFeatureLevel } from "./feature-level.ts";
 import {
   appendedRows,
   canOpen,
@@ -34,6 +34,7 @@ import type { FoundRecord } from "./record-place.ts";
 import type { RowChange, StateView } from "./state-view.ts";
 import { personOf, type Principal } from "../access/principal.ts";
 import { receiptTable } from "./change-secrets.ts";
+import { since } from "../../contract/feature-levels.ts";
 
 export const purgedTable = "journal-purged";
 

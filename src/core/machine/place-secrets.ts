@@ -8,8 +8,9 @@ import type { AppliedAndCounted } from "./applied.ts";
 import { changedRows, countersAfter } from "./changed-rows.ts";
 import { changeRecords, type ChangeRecords } from "./change-records.ts";
 import { isSealedInTime } from "./data-keys.ts";
-import { since, dataFeatureLevel } from "./feature-level.ts";
+import { dataFeatureLevel } from "./feature-level.ts";
 import type { Counters, RowChange, StateView } from "./state-view.ts";
+import { since } from "../../contract/feature-levels.ts";
 
 export interface PlaceSecrets extends Pick<ChangeRecords, "expected" | "writes"> {
   readonly kind: "place_secrets";

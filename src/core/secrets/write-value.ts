@@ -16,8 +16,7 @@ import type {
   VersionRecord,
 } from "./secret.ts";
 import { withoutVersions, withVersion } from "./versions.ts";
-import { isLeased } from "./owning-service.ts";
-import { parseLeaseVersion } from "../../contract/leases.ts";
+import { producedKindOf } from "./owning-service.ts";
 
 export interface ValueWrite {
   readonly version: NewVersion;
@@ -62,9 +61,9 @@ export function writeValue(
 
   const { labels, rotation } = withRotation(secret, moved.state, { written: versionId, at });
   const all = withVersion(secret.versions, versionId, { createdAt: at, keyRef, fingerprint });
-  const dropValues = isLeased(secret)
-    ? pastPeriods([...all.keys()])
-    : prunable({ versions: all, labels }, limits.versions, at);
+  const dropValues =
+    producedKindOf(secret)?.outdated([...all.keys()]) ??
+    prunable({ versions: all, labels }, limits.versions, at);
   const versions = withoutVersions(all, dropValues);
   if (versions.size > limits.versions) {
     return refuse("too_many_versions", { limit: limits.versions });
@@ -91,11 +90,4 @@ function prunable(
     .filter(([id, { createdAt }]) => !labelled.has(id) && at - createdAt >= pruneAgeMs)
     .slice(0, excess)
     .map(([id]) => id);
-}
-
-/** A leased secret keeps its last 20 versions, and the last one of each of its last 20 periods. */
-function pastPeriods(ids: readonly VersionId[]): readonly VersionId[] {
-  const lastOfPeriod = new Map(ids.map((id) => [parseLeaseVersion(id)?.expiresAt, id]));
-  const kept = [...lastOfPeriod.values()].slice(-20);
-  return ids.slice(0, -20).filter((id) => !kept.includes(id));
 }

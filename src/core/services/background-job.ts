@@ -8,6 +8,7 @@ import { isOnHold } from "../storage/recovery-hold.ts";
 import type { WaitOptions } from "../consensus/raft-group.ts";
 import type { Caller } from "./authorization/caller.ts";
 import type { OperationCall } from "./operation-call.ts";
+import { Rounds } from "../../base/rounds.ts";
 
 export interface JobDeps {
   readonly later: Later;
@@ -81,21 +82,19 @@ export class BackgroundJob {
   readonly #deps: JobDeps;
   readonly #spec: JobSpec;
   #status: JobStatus;
-  #isClosed = false;
+  readonly #rounds: Rounds;
   #couldRun = false;
   #watched: unknown;
-  #isWoken = false;
   #outcome: RoundOutcome | undefined;
   #failures = 0;
-  /** Counts the calls of `runIn`. */
-  #requests = 0;
-  #cancelTimer: () => void = () => undefined;
-  #running: Promise<void> | undefined;
 
   constructor(deps: JobDeps, spec: JobSpec) {
     this.#deps = deps;
     this.#spec = spec;
     this.#status = { name: spec.name };
+    this.#rounds = new Rounds(deps.later, async () =>
+      this.mayGoOn() ? this.#round(spec.round) : maxIntervalMs,
+    );
     deps.jobs?.push(this);
     this.runIn(spec.firstMs ?? minIntervalMs);
   }
@@ -107,7 +106,8 @@ export class BackgroundJob {
   /** A long round checks this between its steps. */
   mayGoOn(): boolean {
     return (
-      !this.#isClosed && (this.#spec.conditions === undefined || areMet(this.#spec.conditions))
+      !this.#rounds.isClosed &&
+      (this.#spec.conditions === undefined || areMet(this.#spec.conditions))
     );
   }
 
@@ -129,42 +129,22 @@ export class BackgroundJob {
 
   /** Requests a round in `ms`. Further requests before it begins share that round. */
   wake(ms: number): void {
-    if (!this.#isWoken) this.runIn(ms);
-    this.#isWoken = true;
+    this.#rounds.wake(ms);
   }
 
   /** Sets the time of the next round, which also waits for the end of a round in progress. */
   runIn(ms: number): void {
-    this.#requests += 1;
-    this.#cancelTimer();
-    if (this.#isClosed || ms === Infinity) return;
-    this.#cancelTimer = this.#deps.later(ms, () => {
-      const running = this.#running?.then(() => this.#run()) ?? this.#run();
-      this.#running = running;
-      void running.then(() => {
-        if (this.#running === running) this.#running = undefined;
-      });
-    });
+    this.#rounds.runIn(ms);
   }
 
   /** Resolves when no round is in progress. None starts afterwards. */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#cancelTimer();
-    await this.#running;
+  close(): Promise<void> {
+    return this.#rounds.close();
   }
 
   /** Runs `work` now, as for a final report. Its errors are handled like those of a round. */
   async runOnce(work: () => Promise<unknown>): Promise<void> {
     await this.#round(() => work().then(() => 0));
-  }
-
-  async #run(): Promise<void> {
-    const before = this.#requests;
-    this.#isWoken = false;
-    const nextMs = this.mayGoOn() ? await this.#round(this.#spec.round) : maxIntervalMs;
-    // The round may have missed what a request during it was about.
-    if (this.#requests === before) this.runIn(nextMs);
   }
 
   async #round(round: JobSpec["round"]): Promise<number> {

@@ -1,5 +1,5 @@
 // The dependencies of the services. A node passes the real ones, and tests their own.
-import type { AuditFields, ServiceEventMembers, ServiceEventName } from "../audit/audit-event.ts";
+import type { AuditFields, ServiceEventMembers } from "../audit/audit-event.ts";
 import type { RegionIdentity } from "../../base/arn.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
@@ -7,12 +7,7 @@ import type { RegionMembership } from "../consensus/membership/region-membership
 import type { NodeId } from "../../base/ids.ts";
 import type { ForwardedResponse, ForwardedRequest, RaftGroup } from "../consensus/raft-group.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type {
-  DraftOf,
-  PublicOperationName,
-  RequestOf,
-  ResponseOf,
-} from "../../contract/operations.ts";
+import type { DraftOf, PublicOperationName, ResponseOf } from "../../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
 import type { SecretLimits, SecretRecord, VersionId } from "../secrets/secret.ts";
 import type { AuthorizationDeps, Authorize } from "./authorization/authorization.ts";
@@ -20,7 +15,8 @@ import type { Caller } from "./authorization/caller.ts";
 import type { FunctionRules } from "./outbound-hosts.ts";
 import type { Principal } from "../access/principal.ts";
 import type { ContextTag } from "../access/access-attributes.ts";
-import type { NamedPerson } from "./authorization/persons.ts";
+import type { ServiceEventName } from "../../contract/service-events.ts";
+import type { Extensions } from "./extensions.ts";
 
 export interface ServiceDeps {
   readonly group: RaftGroup;
@@ -34,8 +30,7 @@ export interface ServiceDeps {
     shown(secret: SecretRecord): SecretRecord;
   };
   readonly callCounts: { count(by: Principal, tags: readonly ContextTag[] | undefined): void };
-  /** A function, because the leases are built on these services. */
-  readonly leases?: () => LeasePort;
+  readonly extensions: Extensions;
   readonly trail: NodeTrail;
   readonly clock: Clock;
   readonly entropy: Entropy;
@@ -48,29 +43,6 @@ export interface ServiceDeps {
   readonly access: AuthorizationDeps;
   /** Which rotation functions are allowed. */
   readonly functionRules: FunctionRules;
-}
-
-export interface LeasePort {
-  /** Resolves when the leader has committed the holder's login. */
-  issue(caller: Caller, request: RequestOf<"IssueLease">): Promise<void>;
-  /** On the leader: tries to drop every user of a secret that is scheduled for deletion. */
-  clear(caller: Caller, secret: SecretRecord): Promise<unknown>;
-  /** On the leader. */
-  offboard(
-    caller: Caller,
-    who: { readonly holder: string; readonly person?: NamedPerson | undefined },
-    options: { readonly dryRun: boolean },
-  ): Promise<readonly OffboardedLeases[]>;
-}
-
-/** The logins of one secret. */
-export interface OffboardedLeases {
-  readonly name: string;
-  readonly leases: readonly string[];
-  /** What their revocation could not end. */
-  readonly warnings: readonly string[];
-  /** The database has not confirmed it. */
-  readonly isStuck: boolean;
 }
 
 export interface ServiceLimits {

@@ -6,7 +6,7 @@ import { entityNamePattern } from "../../contract/limits.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { PlannedRecords } from "./change-records.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
+import { recordTables } from "../storage/codecs/record-tables.ts";
 
 export type EntityKind = "user" | "role" | "group" | "policy" | "provider";
 

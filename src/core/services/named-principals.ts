@@ -3,8 +3,8 @@
 import { parsePolicy } from "../access/policy-parse.ts";
 import { recordNamed } from "../access/policy-principal.ts";
 import type { NamedPrincipals } from "../../generated/record-types.ts";
-import { recordTables } from "../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "./change-records.ts";
+import { recordTables } from "../storage/codecs/record-tables.ts";
 
 /**
  * Resolves names against the current records. A principal without a record is omitted: a policy may

@@ -74,4 +74,6 @@ export function requireToken(token: string | undefined): string {
   return token;
 }
 
-export type Handlers = { readonly [Name in OperationName]?: Handler<Name> };
+export type HandlersFor<Names extends OperationName> = { readonly [Name in Names]: Handler<Name> };
+
+export type Handlers = Partial<HandlersFor<OperationName>>;

@@ -1,5 +1,6 @@
 // What a request requires, and its evaluation. Each operation has one function that yields its
-// requirements; dispatch/requirements.ts has them all. The call itself, TestAccess,
+// requirements; the feature that serves it declares it. The
+// call itself, TestAccess,
 // CheckPermissions, the delegation guard and the audit record use it, so they cannot disagree.
 //
 // A function reads whatever state the requirements depend on, and changes nothing. It yields

@@ -9,9 +9,9 @@ import type { LogPosition } from "../raft/log-terms.ts";
 import { chainLength } from "./codecs/entry-codec.ts";
 import { keyBytes, lineageRowKey, recordRowKey, rowKindOf, type RowKind } from "./codecs/keys.ts";
 import { decodeLineage, encodeLineage, type LineageStep } from "./codecs/lineage-row.ts";
-import { recordTables } from "./codecs/record-table.ts";
 import { decodeKeyring, encodeKeyring, encodeRecord } from "./codecs/row-codec.ts";
 import type { SnapshotRow } from "./snapshots/snapshot-rows.ts";
+import { recordTables } from "./codecs/record-tables.ts";
 
 /** More entries than any cluster writes between a backup and the cluster's loss. */
 const indexLeap = 1_000_000_000;

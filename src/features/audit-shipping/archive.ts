@@ -10,8 +10,8 @@ import { gzip } from "node:zlib";
 import { firstLink, lastLink } from "../../core/audit/chain.ts";
 import { durationMs } from "../../base/time-text.ts";
 import { openStore } from "../backups/open-store.ts";
-import type { ArchiveSettings } from "../../node/config/audit-and-backup.ts";
 import type { Destination } from "./shipper.ts";
+import type { ArchiveSettings } from "../backups/settings.ts";
 
 export const archiveFolder = "audit-archive";
 

@@ -17,8 +17,9 @@ import type { NodeIdentity } from "../../core/storage/recovery.ts";
 import { digestBytes } from "../../core/storage/codecs/state-digest.ts";
 import type { Authorize } from "../../core/services/authorization/authorization.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
-import { requirePermission } from "../../core/services/requirements.ts";
-import { toBackUp } from "../../core/services/cluster/requirements.ts";
+import { requirePermission, type Permission, own } from "../../core/services/requirements.ts";
+
+export const toBackUp: Permission = own({ operation: "CreateBackup", context: {} });
 
 /** The dependencies of `BackupService`. */
 export interface BackupDeps {

@@ -6,7 +6,6 @@ import { utf8 } from "../../base/bytes.ts";
 import { ChunkReader } from "../../core/storage/backups/backup-reader.ts";
 import type { S3Url } from "../../core/storage/backups/s3-url.ts";
 import { StoreError, StoreFullError, type BackupStore } from "./backup-store.ts";
-import type { BackupSettings } from "../../node/config/audit-and-backup.ts";
 import { openRequest } from "../../base/outbound-http.ts";
 import {
   awsCredentials,
@@ -19,6 +18,7 @@ import {
   type CredentialSources,
 } from "../../core/aws/credentials.ts";
 import { signedHeaders } from "../../core/aws/sign.ts";
+import type { BackupSettings } from "./settings.ts";
 
 /** An upload has at most 10,000 parts, so they grow: 429 GiB in all. */
 function partBytes(partNumber: number): number {

@@ -14,10 +14,9 @@ import type { Log } from "../../core/observability/log.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { BackupService } from "./create-backup.ts";
-import { recordTables, readRecord } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { NodeIdentity } from "../../core/storage/recovery.ts";
 import { durationMs } from "../../base/time-text.ts";
-import type { BackupSettings } from "../../node/config/audit-and-backup.ts";
 import {
   backupName,
   isFull,
@@ -31,7 +30,6 @@ import { epochMs } from "../../base/ids.ts";
 import type { BackupStatus } from "../../generated/public-contract.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import type { Metric } from "../../core/observability/node-metrics.ts";
-import type { Configuration } from "../../node/config/config.ts";
 import {
   BackgroundJob,
   maxIntervalMs,
@@ -40,8 +38,10 @@ import {
   jobCall,
   type ServiceJobDeps,
 } from "../../core/services/background-job.ts";
-import { isOnHold } from "../../core/storage/recovery-hold.ts";
 import { messageOf } from "../../base/errors.ts";
+import { backupTables } from "./tables.ts";
+import type { BackupSettings } from "./settings.ts";
+import { type Scan, type Condition, isoTime } from "../../core/services/conditions.ts";
 
 interface ScheduledBackupsDeps extends ServiceJobDeps {
   readonly settings: BackupSettings;
@@ -264,8 +264,8 @@ export class ScheduledBackups {
       { deps: this.#deps.services, caller: jobCall(this.#deps).caller },
       (records) => {
         // Read through the plan, so that the change applies only to the revision it was made from.
-        records.get(recordTables.backupSchedule, scheduleId);
-        records.put(recordTables.backupSchedule, scheduleId, { ...this.#schedule(), ...change });
+        records.get(backupTables.backupSchedule, scheduleId);
+        records.put(backupTables.backupSchedule, scheduleId, { ...this.#schedule(), ...change });
       },
     );
   }
@@ -294,14 +294,17 @@ function dueInMs({ verified, failure }: BackupSchedule, everyMs: number, now: nu
 const scheduleId = "schedule";
 
 export interface BackupStatusDeps {
-  readonly configuration: Pick<Configuration, "clusterId" | "backup">;
+  readonly configuration: {
+    readonly clusterId: string;
+    readonly backup?: BackupSettings | undefined;
+  };
   readonly node: { readonly view: Pick<StateView, "record"> };
   readonly clock: Pick<Clock, "now">;
 }
 
 /** This cluster's own progress: the backups of the cluster it was restored from do not count. */
 function scheduleOf(view: Pick<StateView, "record">, clusterId: string): BackupSchedule {
-  const stored = readRecord(view, recordTables.backupSchedule, scheduleId);
+  const stored = readRecord(view, backupTables.backupSchedule, scheduleId);
   return stored?.clusterId === clusterId ? stored : { clusterId, sequence: 0 };
 }
 
@@ -335,9 +338,6 @@ export function backupMetrics(deps: BackupStatusDeps): readonly Metric[] {
     return status && pick(status);
   };
   return [
-    gauge("holdfast_on_hold", "Whether a restored or forced cluster waits to be resumed.", () =>
-      Number(isOnHold(deps.node.view)),
-    ),
     gauge(
       "holdfast_backup_age_seconds",
       "The age of the last verified scheduled backup; +Inf while there is none.",
@@ -359,4 +359,13 @@ export function backupMetrics(deps: BackupStatusDeps): readonly Metric[] {
       ofStatus(({ lastFailureAt = 0 }) => lastFailureAt / 1_000),
     ),
   ];
+}
+
+export function failedBackup({ view, now, clusterId }: Scan): readonly Condition[] {
+  const schedule = readRecord(view, backupTables.backupSchedule, scheduleId);
+  if (schedule?.clusterId !== clusterId || (schedule.failure?.consecutive ?? 0) === 0) return [];
+  const lastVerifiedAt = schedule.verified ? isoTime(schedule.verified.createdAt) : null;
+  const summary = `A scheduled backup failed. Last verified backup: ${lastVerifiedAt ?? "none"}. "holdfast status" has the cause.`;
+  const key = `${clusterId} ${lastVerifiedAt}`;
+  return [{ type: "backup.failed", key, at: now, summary, detail: { lastVerifiedAt } }];
 }

@@ -14,7 +14,7 @@ import { contentsOf, readPage } from "../../core/services/all-records.ts";
 import { holdersNamed, requesterName } from "../../core/services/authorization/grant-holders.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
 import type { AuthorizedCall, Handler, OperationCall } from "../../core/services/operation-call.ts";
-import { addGrant, holderName, isDeniedSecret, mayOnFolder, needHolder } from "./folders.ts";
+import { addGrant, isDeniedSecret, mayOnFolder } from "./folders.ts";
 import { remainingAccess } from "./remaining-access.ts";
 import {
   allTables,
@@ -30,6 +30,7 @@ import {
 import { partyOf, ruleFor } from "./requirements.ts";
 import { lapsedApprovals } from "./standing-approvals.ts";
 import { innerFolders, targetOf } from "./targets.ts";
+import { holderName, needHolder } from "../../core/services/access/holder-names.ts";
 
 const maxBreakGlassSeconds = 3_600;
 const maxPending = 10;

@@ -6,7 +6,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { ApprovalRule, GrantHolder } from "../../generated/record-types.ts";
 import { supports } from "../../core/machine/feature-level.ts";
-import { recordsIn, recordTables, type RecordReader } from "../../core/storage/codecs/record-table.ts";
+import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
 import { unmatchedHolders } from "../../core/services/access/unmatched-names.ts";
 import { allOf, contentsOf, readPage } from "../../core/services/all-records.ts";
@@ -21,9 +21,17 @@ import {
 import type { PlannedRecords } from "../../core/services/change-records.ts";
 import { nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
-import { displayName, mayOnFolder, needHolder, parsePrefix } from "./folders.ts";
-import { closeRequest, idAt, pendingMs, stateOf, stepOf } from "../../core/services/access/request-records.ts";
+import { mayOnFolder, parsePrefix } from "./folders.ts";
+import {
+  closeRequest,
+  idAt,
+  pendingMs,
+  stateOf,
+  stepOf,
+} from "../../core/services/access/request-records.ts";
 import { invalid } from "../../core/services/access/provider-check.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { displayName, needHolder } from "../../core/services/access/holder-names.ts";
 
 const { approvalRules: table, accessRequest: requests } = recordTables;
 const maxFolders = 1_000;

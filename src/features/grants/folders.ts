@@ -1,21 +1,13 @@
 // The folders and holders that a request names, and the records of grants.
 import { folderPrefix, secretOf } from "../../core/access/grant-scope.ts";
-import {
-  federatedPersonOf,
-  personOf,
-  type Principal,
-  foldedAddress,
-} from "../../core/access/principal.ts";
 import { unmintedArn } from "../../base/arn.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { policyAction, type OperationName } from "../../contract/operations.ts";
 import type { Grant, GrantHolder, HolderGrants } from "../../generated/record-types.ts";
-import type { RecordReader, RecordTable } from "../../core/storage/codecs/record-table.ts";
+import type { RecordTable } from "../../core/storage/codecs/record-table.ts";
 import { invalid } from "../../core/services/access/provider-check.ts";
-import { granteeNamed, providerOfHolder } from "../../core/services/authorization/grant-holders.ts";
 import type { Resource } from "../../core/services/authorization/resource.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
-import { entityId, entityNamed, notFound, type EntityName } from "../../core/services/entity-names.ts";
 import { isMet, unlessDenied, type CallerInState } from "../../core/services/requirements.ts";
 
 type Deps = Pick<CallerInState, "deps">;
@@ -55,37 +47,6 @@ export function mayOnFolder(
   prefix: string,
 ): boolean {
   return isMet(call, [{ action: policyAction(operation), resource: folderResource(call, prefix) }]);
-}
-
-/** Its user, role or group; for single sign-on, its provider. Throws `validation_failed`. */
-export function entityOfHolder({ deps }: Deps, text: string): EntityName {
-  const provider = providerOfHolder(text);
-  if (provider !== undefined) return { kind: "provider", name: provider };
-  const entity = entityNamed(deps.identity.account, text);
-  if (entity !== undefined && ["user", "role", "group"].includes(entity.kind)) return entity;
-  throw invalid(
-    "holder",
-    "be user/NAME, role/NAME, group/NAME, PROVIDER:group/NAME or PROVIDER:person/NAME",
-  );
-}
-
-/** Throws `validation_failed` and `entity_not_found`. */
-export function needHolder(call: Deps, records: RecordReader, text: string): GrantHolder {
-  const entity = entityOfHolder(call, text);
-  const holder = granteeNamed(records, holderName(call, text));
-  if (holder === undefined) throw notFound(entity.kind, entity.name);
-  return holder;
-}
-
-export function holderName(call: Deps, text: string): string {
-  const entity = entityOfHolder(call, text);
-  if (entity.kind !== "provider") return entityId(entity);
-  return text.replace(/(?<=^[^:]+:person\/).*/s, foldedAddress);
-}
-
-/** What others are shown of the person behind a call. */
-export function displayName(principal: Principal): string {
-  return federatedPersonOf(principal)?.name ?? personOf(principal);
 }
 
 export function isInForce({ expiresAt = Infinity }: Grant, now: number): boolean {

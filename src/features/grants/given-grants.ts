@@ -3,12 +3,17 @@ import { overlaps, prefixText, withoutExceptions } from "../../core/access/grant
 import { foldedAddress, personId, signOnName } from "../../core/access/principal.ts";
 import { shellWord } from "../../base/env-file.ts";
 import type { Grant } from "../../generated/record-types.ts";
-import { recordTables, type RecordReader } from "../../core/storage/codecs/record-table.ts";
+import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
-import { byAddress, holderNamed, holdersNamed } from "../../core/services/authorization/grant-holders.ts";
+import {
+  byAddress,
+  holderNamed,
+  holdersNamed,
+} from "../../core/services/authorization/grant-holders.ts";
 import { personNamed } from "../../core/services/authorization/persons.ts";
 import type { CallerInState } from "../../core/services/requirements.ts";
 import { isDeniedSecret, isInForce, mayOnFolder } from "./folders.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 /** Tests `displayName`, under which a grant or an approval records its maker. */
 export function makerTest(records: RecordReader, holder: string): (name: string) => boolean {

@@ -24,7 +24,6 @@ import { secretOf } from "../../core/access/grant-scope.ts";
 import { hasSessionPolicy, type Principal } from "../../core/access/principal.ts";
 import type { Key } from "../../generated/record-types.ts";
 import type { IndexPlace } from "../../core/machine/state-view.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { effectivePolicies } from "../../core/services/authorization/effective-policies.ts";
 import { evaluationOf, type Evaluation } from "../../core/services/authorization/evaluation.ts";
@@ -32,6 +31,7 @@ import type { ServiceDeps } from "../../core/services/deps.ts";
 import { keyUse } from "../../core/services/keys/key-use.ts";
 import type { CallerInState, Permission } from "../../core/services/requirements.ts";
 import { folderResource } from "./folders.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 export interface Gift {
   readonly prefix: string;

@@ -13,7 +13,7 @@ import { epochMs, optionalTime } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { Grant, GrantHolder, HolderGrants } from "../../generated/record-types.ts";
-import { recordsIn, recordTables, type RecordReader } from "../../core/storage/codecs/record-table.ts";
+import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
 import { removeGrants } from "../../core/services/access/plan-entities.ts";
 import { unmatchedHolders } from "../../core/services/access/unmatched-names.ts";
@@ -27,20 +27,15 @@ import {
 } from "../../core/services/authorization/grant-holders.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
-import {
-  addGrant,
-  displayName,
-  holderName,
-  isInForce,
-  needHolder,
-  parsePrefix,
-} from "./folders.ts";
+import { addGrant, isInForce, parsePrefix } from "./folders.ts";
 import { closingCommand, makerTest, maySeeGrant } from "./given-grants.ts";
 import { warningsFor } from "./grant-warnings.ts";
 import { remainingAccess } from "./remaining-access.ts";
 import { allTables, closeRequest, stepOf } from "../../core/services/access/request-records.ts";
 import { manageGrantOf } from "./requirements.ts";
 import { revokedPrefix, targetOf } from "./targets.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { displayName, holderName, needHolder } from "../../core/services/access/holder-names.ts";
 
 export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const { level, durationSeconds } = request;

@@ -1,19 +1,30 @@
 // What is left after access to a folder is taken away: each way in which the holder still reaches
 // it, with the command that closes that way. A message names only what the caller may see.
-import { includesSecret, overlaps, prefixText, secretOf } from "../../core/access/grant-scope.ts";
+import { overlaps, prefixText, secretOf } from "../../core/access/grant-scope.ts";
 import type { Principal } from "../../core/access/principal.ts";
 import { prefixesOf } from "../../core/access/statement-prefixes.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { Grant } from "../../generated/record-types.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { accessRequirements } from "../../core/services/access/requirements.ts";
-import { contentsOf } from "../../core/services/all-records.ts";
-import { byAddress, holderIdsOf, holdersNamed } from "../../core/services/authorization/grant-holders.ts";
+import {
+  byAddress,
+  holderIdsOf,
+  holdersNamed,
+} from "../../core/services/authorization/grant-holders.ts";
 import { personNamed } from "../../core/services/authorization/persons.ts";
 import { mayDescribe } from "../../core/services/listing/visible-secrets.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { allowSources, type AllowSource, type PolicySource } from "../../core/services/prediction/allow-sources.ts";
-import { asToken, callersNamed, callersOfPerson, rolesOpenTo } from "../../core/services/prediction/callers.ts";
+import {
+  allowSources,
+  type AllowSource,
+  type PolicySource,
+} from "../../core/services/prediction/allow-sources.ts";
+import {
+  asToken,
+  callersNamed,
+  callersOfPerson,
+  rolesOpenTo,
+} from "../../core/services/prediction/callers.ts";
 import { predict } from "../../core/services/prediction/predict.ts";
 import { isMet, required } from "../../core/services/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
@@ -147,27 +158,14 @@ class Search {
     }
     const rules = await remainingRules(this.#call, { holder: this.#holder, callers: all, prefix });
     for (const each of rules) this.messages.add(each);
-    await this.#logins();
+    for (const holdings of this.#call.deps.extensions.holdings) {
+      const messages = await holdings.outlasting(this.#revoked.prefix, (name) => this.#shown(name));
+      for (const message of messages) this.messages.add(message);
+    }
     for (const each of await givenBy(this.#call, holder, prefix, grants)) {
       this.messages.add(
         `${this.#holder} gave ${each.name}, which stays. To end it: ${each.command}`,
       );
-    }
-  }
-
-  /** The leader revokes leased logins by itself. These are the secrets where that is not enough. */
-  async #logins(): Promise<void> {
-    const statuses = contentsOf(this.#call.deps.group.view, recordTables.leaseStatus);
-    for await (const [{ name, problem, replicas = 0 }] of statuses) {
-      if (!includesSecret(this.#revoked.prefix, name)) continue;
-      const login = `A leased login from ${this.#shown(name)}`;
-      if (problem !== undefined) {
-        this.messages.add(
-          `${login} may work until its database responds. See "holdfast lease list".`,
-        );
-      } else if (replicas > 0) {
-        this.messages.add(`${login} ends, but not its open sessions on the database's replicas.`);
-      }
     }
   }
 

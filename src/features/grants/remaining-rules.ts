@@ -1,14 +1,18 @@
 // The approval rules that outlast a revocation: those that name the holder, and those that it set.
 import { overlaps, prefixText, withoutExceptions } from "../../core/access/grant-scope.ts";
 import type { Principal } from "../../core/access/principal.ts";
-import { shellWord } from "../../base/env-file.ts";
-import type { ApprovalRule, GrantHolder } from "../../generated/record-types.ts";
-import { recordTables, type RecordReader } from "../../core/storage/codecs/record-table.ts";
+import type { ApprovalRule } from "../../generated/record-types.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
-import { holderIdsOf, holdersNamed, holderText, isAmong } from "../../core/services/authorization/grant-holders.ts";
+import {
+  holderIdsOf,
+  holdersNamed,
+  isAmong,
+} from "../../core/services/authorization/grant-holders.ts";
 import type { CallerInState } from "../../core/services/requirements.ts";
 import { mayOnFolder } from "./folders.ts";
 import { makerTest } from "./given-grants.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { commandWithout } from "../../core/services/regions/access-changes.ts";
 
 export interface RevokedHolder {
   readonly holder: string;
@@ -62,26 +66,4 @@ async function rulesAround(call: CallerInState, revoked: string) {
     found.push(...rules.map((rule) => ({ folder: prefixText(prefix), rule, isVisible })));
   }
   return found;
-}
-
-/** The command replaces the rule, so it repeats every other term. */
-export function commandWithout(
-  records: RecordReader,
-  folder: string,
-  { level, required, maxSeconds, ...parties }: ApprovalRule,
-  ids: ReadonlySet<string>,
-): string {
-  const words = (holders: readonly GrantHolder[]): string =>
-    holders.map((each) => shellWord(holderText(records, each))).join(" ");
-  const others = (holders: readonly GrantHolder[]) => holders.filter(({ id }) => !ids.has(id));
-  const [approvers, breakGlass] = [others(parties.approvers), words(others(parties.breakGlass))];
-  // The operator names a replacement, because fewer approvals would weaken the rule.
-  const isShort = approvers.length < Math.min(required, parties.approvers.length || 1);
-  return [
-    `holdfast access approval set ${shellWord(folder)} --level ${level}`,
-    `--required ${required} --max ${maxSeconds}s`,
-    ["--approvers", words(approvers), isShort && "WHO"].filter(Boolean).join(" "),
-    `--requesters ${words(parties.requesters) || "WHO"}`,
-    ...(breakGlass === "" ? [] : [`--break-glass ${breakGlass}`]),
-  ].join(" ");
 }

@@ -14,11 +14,15 @@ import {
 } from "../../contract/errors/errors.ts";
 import type { OperationOf, RequestOf } from "../../contract/operations.ts";
 import type { AccessRequest, ApprovalRule, Grant } from "../../generated/record-types.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { toChangePolicy, toGrantAll } from "../../core/services/access/delegation.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { effectivePolicies } from "../../core/services/authorization/effective-policies.ts";
-import { holderIdsOf, isAmong, requesterName, rulesFor } from "../../core/services/authorization/grant-holders.ts";
+import {
+  holderIdsOf,
+  isAmong,
+  requesterName,
+  rulesFor,
+} from "../../core/services/authorization/grant-holders.ts";
 import { isNamedBy, personNamed } from "../../core/services/authorization/persons.ts";
 import { callersNamed } from "../../core/services/prediction/callers.ts";
 import {
@@ -34,10 +38,12 @@ import {
   type RequirementTable,
   type Scope,
 } from "../../core/services/requirements.ts";
-import { entityOfHolder, folderResource, holderName, mayOnFolder, parsePrefix } from "./folders.ts";
+import { folderResource, mayOnFolder, parsePrefix } from "./folders.ts";
 import { isCircumvention, isDeniedInside } from "./giver-limits.ts";
 import { findRequest, isByCaller } from "../../core/services/access/request-records.ts";
 import { innerFolders, revokedPrefix, targetOf } from "./targets.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { entityOfHolder, holderName } from "../../core/services/access/holder-names.ts";
 
 /** `prefix` is in its stored form. */
 function onFolder(scope: Scope, prefix: string | undefined): Permission {

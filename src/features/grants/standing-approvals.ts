@@ -1,14 +1,18 @@
 // An approval counts only while its approver could still give it.
 import { personId, type Principal } from "../../core/access/principal.ts";
 import type { AccessRequest, AccessRequestStep } from "../../generated/record-types.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { allOf } from "../../core/services/all-records.ts";
 import { issuerOf } from "../../core/services/authorization/persons.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import { callersNamed, callersOfPerson, rolesOpenTo } from "../../core/services/prediction/callers.ts";
+import {
+  callersNamed,
+  callersOfPerson,
+  rolesOpenTo,
+} from "../../core/services/prediction/callers.ts";
 import { predicting } from "../../core/services/prediction/predict.ts";
 import { isMet, required, type CallerInState } from "../../core/services/requirements.ts";
 import { toApprove } from "./requirements.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 type Pending = ReturnType<typeof toApprove>;
 

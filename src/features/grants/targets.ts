@@ -2,12 +2,14 @@
 import { prefixText, secretPrefix } from "../../core/access/grant-scope.ts";
 import { secretNameIn } from "../../contract/audit-search.ts";
 import { requireSupport, supports } from "../../core/machine/feature-level.ts";
-import { recordTables, type RecordReader } from "../../core/storage/codecs/record-table.ts";
+import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { holdersNamed, rulesId } from "../../core/services/authorization/grant-holders.ts";
 import type { CallerInState } from "../../core/services/requirements.ts";
-import { holderName, isDeniedSecret, parsePrefix } from "./folders.ts";
+import { isDeniedSecret, parsePrefix } from "./folders.ts";
 import { allTables } from "../../core/services/access/request-records.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { holderName } from "../../core/services/access/holder-names.ts";
 
 type Deps = Pick<CallerInState, "deps">;
 

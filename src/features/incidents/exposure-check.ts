@@ -10,6 +10,7 @@ import {
   maxExamined,
   type ExposureSource,
 } from "./exposures.ts";
+import type { Checks } from "../../core/services/extensions.ts";
 
 /** By last change: unchanged secrets come first, and a rollback moves one behind the cursor. */
 const secretsByChange: ExposureSource = async (deps, at, cursor) => {
@@ -22,6 +23,10 @@ const secretsByChange: ExposureSource = async (deps, at, cursor) => {
 };
 
 const cursorsOf = new WeakMap<QueryView, Map<ExposureSource, string>>();
+
+export const exposureChecks: Checks<"exposure"> = async ({ deps }) => ({
+  exposure: [[await exposureProblem(deps)], "No former key reveals a current value or credential."],
+});
 
 export async function exposureProblem(deps: ServiceDeps): Promise<Problem | undefined> {
   const { view } = deps.group;

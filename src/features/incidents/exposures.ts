@@ -3,28 +3,26 @@
 import { hasSameBytes } from "../../base/bytes.ts";
 import { optionalTime } from "../../base/ids.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
-import type { StateView } from "../../core/machine/state-view.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
-import {
-  readRecord,
-  recordsIn,
-  recordTables,
-  type RecordTable,
-} from "../../core/storage/codecs/record-table.ts";
-import { isBootstrapToken } from "../../core/services/access/bootstrap.ts";
+import { recordsIn, type RecordTable } from "../../core/storage/codecs/record-table.ts";
 import { signOnClients } from "../../core/services/access/sign-on-clients.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import { keySearch } from "../../core/services/keys/find-key.ts";
 import { decryptingMaterial } from "../../core/services/keys/key-material-of.ts";
-import { hashOfSecret } from "../leases/lease-names.ts";
 import type { Handler } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { isExposedValue, valueDigests } from "../../core/services/exposure/exposed-values.ts";
-import { keyReplacement, revealedUntil } from "../../core/services/exposure/key-replacement.ts";
-import { isHolder } from "../../core/secrets/placement.ts";
+import {
+  keyReplacement,
+  revealedUntil,
+  wasRevealed,
+} from "../../core/services/exposure/key-replacement.ts";
 import { isPlain, versionState } from "../../core/services/exposure/version-state.ts";
-import { isLeased } from "../../core/secrets/owning-service.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { isBootstrapToken } from "../../core/access/principal.ts";
+import { kindOf } from "../../core/services/extensions.ts";
+import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 
 interface Exposure {
   readonly kind: string;
@@ -106,30 +104,14 @@ export async function exposedSecrets(
     if (slices.isOver()) await slices.rest();
     const secret = deps.group.view.secret(name, "once");
     if (secret === undefined || !wasRevealed(deps.group.view, secret)) continue;
-    if (exposedLoginsAt(deps.group.view, secret)) exposures.push({ kind: "lease", name });
-    else if (!isLeased(secret)) {
+    const produced = kindOf(deps, secret)?.exposureOf(secret);
+    if (produced !== undefined) exposures.push({ kind: produced, name });
+    else if (hasStoredValue(secret)) {
       const kind = await oldValueKind(deps, at, secret);
       if (kind !== undefined) exposures.push({ kind: isPlain(secret) ? "plain" : kind, name });
     }
   }
   return exposures;
-}
-
-/** Another region's keys reveal only the secrets that it had. */
-function wasRevealed(view: Pick<StateView, "record">, secret: SecretRecord): boolean {
-  const region = keyReplacement(view)?.region;
-  return !region || isHolder(secret, region);
-}
-
-/** When the keys were replaced, as long as a leased secret may have users from before. */
-export function exposedLoginsAt(
-  view: Pick<StateView, "record">,
-  secret: SecretRecord,
-): number | undefined {
-  const at = isLeased(secret) && wasRevealed(view, secret) ? keyReplacement(view)?.at : undefined;
-  if (at === undefined || secret.createdAt > at) return undefined;
-  const status = readRecord(view, recordTables.leaseStatus, hashOfSecret(secret.arn));
-  return status?.clearedForKeys === at ? undefined : at;
 }
 
 /** Whether the current version is old, has the value of one, or kept a part of the last two. */

@@ -2,7 +2,6 @@
 import { shellWord } from "../../base/env-file.ts";
 import type { Holding } from "../../generated/public-contract.ts";
 import type { IdentityProvider, Person } from "../../generated/record-types.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { maySeePeople } from "../../core/services/access/unmatched-names.ts";
 import { allOf, contentsOf } from "../../core/services/all-records.ts";
 import {
@@ -19,6 +18,7 @@ import { callersOfPerson } from "../../core/services/prediction/callers.ts";
 import { decodePrincipal } from "../../core/services/principal-codec.ts";
 import { isMet, own } from "../../core/services/requirements.ts";
 import { isBehind, type Who } from "../../core/services/prediction/who.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 export async function leftBehind(
   call: OperationCall,

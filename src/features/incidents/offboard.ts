@@ -2,9 +2,7 @@
 // cut off from the source of its identities may do it too.
 import { prefixText } from "../../core/access/grant-scope.ts";
 import { foldedAddress, personId } from "../../core/access/principal.ts";
-import { shellWord } from "../../base/env-file.ts";
 import type { AccessRequest } from "../../generated/record-types.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { changeAccess } from "../../core/services/access/change-access.ts";
 import { removeCredential, removeGrants } from "../../core/services/access/plan-entities.ts";
 import { invalid } from "../../core/services/access/provider-check.ts";
@@ -29,12 +27,17 @@ import { changeRecords, PlannedRecords } from "../../core/services/change-record
 import { revokeJoinToken, tokensCreatedBy } from "../../core/services/cluster/join-tokens.ts";
 import { needPrincipal } from "../../core/services/entity-names.ts";
 import { isDeniedSecret } from "../grants/folders.ts";
-import { allTables, closeRequest, stateOf, stepOf } from "../../core/services/access/request-records.ts";
-import { nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
+import {
+  allTables,
+  closeRequest,
+  stateOf,
+  stepOf,
+} from "../../core/services/access/request-records.ts";
 import type { AuthorizedCall, Handler } from "../../core/services/operation-call.ts";
 import { decidesHere, resetIdentityCursor } from "../../core/services/regions/identity-home.ts";
 import { leftBehind } from "./left-behind.ts";
 import { allRegions, isBehind, parseWho, type Who } from "../../core/services/prediction/who.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 type Holdings = readonly { readonly kind: string; readonly name: string }[];
 
@@ -68,12 +71,18 @@ export const offboard: Handler<"Offboard"> = async (call, request) => {
   const revoked = dryRun ? plan(new PlannedRecords(group.view)) : await changeRecords(call, plan);
   const tokens = await tokensCreatedBy(call.deps, (creator) => isBehind(who, creator));
   for (const tokenId of dryRun ? [] : tokens) await revokeJoinToken(call, { tokenId });
-  const { leases, outlasting, ...ofLeases } = await revokeLeases(leaver, { dryRun });
+  const held = await Promise.all(
+    call.deps.extensions.holdings.map((each) => each.offboard(call, leaver, { dryRun })),
+  );
   const { remaining, isPartial } = await leftBehind(call, who);
   return {
-    revoked: [...revoked, ...named("join token", tokens), ...named("lease", leases)],
-    ...ofLeases,
-    remaining: [...remaining, ...outlasting],
+    ...held.reduce((all, each) => ({ ...all, ...each }), {}),
+    revoked: [
+      ...revoked,
+      ...named("join token", tokens),
+      ...held.flatMap((each) => each.revoked ?? []),
+    ],
+    remaining: [...remaining, ...held.flatMap((each) => each.remaining ?? [])],
     isPartial,
     isPending: !dryRun && revokeShared(new PlannedRecords(group.view), leaver).length > 0,
     ...(await identitiesOf(leaver)),
@@ -139,27 +148,6 @@ async function identitiesOf({ call, holder, person, requests }: Leaver) {
     isRecorded: person.persons.length > 0,
     aliases: [...new Set([...recorded, ...holders])].filter(isAlias),
     unmatched: isKnown ? undefined : await nobodyNamed(call, person),
-  };
-}
-
-async function revokeLeases(leaver: Leaver, options: { readonly dryRun: boolean }) {
-  const { call, holder } = leaver;
-  const all = (await call.deps.leases?.().offboard(call.caller, leaver, options)) ?? [];
-  const isVisible = nameVisibleTo(call);
-  const held = all.filter(({ leases }) => options.dryRun && leases.length > 0);
-  const command = `holdfast lease revoke --principal ${shellWord(holder)}`;
-  const hidden = "a leased secret that you may not see";
-  return {
-    leases: all.flatMap(({ leases }) => leases),
-    hasStuckLeases: all.some(({ isStuck }) => isStuck),
-    leasedSecrets: held.map(({ name }) => ({ name: isVisible(name) ? name : hidden, command })),
-    outlasting: all.flatMap(({ name, warnings }) =>
-      warnings.map((warning) =>
-        isVisible(name)
-          ? { kind: "in a database", name: `${name}: ${warning}`, command: "" }
-          : { kind: "in a database", name: `Sessions or objects, from ${hidden}`, command: "" },
-      ),
-    ),
   };
 }
 
@@ -247,7 +235,7 @@ function revokeUser(records: PlannedRecords, { holder, call, providers }: Leaver
 function revokeGrants(
   records: PlannedRecords,
   { call, holder, requests }: Leaver,
-  tables: typeof shared,
+  tables: (typeof allTables)[number],
 ): Holdings {
   const now = call.deps.clock.now();
   const open = requests

@@ -1,6 +1,5 @@
 // The callers of identity providers, for ListSecretAccess: workloads, people and groups.
 import type { IdentityProvider, PrincipalRecord } from "../../generated/record-types.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { allOf, contentsOf } from "../../core/services/all-records.ts";
 import { providerOfHolder } from "../../core/services/authorization/grant-holders.ts";
 import { webIdentityOf } from "../../core/services/authorization/outside-identity.ts";
@@ -8,8 +7,13 @@ import { issuerOf, personNamed, shownPerson } from "../../core/services/authoriz
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { entityId } from "../../core/services/entity-names.ts";
 import { allTables } from "../../core/services/access/request-records.ts";
-import { asItself, callersOfPerson, throughEachBinding } from "../../core/services/prediction/callers.ts";
+import {
+  asItself,
+  callersOfPerson,
+  throughEachBinding,
+} from "../../core/services/prediction/callers.ts";
 import type { AccessPath, AccessPaths, Candidate } from "./access-paths.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 /** `principals`: those that the caller may see. */
 export async function outsiders(

@@ -1,30 +1,20 @@
 // What the operations of incidents/ require: the rights of the data that each result is made from.
 import type { OperationName, OperationOf } from "../../contract/operations.ts";
-import { personForm } from "../../core/services/authorization/persons.ts";
-import { entityId, entityNamed, type EntityName } from "../../core/services/entity-names.ts";
+import { entityId, type EntityName } from "../../core/services/entity-names.ts";
 import {
   isMet,
   onRegion,
   own,
   unlessDenied,
-  type CallerInState,
   type Permission,
   type RequirementTable,
   type Scope,
+  listing,
 } from "../../core/services/requirements.ts";
 import { secretResource } from "../../core/services/secrets/requirements.ts";
 import { toGrant } from "../../core/services/access/delegation.ts";
 import { onEntity } from "../../core/services/access/entity-resource.ts";
-import { invalid } from "../../core/services/access/provider-check.ts";
-
-/** For a person, their provider. Looks nothing up. Throws `validation_failed`. */
-export function entityOfWho({ deps }: Pick<CallerInState, "deps">, text: string): EntityName {
-  const provider = personForm.exec(text)?.[1];
-  const kinds = provider === undefined ? ["user", "role"] : ["provider"];
-  const entity = entityNamed(deps.identity.account, provider ? `provider/${provider}` : text);
-  if (entity !== undefined && kinds.includes(entity.kind)) return entity;
-  throw invalid("who", "be user/NAME, role/NAME or PROVIDER:person/NAME");
-}
+import { entityOfWho } from "../../core/services/prediction/who.ts";
 
 function targetOf(scope: Scope, who: string | undefined): EntityName | undefined {
   return who === undefined ? undefined : entityOfWho(scope, who);
@@ -44,7 +34,10 @@ function unlessStepDenied(
   return steps.map((operation) => unlessDenied(onEntity({ ...scope, operation, context }, target)));
 }
 
-export const incidentRequirements: RequirementTable<OperationOf<"Incidents">> = {
+export const incidentRequirements: RequirementTable<
+  Exclude<OperationOf<"Incidents">, "CallRegion"> | "ListExposures"
+> = {
+  ListExposures: (scope) => [own(scope), listing],
   // The result leaves out the principals, providers and rules that the caller may not see.
   *ListSecretAccess(scope, request) {
     const resource = secretResource(scope, request);
@@ -78,6 +71,4 @@ export const incidentRequirements: RequirementTable<OperationOf<"Incidents">> = 
     yield* unlessStepDenied(scope, target, ["UpdatePrincipal"]);
     yield* toGrant(scope, target);
   },
-  // The other region authorizes the call itself.
-  CallRegion: (scope) => [unlessDenied(own(scope))],
 };

@@ -7,11 +7,14 @@ import { keyIdOf } from "../../core/secrets/data-keys.ts";
 import { isHolder } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { keyRefsOf } from "../../core/secrets/versions.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { accessRequirements } from "../../core/services/access/requirements.ts";
 import { invalid } from "../../core/services/access/provider-check.ts";
 import { allOf } from "../../core/services/all-records.ts";
-import { byAddress, holderNamed, rulesFor } from "../../core/services/authorization/grant-holders.ts";
+import {
+  byAddress,
+  holderNamed,
+  rulesFor,
+} from "../../core/services/authorization/grant-holders.ts";
 import { personNamed } from "../../core/services/authorization/persons.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { operationOf, simulatedRequest } from "../../core/services/dispatch/simulated-request.ts";
@@ -22,11 +25,18 @@ import { chosenKey } from "../../core/services/keys/key-use.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { asItself } from "../../core/services/prediction/callers.ts";
-import { isMet, own, required, unlessDenied, type Requirement } from "../../core/services/requirements.ts";
+import {
+  isMet,
+  own,
+  required,
+  unlessDenied,
+  type Requirement,
+} from "../../core/services/requirements.ts";
 import { findSecret } from "../../core/services/secrets/find-secret.ts";
 import { AccessPaths, type AccessPath, type Candidate } from "./access-paths.ts";
 import { outsiders } from "./outside-callers.ts";
 import { allRegions } from "../../core/services/prediction/who.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 const maxPage = { entries: 1_000, ms: 1_000 };
 

@@ -3,13 +3,18 @@ import { maxPageBytes, type TrailCursor, type TrailSummary } from "../../core/au
 import { epochMs, optionalTime, type NodeId } from "../../base/ids.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { AuditHead } from "../../generated/record-types.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { allOf } from "../../core/services/all-records.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { keyReplacement } from "../../core/services/exposure/key-replacement.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
-import { memberIds, memberWaitMs, missingNode, queryMember } from "../../core/services/reports/member-queries.ts";
+import {
+  memberIds,
+  memberWaitMs,
+  missingNode,
+  queryMember,
+} from "../../core/services/reports/member-queries.ts";
 import { activityFilterOf, allRegions, parseWho } from "../../core/services/prediction/who.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 type Position = readonly (readonly [NodeId, TrailCursor?])[];
 type Missing = NonNullable<ResponseOf<"SummarizeAudit">["missingRecords"]>;

@@ -4,28 +4,29 @@ import { secretNameIn } from "../../contract/audit-search.ts";
 import { nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
 import { epochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
+import type { RequestOf, ResponseOf, OperationOf } from "../../contract/operations.ts";
 import type { Metric } from "../../core/observability/node-metrics.ts";
 import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { invalid } from "../../core/services/access/provider-check.ts";
 import { parseWho } from "../../core/services/prediction/who.ts";
 import { expiryIn, holderText, stemOf } from "./lease-names.ts";
-import type { Handler, Handlers, OperationCall } from "../../core/services/operation-call.ts";
+import type { Handler, OperationCall, HandlersFor } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { decodePrincipal } from "../../core/services/principal-codec.ts";
 import { findSecret } from "../../core/services/secrets/find-secret.ts";
 import { currentPeriod, definitionOf } from "./lease-definition.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { createLeasedSecret, updateLeasedSecret } from "./define-leases.ts";
 import { isHeldBy } from "./holders.ts";
 import type { Leases, Selection } from "./leases.ts";
 import { accessOf } from "./review-holders.ts";
+import { leaseTables } from "./tables.ts";
 
-const { lease: live, leaseRevocation: revocations, leaseStatus: statuses } = recordTables;
+const { lease: live, leaseRevocation: revocations, leaseStatus: statuses } = leaseTables;
 const limit = 500;
 
-export function leaseHandlers(leases: Leases): Handlers {
+export function leaseHandlers(leases: Leases): HandlersFor<OperationOf<"Leases"> | "IssueLease"> {
   return {
     CreateLeasedSecret: createLeasedSecret(leases),
     UpdateLeasedSecret: updateLeasedSecret(leases),

@@ -8,15 +8,10 @@ import { allOf, contentsOf } from "../../core/services/all-records.ts";
 import { addressOf, isNamedBy } from "../../core/services/authorization/persons.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import type { Who } from "../../core/services/prediction/who.ts";
-import {
-  holderHashesIn,
-  holderOf,
-  personKey,
-  shortDigest,
-  type Holder,
-} from "./lease-names.ts";
+import { holderHashesIn, holderOf, personKey, shortDigest, type Holder } from "./lease-names.ts";
 import { asItself, asSession, callersOfPerson } from "../../core/services/prediction/callers.ts";
-import { recordsIn, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { recordsIn } from "../../core/storage/codecs/record-table.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 export function hasLeft(
   { access: { known } }: ServiceDeps,

@@ -14,12 +14,12 @@ import { requireKeyring } from "../../core/services/deps.ts";
 import { expiryIn, leaseRecordId, newNonce, stemOf } from "./lease-names.ts";
 import { leaseUnavailable, type WantedLogin } from "./read-lease.ts";
 import type { LeaseDefinition } from "./lease-definition.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { hasLeft } from "./holders.ts";
 import { batchSize, revocationOf, type LeaseStore } from "./lease-store.ts";
 import { requireCreator, type Database, type SuperuserSession } from "./superuser.ts";
+import { leaseTables } from "./tables.ts";
 
-const { lease: leases, leaseRevocation: revocations } = recordTables;
+const { lease: leases, leaseRevocation: revocations } = leaseTables;
 const maxSkewMs = 300_000;
 
 /** No expiry ever moves, so none may come from a wrong clock. */
@@ -195,7 +195,7 @@ export class Issuer {
       expiresAt: new Date(expiryIn(username)).toISOString(),
     };
     using plaintext = Plaintext.take(utf8(JSON.stringify(value)));
-    const sealedLogin = requireKeyring(keys).sealLease(id, plaintext);
+    const sealedLogin = requireKeyring(keys).sealField("lease", id, plaintext);
     const periodExpiry = endsAt === undefined ? undefined : period.expiresAt;
     const lease = { username, sealedLogin, state: "creating", periodExpiry, ...holder };
     records.put(leases, id, lease);
@@ -203,7 +203,11 @@ export class Issuer {
   }
 
   #userOf(id: string, { username, sealedLogin = new Uint8Array() }: Lease): LeasedUser {
-    using login = requireKeyring(this.#store.deps.services.keys).openLease(id, sealedLogin);
+    using login = requireKeyring(this.#store.deps.services.keys).openField(
+      "lease",
+      id,
+      sealedLogin,
+    );
     const { password } = JSON.parse(textOf(login.reveal()) ?? "") as LeasedUser;
     return { username, password, expiresAt: expiryIn(username) };
   }

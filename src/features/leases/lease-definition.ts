@@ -3,12 +3,12 @@
 import { arnIn, secretRegionIn } from "../../base/arn.ts";
 import { textOf } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { parseLeaseVersion, type LeaseVersion } from "../../contract/leases.ts";
-import { isLeased } from "../../core/secrets/owning-service.ts";
+import { parseLeaseVersion, type LeaseVersion, leaseService } from "../../contract/leases.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import { decryptingMaterial } from "../../core/services/keys/key-material-of.ts";
 import { keySearch } from "../../core/services/keys/find-key.ts";
+import { owningServiceOf } from "../../core/secrets/owning-service.ts";
 
 export interface LeaseDefinition {
   readonly format: 1;
@@ -23,6 +23,10 @@ export interface LeaseDefinition {
   readonly creator: string;
   /** Users that were revoked before their expiry, so that a replica knows them after a failover. */
   readonly revoked?: readonly string[] | undefined;
+}
+
+export function isLeased(secret: Pick<SecretRecord, "tags">): boolean {
+  return owningServiceOf(secret) === leaseService;
 }
 
 /** Throws `secret_not_leased`. */

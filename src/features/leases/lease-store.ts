@@ -14,16 +14,15 @@ import { jobCall, type ServiceJobDeps } from "../../core/services/background-job
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
 import { expiryIn, hashOfSecret, type Holder } from "./lease-names.ts";
 import { propose, type OperationCall } from "../../core/services/operation-call.ts";
-import {
-  currentPeriod,
-  definitionOf,
-  type LeaseDefinition,
-} from "./lease-definition.ts";
+import { currentPeriod, definitionOf, type LeaseDefinition, isLeased } from "./lease-definition.ts";
 import { sealFor } from "../../core/services/secrets/request-value.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { Serial } from "./waiting.ts";
+import { leaseTables } from "./tables.ts";
+import type { StateView } from "../../core/machine/state-view.ts";
+import { wasRevealed, keyReplacement } from "../../core/services/exposure/key-replacement.ts";
 
-const { lease: leases, leaseRevocation: revocations, leaseStatus: statuses } = recordTables;
+const { lease: leases, leaseRevocation: revocations, leaseStatus: statuses } = leaseTables;
 
 /** How many users one Raft entry, and one call to the database, is about. */
 export const batchSize = 50;
@@ -210,4 +209,15 @@ export async function forgetLeases(deps: ServiceJobDeps, hash: string): Promise<
       });
     }
   }
+}
+
+/** When the keys were replaced, as long as a leased secret may have users from before. */
+export function exposedLoginsAt(
+  view: Pick<StateView, "record">,
+  secret: SecretRecord,
+): number | undefined {
+  const at = isLeased(secret) && wasRevealed(view, secret) ? keyReplacement(view)?.at : undefined;
+  if (at === undefined || secret.createdAt > at) return undefined;
+  const status = readRecord(view, leaseTables.leaseStatus, hashOfSecret(secret.arn));
+  return status?.clearedForKeys === at ? undefined : at;
 }

@@ -6,23 +6,21 @@ import type { RequestOf } from "../../contract/operations.ts";
 import type { Lease } from "../../generated/record-types.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import type { IndexedName } from "../../core/machine/state-view.ts";
-import { isLeased } from "../../core/secrets/owning-service.ts";
 import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
 import type { SecretRecord, SecretTarget } from "../../core/secrets/secret.ts";
 import { allOf } from "../../core/services/all-records.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
-import { BackgroundJob, jobCall, minIntervalMs, onLeader } from "../../core/services/background-job.ts";
-import { changeRecords } from "../../core/services/change-records.ts";
-import type { LeasePort } from "../../core/services/deps.ts";
-import { hashOfSecret } from "./lease-names.ts";
 import {
-  leaseUnavailable,
-  mayHaveUsers,
-  type WantedLogin,
-} from "./read-lease.ts";
+  BackgroundJob,
+  jobCall,
+  minIntervalMs,
+  onLeader,
+} from "../../core/services/background-job.ts";
+import { changeRecords } from "../../core/services/change-records.ts";
+import { hashOfSecret } from "./lease-names.ts";
+import { leaseUnavailable, mayHaveUsers, type WantedLogin } from "./read-lease.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { findOwnSecret } from "../../core/services/secrets/find-secret.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { isOnHold } from "../../core/storage/recovery-hold.ts";
 import { isHeldBy } from "./holders.ts";
 import { Issuer } from "./issuer.ts";
@@ -30,6 +28,9 @@ import { expiryAt, forgetLeases, LeaseStore } from "./lease-store.ts";
 import { Revoker, type Progress } from "./revoker.ts";
 import { isListening, problemOf, SuperuserSession, type LeaseDeps } from "./superuser.ts";
 import { inTime, Slots } from "./waiting.ts";
+import { leaseTables } from "./tables.ts";
+import { isLeased } from "./lease-definition.ts";
+import type { Who } from "../../core/services/prediction/who.ts";
 
 interface Deps extends LeaseDeps {
   /** Calls IssueLease, which the dispatcher forwards to the leader. */
@@ -57,33 +58,40 @@ export interface Revoked extends Progress {
   readonly warnings?: readonly string[];
 }
 
+/** The logins of one secret. */
+export interface Offboarded {
+  readonly name: string;
+  readonly leases: readonly string[];
+  /** What their revocation could not end. */
+  readonly warnings: readonly string[];
+  /** The database has not confirmed it. */
+  readonly isStuck: boolean;
+}
+
 /** Of each kind. A session is a driver process. */
 const maxSessions = 4;
 
-export class Leases implements LeasePort {
+export class Leases {
   readonly deps: Deps;
   readonly issuing = new Slots(maxSessions);
   readonly #revoking = new Slots(maxSessions);
   readonly #secrets = new Map<string, Tended>();
-  readonly #jobs: readonly BackgroundJob[];
+  readonly #periods: BackgroundJob;
+  readonly #revocations: BackgroundJob;
 
   constructor(deps: Deps) {
     this.deps = deps;
     const conditions = { ...onLeader(deps.services), needsKeys: true } as const;
-    const rounds = {
-      "lease-periods": () => this.#advancePeriods(),
-      "lease-revocations": () => this.#startRevocations(),
-    };
-    this.#jobs = Object.entries(rounds).map(
-      ([name, round]) =>
-        new BackgroundJob(deps, {
-          name,
-          conditions,
-          round: () => round().then(() => minIntervalMs),
-          retryMs: minIntervalMs,
-          maxRetryMs: 5_000,
-        }),
-    );
+    const start = (name: string, round: () => Promise<void>): BackgroundJob =>
+      new BackgroundJob(deps, {
+        name,
+        conditions,
+        round: () => round().then(() => minIntervalMs),
+        retryMs: minIntervalMs,
+        maxRetryMs: 5_000,
+      });
+    this.#periods = start("lease-periods", () => this.#advancePeriods());
+    this.#revocations = start("lease-revocations", () => this.#startRevocations());
   }
 
   get tended(): readonly Tended[] {
@@ -223,7 +231,11 @@ export class Leases implements LeasePort {
     return { ...result, problem };
   }
 
-  readonly offboard: LeasePort["offboard"] = async (caller, who, { dryRun }) => {
+  async offboard(
+    caller: Caller,
+    who: Pick<Who, "holder" | "person">,
+    { dryRun }: { readonly dryRun: boolean },
+  ): Promise<readonly Offboarded[]> {
     const matches = (lease: Lease): boolean => isHeldBy(who, lease);
     const secrets = (await this.#leasedSecrets()).filter((each) =>
       mayHaveUsers(this.deps.services.group.view, each),
@@ -245,10 +257,10 @@ export class Leases implements LeasePort {
       );
     });
     return await Promise.all(results);
-  };
+  }
 
   async close(): Promise<void> {
-    await Promise.all(this.#jobs.map((job) => job.close()));
+    await Promise.all([this.#periods.close(), this.#revocations.close()]);
     await Promise.all(this.tended.flatMap(({ sessions }) => sessions.map((each) => each.close())));
     await Promise.all(this.tended.map(async ({ tending }) => tending));
   }
@@ -261,7 +273,7 @@ export class Leases implements LeasePort {
         if (store.isOutdated()) await store.advance();
       } catch (error) {
         // Such as a disabled key, which must not stop the other secrets.
-        this.#noteFailure(0, error);
+        this.#noteFailure(this.#periods, error);
       }
     }
   }
@@ -272,14 +284,14 @@ export class Leases implements LeasePort {
       const tended = this.of(secret);
       tended.tending ??= tended.revoker
         .tend()
-        .catch(this.#noteFailure.bind(this, 1))
+        .catch(this.#noteFailure.bind(this, this.#revocations))
         .finally(() => (tended.tending = undefined));
     }
-    for (const [{ name }, hash] of await allOf(view, recordTables.leaseStatus)) {
+    for (const [{ name }, hash] of await allOf(view, leaseTables.leaseStatus)) {
       if (hashOfSecret(view.secret(name)?.arn ?? "") === hash) continue;
       await forgetLeases(this.deps, hash);
       await changeRecords(jobCall(this.deps), (records) => {
-        records.remove(recordTables.leaseStatus, hash);
+        records.remove(leaseTables.leaseStatus, hash);
       });
     }
     for (const {
@@ -289,8 +301,8 @@ export class Leases implements LeasePort {
     }
   }
 
-  #noteFailure(job: 0 | 1, error: unknown): void {
-    if (error instanceof RefusedError) this.#jobs[job]?.setOutcome({ error: error.refusal.code });
+  #noteFailure(job: BackgroundJob, error: unknown): void {
+    if (error instanceof RefusedError) job.setOutcome({ error: error.refusal.code });
     else this.deps.onFatal(error);
   }
 

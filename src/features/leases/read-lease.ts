@@ -1,21 +1,23 @@
-// What the operations on secrets do differently for a leased one. src/features/leases has the leader's side.
+// A read of a leased secret, on any node.
 import { textOf } from "../../base/bytes.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { parseLeaseVersion } from "../../contract/leases.ts";
-import type { ResponseOf } from "../../contract/operations.ts";
+import type { ResponseOf, RequestOf } from "../../contract/operations.ts";
 import type { Lease } from "../../generated/record-types.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
-import { isLeased } from "../../core/secrets/owning-service.ts";
 import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
 import { chooseVersion, type VersionChoice } from "../../core/secrets/queries/get-secret-value.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { openingMaterial } from "../../core/services/keys/key-of-secret.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { encodePrincipal, storedPrincipal } from "../../core/services/principal-codec.ts";
 import { accessEnd, grantsToRead } from "./lease-access.ts";
 import { hashOfSecret, holderOf, leaseRecordId, type Holder } from "./lease-names.ts";
+import { leaseTables } from "./tables.ts";
+import { isLeased } from "./lease-definition.ts";
+import type { Caller } from "../../core/services/authorization/caller.ts";
 
 export interface WantedLogin extends Holder, Pick<Lease, "reader" | "isGranted"> {
   /** When the holder's access expires, if that is before the period's logins do. */
@@ -24,6 +26,7 @@ export interface WantedLogin extends Holder, Pick<Lease, "reader" | "isGranted">
 
 /** The caller's login for the chosen version's period. Only the first read involves the leader. */
 export async function readLease(
+  issue: (caller: Caller, request: RequestOf<"IssueLease">) => Promise<void>,
   call: OperationCall,
   secret: SecretRecord,
   choice: VersionChoice,
@@ -40,18 +43,18 @@ export async function readLease(
   const expiresAt = end !== undefined && isTracked() ? end : period.expiresAt;
   const id = leaseRecordId({ hash: period.hash, expiresAt }, holder);
   const stored = (): Uint8Array | undefined => {
-    const lease = readRecord(deps.group.view, recordTables.lease, id);
+    const lease = readRecord(deps.group.view, leaseTables.lease, id);
     return lease?.state === "active" ? lease.sealedLogin : undefined;
   };
   let sealed = stored();
   if (sealed === undefined) {
     const wanted: WantedLogin = { ...holder, ...(isTracked() && accessOf(call, secret, end)) };
-    await deps.leases?.().issue(caller, { name, versionId, holder: JSON.stringify(wanted) });
+    await issue(caller, { name, versionId, holder: JSON.stringify(wanted) });
     await deps.group.readBarrier(caller);
     sealed = stored();
   }
   if (sealed === undefined) throw leaseUnavailable("it was revoked meanwhile");
-  using login = call.keyring.openLease(id, sealed);
+  using login = call.keyring.openField("lease", id, sealed);
   deps.accessNotes.note(secret, versionId);
   const versionStages = labels.length === 0 ? undefined : labels;
   const secretString = textOf(login.reveal());
@@ -82,14 +85,9 @@ export function leaseUnavailable(reason: string): RefusedError {
   return refuseCall("lease_unavailable", { reason });
 }
 
-/** Throws `secret_leased`. */
-export function requireNotLeased(secret: SecretRecord | undefined): void {
-  if (secret !== undefined && isLeased(secret)) throw refuseCall("secret_leased", {});
-}
-
 /** Whether a purge would lose the settings that dropping the secret's users needs. */
 export function mayHaveUsers(view: Pick<StateView, "record">, secret: SecretRecord): boolean {
   if (!isLeased(secret) || isReplica(secret) || secret.versions.size === 0) return false;
-  const status = readRecord(view, recordTables.leaseStatus, hashOfSecret(secret.arn));
+  const status = readRecord(view, leaseTables.leaseStatus, hashOfSecret(secret.arn));
   return secret.deletion === undefined || status?.clearedFor !== secret.deletion.requestedAt;
 }

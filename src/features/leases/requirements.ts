@@ -1,7 +1,6 @@
 // What the operations on leased secrets require.
 import { unmintedArn } from "../../base/arn.ts";
 import type { OperationOf } from "../../contract/operations.ts";
-import { isLeased } from "../../core/secrets/owning-service.ts";
 import {
   onRegion,
   own,
@@ -10,8 +9,12 @@ import {
   type RequirementTable,
   type Scope,
 } from "../../core/services/requirements.ts";
-import { definitionOf } from "./lease-definition.ts";
-import { onSecret, secretRequirements, toChange } from "../../core/services/secrets/requirements.ts";
+import { definitionOf, isLeased } from "./lease-definition.ts";
+import {
+  onSecret,
+  secretRequirements,
+  toChange,
+} from "../../core/services/secrets/requirements.ts";
 
 /** Its reader could create the same users, so leases give their creator nothing new. */
 function toReadSuperuser(scope: Scope, secretId: string | undefined): Iterable<Requirement> {

@@ -11,9 +11,9 @@ import { predict } from "../../core/services/prediction/predict.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
 import { required } from "../../core/services/requirements.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { callersBehind, leaverTest } from "./holders.ts";
 import { inBatches, type LeaseStore } from "./lease-store.ts";
+import { leaseTables } from "./tables.ts";
 
 interface Access {
   readonly mayRead: boolean;
@@ -82,9 +82,9 @@ async function noteGrants(store: LeaseStore, changed: ReadonlySet<string>): Prom
   for await (const batch of inBatches(store.leases(), isChanged)) {
     await store.change((records) => {
       for (const [{ username, isGranted }, id] of batch) {
-        const lease = records.get(recordTables.lease, id);
+        const lease = records.get(leaseTables.lease, id);
         if (lease?.username !== username) continue;
-        records.put(recordTables.lease, id, { ...lease, isGranted: isGranted !== true });
+        records.put(leaseTables.lease, id, { ...lease, isGranted: isGranted !== true });
       }
     });
   }

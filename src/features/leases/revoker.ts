@@ -4,19 +4,24 @@ import { isOnHold } from "../../core/storage/recovery-hold.ts";
 import type { Lease } from "../../generated/record-types.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
-import { exposedLoginsAt } from "../incidents/exposures.ts";
 import { keyReplacement } from "../../core/services/exposure/key-replacement.ts";
 import { expiryIn, holderText } from "./lease-names.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { inspectDatabase, leftAfterRevocation } from "./inspect-database.ts";
 import { requireSameTime } from "./issuer.ts";
-import { expiryAt, inBatches, type LeaseStore, type Revocation } from "./lease-store.ts";
+import {
+  expiryAt,
+  inBatches,
+  type LeaseStore,
+  type Revocation,
+  exposedLoginsAt,
+} from "./lease-store.ts";
 import { reviewHolders } from "./review-holders.ts";
 import { problemOf, requireCreator, type SuperuserSession } from "./superuser.ts";
 import { forgetLogins, sweep } from "./sweep.ts";
 import { Serial } from "./waiting.ts";
+import { leaseTables } from "./tables.ts";
 
-const { lease: leases, leaseRevocation: revocations } = recordTables;
+const { lease: leases, leaseRevocation: revocations } = leaseTables;
 const maxBackoffMs = 60_000;
 /** Access may have ended while a login was being created, before a review could see its record. */
 const reviewAfterIssueMs = 15_000;

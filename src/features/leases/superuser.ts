@@ -1,8 +1,6 @@
 // A superuser's session, which stays open while calls follow each other.
 import { utf8 } from "../../base/bytes.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
-import { enginesByName } from "../rotation/engines/engines-by-name.ts";
-import { inOwnProcess } from "../rotation/engines/target-process.ts";
 import {
   loginFrom,
   parseMembers,
@@ -16,30 +14,22 @@ import {
   RotationError,
 } from "../rotation/functions/rotation-function.ts";
 import { connectTo } from "../rotation/functions/target-stream.ts";
-import type { DatabaseEngine, Session } from "../rotation/strategies/database-engine.ts";
 import type { LeasedUsers } from "./engines/leased-users.ts";
-import { isLeased } from "../../core/secrets/owning-service.ts";
 import { currentLabel, pendingLabel, previousLabel } from "../../core/secrets/secret.ts";
 import { jobCall, type ServiceJobDeps } from "../../core/services/background-job.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
 import { isMet, required } from "../../core/services/requirements.ts";
 import { resourceNamed } from "../../core/services/secrets/find-secret.ts";
-import type { LeaseDefinition } from "./lease-definition.ts";
+import { type LeaseDefinition, isLeased } from "./lease-definition.ts";
 import { readVersion } from "../../core/services/secrets/read-secret.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import { Serial, type Slots } from "./waiting.ts";
+import type { LeasingEngine, LeasingSession } from "./engines/leasing-engines.ts";
 
 export interface LeaseDeps extends ServiceJobDeps {
   /** By the `engine` field of the superuser's secret. Throws `RotationError`. */
-  readonly engineFor: (name: string) => DatabaseEngine;
-}
-
-export function leaseEngine(named: string): DatabaseEngine {
-  const name = ["postgres", "mariadb", "mysql"].find((each) => named.toLowerCase().includes(each));
-  const engine = enginesByName.get(name ?? "");
-  if (name !== undefined && engine !== undefined) return inOwnProcess(name, engine);
-  throw misconfigured("Leases need a superuser's secret for PostgreSQL, MySQL or MariaDB.");
+  readonly engineFor: (name: string) => LeasingEngine;
 }
 
 /** The message of an error of the database or the region. Rethrows any other. */
@@ -64,7 +54,7 @@ export function requireCreator(deps: ServiceDeps, definition: LeaseDefinition): 
 
 export interface Database {
   readonly users: LeasedUsers;
-  readonly engine: DatabaseEngine;
+  readonly engine: LeasingEngine;
   readonly login: Login;
   readonly members: SecretMembers;
   readonly signal: AbortSignal;
@@ -77,7 +67,7 @@ export class SuperuserSession {
   readonly #slots: Slots;
   readonly #turns = new Serial();
   #stop = new AbortController();
-  #open: { database: Database; session: Session; sinceMs: number; arn: string } | undefined;
+  #open: { database: Database; session: LeasingSession; sinceMs: number; arn: string } | undefined;
   #idle: NodeJS.Timeout | undefined;
   #isClosed = false;
 
@@ -168,7 +158,7 @@ async function connect(deps: LeaseDeps, definition: LeaseDefinition, signal: Abo
     const login = loginFrom(members, engine);
     const session = await logInApart(engine, login, definition.databaseRole, signal);
     if (session instanceof RotationError) rejection ??= session;
-    else if (session.leased !== undefined) {
+    else {
       return { session, database: { users: session.leased, engine, login, members, signal } };
     }
   }
@@ -183,16 +173,16 @@ async function connect(deps: LeaseDeps, definition: LeaseDefinition, signal: Abo
  * role's, which a holder can close, drop or give settings that end our session.
  */
 async function logInApart(
-  engine: DatabaseEngine,
+  engine: LeasingEngine,
   login: Login,
   role: string,
   signal: AbortSignal,
-): Promise<Session | RotationError> {
-  const open = (dbname: string | undefined): Promise<Session | RotationError> =>
+): Promise<LeasingSession | RotationError> {
+  const open = (dbname: string | undefined): Promise<LeasingSession | RotationError> =>
     engine.open({ ...login, dbname }, signal).catch(asFailure);
-  const isApart = async (opened: Session | RotationError): Promise<boolean> =>
+  const isApart = async (opened: LeasingSession | RotationError): Promise<boolean> =>
     !(opened instanceof RotationError) &&
-    (await opened.leased?.isControlledBy(role).catch(asFailure)) === false;
+    (await opened.leased.isControlledBy(role).catch(asFailure)) === false;
   let named = await open(login.dbname);
   const isWrongPassword = named instanceof RotationError && named.failure === "refused";
   if (login.dbname !== undefined && !isWrongPassword && !(await isApart(named))) {

@@ -1,16 +1,21 @@
 // Brings the records of one secret in line with its database's users: those that have expired, are
 // gone, were created by another region, or have come back with an older copy of the database.
 import { RotationError } from "../rotation/functions/rotation-function.ts";
-import { exposedLoginsAt } from "../incidents/exposures.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
 import { keyReplacement } from "../../core/services/exposure/key-replacement.ts";
 import { expiryIn, isLeasedName, wasGranted } from "./lease-names.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { holderLookup } from "./holders.ts";
-import { expiryAt, inBatches, revocationOf, type LeaseStore } from "./lease-store.ts";
+import {
+  expiryAt,
+  inBatches,
+  revocationOf,
+  type LeaseStore,
+  exposedLoginsAt,
+} from "./lease-store.ts";
 import type { SuperuserSession } from "./superuser.ts";
+import { leaseTables } from "./tables.ts";
 
-const { lease: leases, leaseRevocation: revocations } = recordTables;
+const { lease: leases, leaseRevocation: revocations } = leaseTables;
 
 /** The longest period and the longest grace. */
 const maxLifeMs = 14 * 86_400_000;

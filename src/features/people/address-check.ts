@@ -6,9 +6,10 @@ import { signOnClients } from "../../core/services/access/sign-on-clients.ts";
 import { allOf, contentsOf } from "../../core/services/all-records.ts";
 import { addressEntry, ownerOf } from "../../core/services/authorization/persons.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import type { Checks } from "../../core/services/extensions.ts";
 
-export async function addressProblems(deps: ServiceDeps): Promise<Problem[]> {
+async function addressProblems(deps: ServiceDeps): Promise<Problem[]> {
   if (!supports(deps.group.view, "people")) return [];
   return [...(await trustedByDefault(deps)), ...(await disputed(deps))];
 }
@@ -51,3 +52,7 @@ async function disputed({ group, access }: ServiceDeps): Promise<Problem[]> {
     ),
   ];
 }
+
+export const addressChecks: Checks<"addresses"> = async ({ deps }) => ({
+  addresses: [await addressProblems(deps), "No address is believed by default, or disputed."],
+});

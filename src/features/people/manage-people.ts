@@ -5,7 +5,7 @@ import { shellWord } from "../../base/env-file.ts";
 import { optionalTime } from "../../base/ids.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { Grant, IdentityProvider, Person } from "../../generated/record-types.ts";
-import { recordTables, type RecordReader } from "../../core/storage/codecs/record-table.ts";
+import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { changeAccess } from "../../core/services/access/change-access.ts";
 import { invalid } from "../../core/services/access/provider-check.ts";
 import { setPersonState } from "../../core/services/access/revocations.ts";
@@ -33,6 +33,7 @@ import { grantView } from "../grants/manage-grants.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { callersOfPerson } from "../../core/services/prediction/callers.ts";
 import { mergePerson } from "./merge-persons.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 type PersonView = NonNullable<ResponseOf<"ListPeople">["people"]>[number];
 

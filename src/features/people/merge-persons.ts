@@ -2,10 +2,15 @@
 // region overwrites a record: it merges. The result does not depend on the order of the merges.
 import { hasSameBytes } from "../../base/bytes.ts";
 import type { Person, PersonAddress, PersonSignIn } from "../../generated/record-types.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
-import { nameRecordId, namesakes, ownerAmong, personRecordId } from "../../core/services/authorization/persons.ts";
+import {
+  nameRecordId,
+  namesakes,
+  ownerAmong,
+  personRecordId,
+} from "../../core/services/authorization/persons.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
 import { decidesHere } from "../../core/services/regions/identity-home.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 const { person: persons, personName, personUnsent } = recordTables;
 

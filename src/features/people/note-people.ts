@@ -1,14 +1,19 @@
 // NotePeople: the leader records the sign-ins that nodes report.
 import { personId } from "../../core/access/principal.ts";
 import type { IdentityProvider, Person } from "../../generated/record-types.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { endPersonSessions } from "../../core/services/access/revocations.ts";
 import { allOf } from "../../core/services/all-records.ts";
-import { issuerOf, namesakes, ownerOf, personRecord } from "../../core/services/authorization/persons.ts";
+import {
+  issuerOf,
+  namesakes,
+  ownerOf,
+  personRecord,
+} from "../../core/services/authorization/persons.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
 import type { Handler } from "../../core/services/operation-call.ts";
 import { decidesHere, resetIdentityCursor } from "../../core/services/regions/identity-home.ts";
 import { maxNamesakes, recordPerson } from "./merge-persons.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 /** Internal only. */
 export const notePeople: Handler<"NotePeople"> = async (call, { people }) => {

@@ -2,8 +2,8 @@
 import type { OperationOf } from "../../contract/operations.ts";
 import { toGrant } from "../../core/services/access/delegation.ts";
 import { onEntity } from "../../core/services/access/entity-resource.ts";
-import { entityOfWho } from "../incidents/requirements.ts";
 import { onRegion, type RequirementTable } from "../../core/services/requirements.ts";
+import { entityOfWho } from "../../core/services/prediction/who.ts";
 
 export const peopleRequirements: RequirementTable<OperationOf<"People"> | "NotePeople"> = {
   ListPeople: onRegion,

@@ -3,7 +3,10 @@
 import type { IdentityHome } from "../../generated/record-types.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { decidingRegion, identityHomeId } from "../../core/services/regions/identity-home.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import type { ProposingCall } from "../../core/services/operation-call.ts";
+import { changeRecords } from "../../core/services/change-records.ts";
 
 export type SourceTerm = Pick<IdentityHome, "region" | "epoch">;
 
@@ -64,4 +67,15 @@ export function takenOver(
 export function withoutRegion(home: IdentityHome, region: string): IdentityHome | undefined {
   if (decidingRegion(home) === region) return undefined;
   return { ...home, regions: home.regions.filter((each) => each !== region) };
+}
+
+export function changeIdentityHome(
+  call: ProposingCall,
+  change: (home: IdentityHome, region: string) => IdentityHome | undefined,
+): Promise<void> {
+  return changeRecords(call, (records) => {
+    const home = records.get(recordTables.identityHome, identityHomeId);
+    const changed = home && change(home, call.deps.identity.region);
+    if (changed !== undefined) records.put(recordTables.identityHome, identityHomeId, changed);
+  });
 }

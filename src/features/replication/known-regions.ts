@@ -14,8 +14,9 @@ import type { OperationCall } from "../../core/services/operation-call.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import type { Fields } from "../../core/storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../core/storage/codecs/message-fields.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { Dispatcher } from "../../core/services/dispatch/dispatcher.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 /** The most regions that one region links to. */
 export const maxKnownRegions = 32;

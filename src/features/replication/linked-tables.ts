@@ -13,8 +13,12 @@ import { putKey } from "../../core/services/keys/change-key.ts";
 import { isSameRecord, mergePerson } from "../people/merge-persons.ts";
 import { distrustStolen } from "../../core/services/regions/distrust.ts";
 import { MalformedBytesError } from "../../core/storage/codecs/internal-codec.ts";
-import { recordTables, type RecordTable } from "../../core/storage/codecs/record-table.ts";
-import { sharedTableNames, type SharedTableName } from "../../contract/stored-state.ts";
+import type { RecordTable } from "../../core/storage/codecs/record-table.ts";
+import {
+  recordTables,
+  sharedTableNames,
+  type SharedTableName,
+} from "../../core/storage/codecs/record-tables.ts";
 
 /**
  * The version of the identity protocol. An increase makes followers receive every record again.
@@ -166,14 +170,14 @@ const signOnClients: LinkedTable = {
   pack: (content, keyring) =>
     signOn.encode(
       withSecrets(content, (provider, sealed) => {
-        using secret = keyring.openSignOn(provider, sealed);
+        using secret = keyring.openField("signOn", provider, sealed);
         return Uint8Array.from(secret.reveal());
       }),
     ),
   take: ({ records, keyring }, id, packed) => {
     const sealed = withSecrets(packed, (provider, bytes) => {
       using secret = Plaintext.take(bytes);
-      return keyring.sealSignOn(provider, secret);
+      return keyring.sealField("signOn", provider, secret);
     });
     records.put(signOn, id, sealed);
   },

@@ -9,10 +9,10 @@ import type { OperationCall } from "../../core/services/operation-call.ts";
 import type { Fields } from "../../core/storage/codecs/internal-codec.ts";
 import { textOr } from "../../core/storage/codecs/message-fields.ts";
 import { markFrom } from "../../core/storage/codecs/placement-row.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { sharedSecrets } from "../../core/services/walk-secrets.ts";
 import { offerOf } from "./offered-secret.ts";
 import type { RegionWire } from "./region-wire.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 /** Secrets in one offer. The receiver reads them in one turn of the event loop. */
 const batchSize = 500;

@@ -19,7 +19,7 @@ import {
 import { rotationDueAt, type SecretRotation } from "../../core/secrets/rotation.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { loginFollowUp } from "../../core/services/cluster/follow-ups.ts";
+import { loginFollowUp } from "../../core/services/follow-ups.ts";
 import { placeSecrets } from "../../core/services/secrets/place-secrets.ts";
 
 /** How many secrets one command changes. */

@@ -19,11 +19,11 @@ import {
 } from "../../core/secrets/placement.ts";
 import type { SecretRecord, VersionId, VersionRecord } from "../../core/secrets/secret.ts";
 import { pruneAgeMs } from "../../core/secrets/limits.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { encodeSecret } from "../../core/storage/codecs/row-codec.ts";
 import { isSameVersion, type OfferedVersion } from "./offered-secret.ts";
 import { propose, type ProposingCall } from "../../core/services/operation-call.ts";
-import { isLeased } from "../../core/secrets/owning-service.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 
 /**
  * The ID starts with the name and a space, which no name contains, so one prefix finds a secret.
@@ -56,8 +56,8 @@ export function orphansOf(
   { successor, now }: { readonly successor: Successor; readonly now: EpochMs },
 ): readonly RecordWrite[] {
   const { arn, name, placement = firstPlacement(arn) } = secret;
-  if (isLeased(secret) && lostOnlyPeriods(secret, placement, successor)) return [];
-  const versions = (isLeased(secret) ? [] : [...secret.versions]).flatMap(
+  if (!hasStoredValue(secret) && lostOnlyPeriods(secret, placement, successor)) return [];
+  const versions = (hasStoredValue(secret) ? [...secret.versions] : []).flatMap(
     ([versionId, version]): RecordWrite[] => {
       const { written = placement, createdAt } = version;
       const isKnown = isKnownTo(successor.placement, version.written);

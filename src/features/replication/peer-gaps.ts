@@ -7,9 +7,10 @@ import { changeRecords, type PlannedRecords } from "../../core/services/change-r
 import { identityHomeId, decidingRegion } from "../../core/services/regions/identity-home.ts";
 import type { ProposingCall, OperationCall } from "../../core/services/operation-call.ts";
 import { counterOf, type Fields } from "../../core/storage/codecs/internal-codec.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { identityHome } from "./identity-source.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 const { region: regions, identityHome: homes } = recordTables;
 

@@ -9,8 +9,9 @@ import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { counterOf, type Fields } from "../../core/storage/codecs/internal-codec.ts";
 import { textOr } from "../../core/storage/codecs/message-fields.ts";
 import { markFrom, markTo } from "../../core/storage/codecs/placement-row.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { isLinkError, type RegionWire } from "./region-wire.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 export interface PrimaryState {
   readonly changedAt: number;

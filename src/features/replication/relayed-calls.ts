@@ -12,12 +12,17 @@ import {
 import { invalid } from "../../core/services/access/provider-check.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import type { Handler } from "../../core/services/operation-call.ts";
-import { decodeOrigin, decodePrincipal, encodePrincipal } from "../../core/services/principal-codec.ts";
+import {
+  decodeOrigin,
+  decodePrincipal,
+  encodePrincipal,
+} from "../../core/services/principal-codec.ts";
 import { bytesOr, textOr } from "../../core/storage/codecs/message-fields.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { RegionServiceDeps } from "./known-regions.ts";
 import { isParticipant } from "./peer-gaps.ts";
 import { reached, type LinkRequest, type LinkResponse, type RegionWire } from "./region-wire.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 /** Shorter than the sender waits for a response. */
 const timeoutMs = 8_000;

@@ -11,12 +11,15 @@ import { standInId } from "../../core/services/authorization/known-principals.ts
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
 import { bytesOr } from "../../core/storage/codecs/message-fields.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { LinkResponse, LinkRequest, RegionWire } from "./region-wire.ts";
 import { isSameFilter, maxRules, rulesFor, writeStandIn } from "./stored-rules.ts";
 import { isSharedWith } from "./peer-gaps.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { replicationTables } from "./tables.ts";
 
-const { protectionCopy: copies, protectionRules, standIn } = recordTables;
+const { protectionCopy: copies, standIn } = recordTables;
+const { protectionRules } = replicationTables;
 
 function keepsCopy(view: StateView, region: string): boolean {
   return supports(view, "recovery") && isSharedWith(view, region);

@@ -4,7 +4,9 @@ import type { StateView } from "../../core/machine/state-view.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { standInId } from "../../core/services/authorization/known-principals.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { replicationTables } from "./tables.ts";
 
 const { standIn } = recordTables;
 /** The maximum number of rules for each peer region. */
@@ -13,7 +15,7 @@ export const maxRules = 100;
 export type RuleFilter = Pick<StoredRule, "prefix" | "tags">;
 
 export function rulesFor(view: Pick<StateView, "record">, region: string): readonly StoredRule[] {
-  return readRecord(view, recordTables.protectionRules, region)?.rules ?? [];
+  return readRecord(view, replicationTables.protectionRules, region)?.rules ?? [];
 }
 
 export function isMatched(

@@ -7,8 +7,8 @@ import type { IdentityHome } from "../../generated/record-types.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { type PlannedRecords, changeRecords } from "../../core/services/change-records.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 export function beginTakeover(records: PlannedRecords, view: StateView, from: string): void {
   if (!supports(view, "recovery")) return;

@@ -4,8 +4,8 @@ import type { QueryView } from "../../core/machine/state-view.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
 import { mergePerson } from "../people/merge-persons.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { peopleFormat } from "./linked-tables.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 const { person, personUnsent } = recordTables;
 const max = { records: 200, bytes: 262_144 };

@@ -2,12 +2,12 @@
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { findLiveSecret } from "../../core/services/secrets/find-secret.ts";
-import { callWith, type Handler, type Handlers } from "../../core/services/operation-call.ts";
+import { callWith, type Handler, type HandlersFor } from "../../core/services/operation-call.ts";
 import {
   findRotationFunction,
   resolveFunctionName,
   type FunctionPlace,
-} from "./rotation-functions.ts";
+} from "./operations/rotation-functions.ts";
 import {
   RotationError,
   type Finding,
@@ -22,7 +22,7 @@ const timeoutMs = 40_000;
 const maxChecks = 4;
 
 /** `functionAt` must resolve functions in the same way as for a real rotation. */
-export function checkHandlers(functionAt: FunctionAt): Handlers {
+export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotation"> {
   let underWay = 0;
   const checkRotation: Handler<"CheckRotation"> = async (call, given) => {
     const secret = findLiveSecret(call, given.secretId);

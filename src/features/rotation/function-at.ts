@@ -1,6 +1,10 @@
 // Resolves a function's registration to the function: built in, or served over HTTPS or gRPC.
-import { functionAddress, type FunctionRules, type HostRules } from "../../core/services/outbound-hosts.ts";
-import type { FunctionPlace } from "./rotation-functions.ts";
+import {
+  functionAddress,
+  type FunctionRules,
+  type HostRules,
+} from "../../core/services/outbound-hosts.ts";
+import type { FunctionPlace } from "./operations/rotation-functions.ts";
 import { allowedAddresses, routeTo } from "./external/post.ts";
 import { invokeGrpc } from "./external/grpc-function.ts";
 import {

@@ -20,12 +20,13 @@ import {
   loginsId,
   putFollowUp,
   relinkId,
-} from "../../core/services/cluster/follow-ups.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+} from "../../core/services/follow-ups.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { RotationError, type LoginState } from "./functions/rotation-function.ts";
 import { HostedSecrets, inNameOf } from "./hosted-secrets.ts";
 import { changeRotation } from "./operations/change-rotation.ts";
 import { authorizedCall, functionOf, ownCall, type RotationHost } from "./run-rotation.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 const { followUp: table } = recordTables;
 /** Secrets in one Raft entry. */

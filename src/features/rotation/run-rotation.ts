@@ -19,10 +19,7 @@ import type { Caller } from "../../core/services/authorization/caller.ts";
 import { changeRotation, type PlannedRotation } from "./operations/change-rotation.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { type ServiceDeps, requireKeyring } from "../../core/services/deps.ts";
-import {
-  findRotationFunction,
-  type FunctionPlace,
-} from "./rotation-functions.ts";
+import { findRotationFunction, type FunctionPlace } from "./operations/rotation-functions.ts";
 import {
   misconfigured,
   RotationError,
@@ -32,7 +29,7 @@ import {
 import { HostedSecrets, inNameOf, OvertakenError, requireUnderWay } from "./hosted-secrets.ts";
 import { afterFailure, isLate, nextAttempt, stepFailure } from "./run-outcome.ts";
 import { waitForCopies } from "./strict-arrival.ts";
-import { isAccountProven } from "../../core/services/cluster/follow-ups.ts";
+import { isAccountProven } from "../../core/services/follow-ups.ts";
 import { jobCall } from "../../core/services/background-job.ts";
 
 export interface RotationHost {

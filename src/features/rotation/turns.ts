@@ -6,10 +6,7 @@ import { RefusedError } from "../../contract/errors/errors.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { functionAddress, type FunctionRules } from "../../core/services/outbound-hosts.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import {
-  findRotationFunction,
-  type FunctionPlace,
-} from "./rotation-functions.ts";
+import { findRotationFunction, type FunctionPlace } from "./operations/rotation-functions.ts";
 import { openStored } from "../../core/services/secrets/read-secret.ts";
 import { parseMembers, textAt } from "./functions/login.ts";
 import { RotationError } from "./functions/rotation-function.ts";

@@ -1,27 +1,22 @@
 // BatchGetSecretValue: the current values of up to twenty secrets, selected by ID or by filter. An
 // error about one secret is returned in the response, alongside the values of the others.
-import {
-  describeRefusal,
-  refuseCall,
-  RefusedError,
-  type RefusalCode,
-} from "../../contract/errors/errors.ts";
+import { describeRefusal, refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { findSecret } from "../../core/services/secrets/find-secret.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { PageBudget } from "../../contract/codec.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { openPosition, sealPosition, type Listing } from "../../core/services/page-token.ts";
-import { readVersion } from "../../core/services/secrets/read-secret.ts";
 import { completeFilters } from "./list-secrets.ts";
 import type { SecretPosition, SortedSearch } from "./sorted-search.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { addressedCaller } from "../../core/services/regions/stand-in.ts";
 import { enforce, required } from "../../core/services/requirements.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
-import { searchVisible } from "../../core/services/listing/visible-secrets.ts";
-import { isLeased } from "../../core/secrets/owning-service.ts";
-import { readLease, requireNotLeased } from "../leases/read-lease.ts";
+import { searchVisible } from "./search-visible.ts";
+import { requireStoredValue } from "../../core/secrets/owning-service.ts";
+import { readValue } from "../../core/services/secrets/read-secret.ts";
+import { errorCodes } from "../../contract/errors/batch-errors.ts";
 
 const maxValues = 20;
 
@@ -102,7 +97,7 @@ async function searched(call: OperationCall, request: BatchRequest): Promise<Sel
       const found = view.secret(name);
       const secret = found?.arn === arn ? found : undefined;
       // A search must not create logins.
-      requireNotLeased(secret);
+      requireStoredValue(secret);
       // Omit a secret that was scheduled for deletion after the search: it no longer matches.
       return secret?.deletion === undefined ? secret : undefined;
     },
@@ -150,7 +145,7 @@ async function read(call: OperationCall, { secretId, find }: SelectedItem): Prom
     const choice = { versionId: undefined, label: undefined };
 
     return {
-      secretValues: [await (isLeased(secret) ? readLease : readVersion)(call, secret, choice)],
+      secretValues: [await readValue(call, secret, choice)],
     };
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
@@ -163,21 +158,6 @@ async function read(call: OperationCall, { secretId, find }: SelectedItem): Prom
 }
 
 type BatchError = NonNullable<BatchResponse["errors"]>[number];
-
-/** The errors that concern a single secret, with the codes that AWS returns for them. */
-export const errorCodes: ReadonlyMap<RefusalCode, string> = new Map<RefusalCode, string>([
-  ["invalid_name", "ValidationException"],
-  ["access_denied", "AccessDeniedException"],
-  ["secret_not_found", "ResourceNotFoundException"],
-  ["label_not_found", "ResourceNotFoundException"],
-  ["secret_deleted", "InvalidRequestException"],
-  ["secret_leased", "InvalidRequestException"],
-  ["lease_elsewhere", "ServiceUnavailableException"],
-  ["lease_limit", "LimitExceededException"],
-  ["lease_unavailable", "ServiceUnavailableException"],
-  ["decryption_failed", "DecryptionFailure"],
-  ["kms_access_denied", "AccessDeniedException"],
-]);
 
 function wipe({ secretValues = [] }: BatchResponse): void {
   for (const { secretBinary } of secretValues) secretBinary?.fill(0);

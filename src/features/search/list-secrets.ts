@@ -17,8 +17,12 @@ import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import type { SecretPosition, SortedSearch } from "./sorted-search.ts";
 import { findSecret } from "../../core/services/secrets/find-secret.ts";
 import { replicationView } from "../../core/services/secrets/replication.ts";
-import { describedMembers, dayToTime, stagesByVersion } from "../../core/services/secrets/secret-view.ts";
-import { searchVisible } from "../../core/services/listing/visible-secrets.ts";
+import {
+  describedMembers,
+  dayToTime,
+  stagesByVersion,
+} from "../../core/services/secrets/secret-view.ts";
+import { searchVisible } from "./search-visible.ts";
 
 const standardPageSize = 100;
 

@@ -8,16 +8,17 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import type { Keyring } from "../../core/crypto/keyring.ts";
 import { OpenError } from "../../core/crypto/open-error.ts";
 import type { ConsoleRevocations } from "../../generated/record-types.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import {
   isRevoked,
   sessionsEndedOf,
   effectivePolicies,
 } from "../../core/services/authorization/effective-policies.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
-import type { Handlers, OperationCall } from "../../core/services/operation-call.ts";
+import type { OperationCall, HandlersFor } from "../../core/services/operation-call.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import type { ConsoleCredential } from "../../core/api/auth/credentials.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import type { ConsoleOperation } from "../../core/services/access/requirements.ts";
 
 export interface ConsoleSettings {
   readonly enabled: boolean;
@@ -136,7 +137,7 @@ export class ConsoleCredentials {
   }
 }
 
-export function consoleHandlers(credentials: ConsoleCredentials): Handlers {
+export function consoleHandlers(credentials: ConsoleCredentials): HandlersFor<ConsoleOperation> {
   return {
     CreateConsoleLink: async ({ caller }) => {
       const { enabled, url } = credentials.settings;

@@ -4,7 +4,7 @@ import { contentsOf } from "../../core/services/all-records.ts";
 import { providerOfHolder } from "../../core/services/authorization/grant-holders.ts";
 import type { OutsideIdentity } from "../../core/services/authorization/outside-identity.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 /** A cookie cannot hold the hundreds of groups that some people have. Their record can. */
 const maxBytes = { cookie: 1_200, record: 10_000 };

@@ -213,7 +213,7 @@ async function clientSecretOf(
 ): Promise<string | undefined> {
   if (clientSecretFile !== undefined) return (await readFile(clientSecretFile, "utf8")).trim();
   if (stored?.sealedSecret === undefined) return undefined;
-  using secret = requireKeyring(keys).openSignOn(stored.provider, stored.sealedSecret);
+  using secret = requireKeyring(keys).openField("signOn", stored.provider, stored.sealedSecret);
   return textOf(secret.reveal());
 }
 

@@ -6,7 +6,7 @@ import { supports } from "../../core/machine/feature-level.ts";
 import { creatorIn } from "../../core/machine/history.ts";
 import { historyTable } from "../../core/machine/history-records.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import { namesInOrder } from "../search/search-walks.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
@@ -18,6 +18,7 @@ import {
   type ServiceJobDeps,
 } from "../../core/services/background-job.ts";
 import { monthOf, UsageTally } from "../../core/services/notes/call-counts.ts";
+import { usageTables } from "./tables.ts";
 
 export const retainedMonths = 24;
 
@@ -67,7 +68,7 @@ export function startCensus(deps: ServiceJobDeps): BackgroundJob {
   const { group, clock } = deps.services;
   const startedMs = clock.monotonicMs();
   const isDue = (): boolean => {
-    const last = readRecord(group.view, recordTables.usageSecrets, monthOf(clock.now()));
+    const last = readRecord(group.view, usageTables.usageSecrets, monthOf(clock.now()));
     return supports(group.view, "usage") && clock.now() - (last?.updatedAt ?? 0) >= intervalMs;
   };
   const job: BackgroundJob = new BackgroundJob(deps, {
@@ -92,7 +93,7 @@ export function startCensus(deps: ServiceJobDeps): BackgroundJob {
 /** Also removes the months that are past retention. */
 async function record(deps: ServiceJobDeps, tally: UsageTally): Promise<void> {
   const { group, clock } = deps.services;
-  const { usageCalls, usageSecrets } = recordTables;
+  const { usageCalls, usageSecrets } = usageTables;
   const updatedAt = clock.now();
   const oldest = monthOf(updatedAt, 1 - retainedMonths);
   const expired: (readonly [{ readonly name: string }, string])[] = [];

@@ -5,7 +5,7 @@ import type { ResponseOf } from "../../contract/operations.ts";
 import type { UsageMonth } from "../../generated/record-types.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
@@ -15,10 +15,16 @@ import { dayToTime } from "../../core/services/secrets/secret-view.ts";
 import { countSecrets, retainedMonths } from "./count-secrets.ts";
 import { memberIds, missingNode, queryMember } from "../../core/services/reports/member-queries.ts";
 import { isMet, listing } from "../../core/services/requirements.ts";
-import { type CallBatch, type UsageCounts, monthOf, UsageTally } from "../../core/services/notes/call-counts.ts";
-import { searchVisible } from "../../core/services/listing/visible-secrets.ts";
+import {
+  type CallBatch,
+  type UsageCounts,
+  monthOf,
+  UsageTally,
+} from "../../core/services/notes/call-counts.ts";
+import { searchVisible } from "../search/search-visible.ts";
+import { usageTables } from "./tables.ts";
 
-const { usageCalls, usageSecrets } = recordTables;
+const { usageCalls, usageSecrets } = usageTables;
 
 /** Internal only. A node resends a batch until it knows that it is committed. */
 export const noteUsage: Handler<"NoteUsage"> = async (call, batch) => {

@@ -10,13 +10,16 @@ import type { Caller } from "../../core/services/authorization/caller.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
 import type { Dispatcher } from "../../core/services/dispatch/dispatcher.ts";
 import { nodeCaller } from "../../core/services/node-caller.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
-import { findConditions } from "./conditions.ts";
-import { allWebhooks, webhookNames } from "./registry.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import { allWebhooks } from "./registry.ts";
 import { Sender, type SenderDeps } from "./sender.ts";
 import { BackgroundJob, type JobDeps } from "../../core/services/background-job.ts";
 import type { Clock } from "../../base/clock.ts";
 import { isOnHold } from "../../core/storage/recovery-hold.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { webhookTables } from "./tables.ts";
+import type { FindConditions, Scan, Condition } from "../../core/services/conditions.ts";
+import { webhookNames } from "../../core/services/cluster/webhook-names.ts";
 
 export interface DeliveryDeps extends Pick<SenderDeps, "services" | "log" | "wire">, JobDeps {
   readonly clock: Clock;
@@ -131,7 +134,7 @@ export class WebhookDelivery {
       mayGoOn: () => !this.#closed.signal.aborted && this.#term() === term,
     };
     for (const webhook of allWebhooks(view)) {
-      const progress = readRecord(view, recordTables.webhookProgress, webhook.name);
+      const progress = readRecord(view, webhookTables.webhookProgress, webhook.name);
       if (this.#running.has(webhook.id) || progress === undefined) continue;
       const sender = new Sender(deps, webhook, progress);
       const ended = this.#guarded(sender.run()).then(() => void this.#running.delete(webhook.id));
@@ -156,7 +159,7 @@ export class WebhookDelivery {
       examined: 0,
     };
     this.#nextScanMs = Infinity;
-    const offered = findConditions(scan).then((conditions) => {
+    const offered = findConditions(services.extensions.conditions, scan).then((conditions) => {
       for (const { sender } of this.#running.values()) sender.offer(conditions);
     });
     this.#scan = this.#guarded(offered).then(() => {
@@ -172,7 +175,7 @@ export class WebhookDelivery {
       const { announced, webhook } = each.sender;
       if (announced === each.announced) continue;
       await this.#write([each], (records) => {
-        records.put(recordTables.webhookConditions, webhook.name, { digests: [...announced] });
+        records.put(webhookTables.webhookConditions, webhook.name, { digests: [...announced] });
       });
       each.announced = announced;
     }
@@ -180,7 +183,7 @@ export class WebhookDelivery {
     const taken = new Map(all.map((each) => [each, each.sender.progress]));
     await this.#write(all, (records, each) => {
       const progress = taken.get(each) ?? each.progress;
-      records.put(recordTables.webhookProgress, each.sender.webhook.name, progress);
+      records.put(webhookTables.webhookProgress, each.sender.webhook.name, progress);
     });
     for (const [each, progress] of taken) each.progress = progress;
   }
@@ -201,7 +204,7 @@ export class WebhookDelivery {
   async #reportCertificates(): Promise<void> {
     const { services, nodeId, dispatcher, expiringCertificates } = this.#deps;
     const { server, peer } = expiringCertificates();
-    const known = readRecord(services.group.view, recordTables.expiringCertificates, nodeId);
+    const known = readRecord(services.group.view, webhookTables.expiringCertificates, nodeId);
     if (known?.server === server && known?.peer === peer) return;
     await dispatcher.call("NoteCertificates", this.#caller(), {
       nodeId,
@@ -222,6 +225,15 @@ export class WebhookDelivery {
       if (!(error instanceof RefusedError)) this.#deps.onFatal(error);
     });
   }
+}
+
+async function findConditions(
+  sources: readonly FindConditions[],
+  scan: Scan,
+): Promise<readonly Condition[]> {
+  const found: Condition[] = [];
+  for (const find of sources) found.push(...(await find(scan)));
+  return found;
 }
 
 function hasProgressed({ sender: { progress: now }, progress: then }: Running): boolean {

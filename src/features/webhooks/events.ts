@@ -7,54 +7,8 @@ import type { EventPage } from "../../core/machine/state-view.ts";
 import type { PrimaryState } from "../replication/primary-states.ts";
 import type { SecretEvent, SecretEventKind } from "../../core/secrets/secret-event.ts";
 import { currentLabel } from "../../core/secrets/secret.ts";
-
-/** The `detail-type` of each type that a webhook can subscribe to. */
-const subscribable = {
-  "secret.created": "Secret Created",
-  "secret.changed": "Secret Label Updated",
-  "secret.metadata_changed": "Secret Metadata Updated",
-  "secret.deleted": "Secret Deletion Scheduled",
-  "secret.restored": "Secret Restored",
-  "secret.purged": "Secret Purged",
-  "secret.expiring": "Secret Expiring",
-  "rotation.succeeded": "Secret Rotation Succeeded",
-  "rotation.failed": "Secret Rotation Failed",
-  "rotation.overdue": "Secret Rotation Overdue",
-  "certificate.expiring": "Certificate Expiring",
-  "region.lagging": "Region Lagging",
-  "backup.failed": "Backup Failed",
-  "lease.stuck": "Lease Revocation Stuck",
-  "lease.failing": "Leased Secret Failing",
-  "access.requested": "Access Requested",
-  "access.decided": "Access Request Decided",
-  "access.break_glass": "Break-Glass Access Granted",
-} as const;
-
-const detailTypes = {
-  ...subscribable,
-  "webhook.test": "Webhook Test",
-  "webhook.dropped": "Webhook Events Dropped",
-} as const;
-
-export type EventType = keyof typeof detailTypes;
-export const eventTypes = Object.keys(subscribable) as readonly EventType[];
-
-export interface WebhookEvent {
-  readonly type: EventType;
-  /** Identifies the event, and is the same on every leader. The event's ID is derived from it. */
-  readonly key: string;
-  readonly at: number;
-  /** A human-readable message of one or two sentences. */
-  readonly summary: string;
-  /** Never a secret value, nor a message from a rotation target. */
-  readonly detail: Readonly<Record<string, string | number | boolean | null>>;
-  /** The secret that the event concerns, with its tags at the time of the event. */
-  readonly secret?: Pick<SecretEvent, "name" | "arn" | "tags">;
-  /** The prefix of an access request. */
-  readonly folder?: string;
-  /** A page of the console. */
-  readonly url?: string | undefined;
-}
+import { type EventType, detailTypes } from "../../contract/webhook-events.ts";
+import { type WebhookEvent, isoTime } from "../../core/services/conditions.ts";
 
 /** `pattern` is a type, or a group such as `rotation.*`. */
 export function isOfType(type: EventType, pattern: string): boolean {
@@ -65,10 +19,6 @@ export function isOfType(type: EventType, pattern: string): boolean {
 export function eventId({ id }: Pick<Webhook, "id">, { type, key }: WebhookEvent): string {
   const digest = digestOf(`${id} ${type} ${key}`);
   return digest.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
-}
-
-export function isoTime(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
 }
 
 // Changes of secrets.

@@ -1,23 +1,35 @@
-// The operations on webhooks.
+// The operations on webhooks, and their health check.
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
+import type { RequestOf, ResponseOf, OperationOf } from "../../contract/operations.ts";
 import { epochMs, optionalTime } from "../../base/ids.ts";
 import { generateSigningKey } from "../../core/crypto/webhook-signature.ts";
 import type { Webhook, WebhookProgress } from "../../generated/record-types.ts";
 import { requireSupport } from "../../core/machine/feature-level.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
-import type { Handler, Handlers, OperationCall } from "../../core/services/operation-call.ts";
+import type { Handler, OperationCall, HandlersFor } from "../../core/services/operation-call.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import { decodePrincipal, encodePrincipal, storedPrincipal } from "../../core/services/principal-codec.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
-import { changeEvents, eventId, eventTypes, isOfType, type WebhookEvent } from "./events.ts";
-import { allWebhooks, namesId, Subscription } from "./registry.ts";
+import {
+  decodePrincipal,
+  encodePrincipal,
+  storedPrincipal,
+} from "../../core/services/principal-codec.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import { changeEvents, eventId, isOfType } from "./events.ts";
+import { allWebhooks, Subscription } from "./registry.ts";
 import { attemptTimeoutMs, checkUrl, encryptCredentials, send } from "./send.ts";
 import { pageAfter } from "./sender.ts";
-import { webhookArn } from "../../core/services/cluster/requirements.ts";
 import { isOnHold, requireNotOnHold } from "../../core/storage/recovery-hold.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { webhookTables } from "./tables.ts";
+import { eventTypes } from "../../contract/webhook-events.ts";
+import type { WebhookEvent } from "../../core/services/conditions.ts";
+import { webhookArn } from "./requirements.ts";
+import type { Checks } from "../../core/services/extensions.ts";
+import { type Problem, warningOf, withoutPeriod } from "../../contract/health/finding.ts";
+import { namesId } from "../../core/services/cluster/webhook-names.ts";
 
-const { webhook: table, webhookNames, webhookProgress, webhookConditions } = recordTables;
+const { webhook: table, webhookNames } = recordTables;
+const { webhookProgress, webhookConditions } = webhookTables;
 
 type WebhookSummary = NonNullable<ResponseOf<"DescribeWebhook">["webhook"]>;
 
@@ -143,7 +155,7 @@ const deleteWebhook: Handler<"DeleteWebhook"> = async (call, { name }) => {
 /** A node reports which of its certificates expire soon, for the leader to announce. */
 const noteCertificates: Handler<"NoteCertificates"> = async (call, { nodeId, server, peer }) => {
   await changeRecords(call, (records) => {
-    records.put(recordTables.expiringCertificates, nodeId, {
+    records.put(webhookTables.expiringCertificates, nodeId, {
       ...(server > 0 && { server }),
       ...(peer > 0 && { peer }),
     });
@@ -151,7 +163,7 @@ const noteCertificates: Handler<"NoteCertificates"> = async (call, { nodeId, ser
   return {};
 };
 
-export const webhookHandlers: Handlers = {
+export const webhookHandlers: HandlersFor<OperationOf<"Webhooks"> | "NoteCertificates"> = {
   CreateWebhook: createWebhook,
   ListWebhooks: listWebhooks,
   DescribeWebhook: describeWebhook,
@@ -170,7 +182,7 @@ function progressOf({ group }: ServiceDeps, name: string): WebhookProgress {
   return readRecord(group.view, webhookProgress, name) ?? noProgress;
 }
 
-export function summaryOf(deps: ServiceDeps, webhook: Webhook): WebhookSummary {
+function summaryOf(deps: ServiceDeps, webhook: Webhook): WebhookSummary {
   const { name, origin, format, eventTypes: types, secretPrefixes } = webhook;
   const progress = progressOf(deps, name);
   const { delivered, lastEventType, consecutiveFailures, dropped, gaps } = progress;
@@ -195,4 +207,20 @@ export function summaryOf(deps: ServiceDeps, webhook: Webhook): WebhookSummary {
     dropped,
     gaps,
   };
+}
+
+export const webhookChecks: Checks<"webhooks"> = async ({ deps }) => ({
+  webhooks: [failingWebhooks(deps), "No webhook is failing."],
+});
+
+function failingWebhooks(deps: ServiceDeps): Problem[] {
+  return allWebhooks(deps.group.view)
+    .map((webhook) => summaryOf(deps, webhook))
+    .filter(({ state }) => state === "failing")
+    .map(({ name = "", lastFailure = "" }) =>
+      warningOf(
+        `The webhook ${name} cannot deliver. ${withoutPeriod(lastFailure)}.`,
+        `Fix the cause until "holdfast webhook test ${name}" succeeds. Delivery is retried within 5 minutes.`,
+      ),
+    );
 }

@@ -3,21 +3,18 @@ import type { Webhook } from "../../generated/record-types.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
-import { changeTypes, isOfType, type WebhookEvent } from "./events.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import { changeTypes, isOfType } from "./events.ts";
 import { isMet, required, toList } from "../../core/services/requirements.ts";
-import { clusterRequirements } from "../../core/services/cluster/requirements.ts";
 import { resourceOfEvent } from "../../core/services/secrets/find-secret.ts";
 import { toSeeEvent } from "../../core/services/secrets/requirements.ts";
 import { overlaps } from "../../core/access/grant-scope.ts";
 import { mayOnFolder } from "../grants/folders.ts";
-
-/** The ID of the only record of table `webhook-names`. */
-export const namesId = "all";
-
-export function webhookNames(view: Pick<StateView, "record">): readonly string[] {
-  return readRecord(view, recordTables.webhookNames, namesId)?.names ?? [];
-}
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import type { WebhookEvent } from "../../core/services/conditions.ts";
+import { webhookNames } from "../../core/services/cluster/webhook-names.ts";
+import { webhookRequirements } from "./requirements.ts";
+import { regionRequirements } from "../replication/operations/requirements.ts";
 
 export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[] {
   return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);
@@ -70,6 +67,7 @@ export class Subscription {
   }
 
   #may(operation: "CreateWebhook" | "ListRegions", request: { readonly name?: string }): boolean {
-    return isMet(this.#creator, required(clusterRequirements, this.#creator, operation, request));
+    const table = { ...webhookRequirements, ...regionRequirements };
+    return isMet(this.#creator, required(table, this.#creator, operation, request));
   }
 }

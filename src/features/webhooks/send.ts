@@ -21,8 +21,9 @@ import {
   type FunctionAddress,
 } from "../../core/services/outbound-hosts.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
-import { bodyOf, eventId, type WebhookEvent } from "./events.ts";
+import { bodyOf, eventId } from "./events.ts";
 import type { OutboundResponse } from "../../base/outbound-http.ts";
+import type { WebhookEvent } from "../../core/services/conditions.ts";
 
 interface Credentials {
   readonly url: string;
@@ -31,11 +32,11 @@ interface Credentials {
 
 export function encryptCredentials(keyring: Keyring, id: string, plain: Credentials): Uint8Array {
   using plaintext = Plaintext.take(utf8(JSON.stringify(plain)));
-  return keyring.sealWebhook(id, plaintext);
+  return keyring.sealField("webhook", id, plaintext);
 }
 
 function decryptCredentials(keyring: Keyring, { id, credentials }: Webhook): Credentials {
-  using plaintext = keyring.openWebhook(id, credentials);
+  using plaintext = keyring.openField("webhook", id, credentials);
   return JSON.parse(textOf(plaintext.reveal()) ?? "") as Credentials;
 }
 

@@ -11,18 +11,14 @@ import type { RegionWire } from "../replication/region-wire.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
 import { isMove } from "../../core/secrets/secret-event.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
-import type { Condition } from "./conditions.ts";
-import {
-  changeEvents,
-  eventId,
-  restatedEvent,
-  type ChangeEvent,
-  type WebhookEvent,
-} from "./events.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import { changeEvents, eventId, restatedEvent, type ChangeEvent } from "./events.ts";
 import { MovedSecrets, type Doubt } from "./moved-secrets.ts";
 import { Subscription } from "./registry.ts";
 import { attemptTimeoutMs, send, type Attempt } from "./send.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { webhookTables } from "./tables.ts";
+import type { Condition, WebhookEvent } from "../../core/services/conditions.ts";
 
 export interface SenderDeps {
   readonly services: ServiceDeps;
@@ -64,7 +60,7 @@ export class Sender {
     this.#deps = deps;
     this.webhook = webhook;
     this.progress = progress;
-    this.announced = readRecord(view, recordTables.webhookConditions, webhook.name)?.digests ?? [];
+    this.announced = readRecord(view, webhookTables.webhookConditions, webhook.name)?.digests ?? [];
     this.#subscription = new Subscription(deps.services, webhook);
     this.#moved = new MovedSecrets(deps);
   }

@@ -34,10 +34,10 @@ import {
   readAuthority,
 } from "../../core/services/cluster/region-authority.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import type { Handlers, OperationCall } from "../../core/services/operation-call.ts";
+import type { OperationCall, HandlersFor } from "../../core/services/operation-call.ts";
 import { memberIds, queryMember } from "../../core/services/reports/member-queries.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { isOnHold } from "../../core/storage/recovery-hold.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 interface Deps extends ServiceJobDeps {
   readonly certificates: Pick<PeerCertificates, "ca">;
@@ -50,7 +50,7 @@ export class CaRotation {
   /** By region: why the last attempt to send it the bundle failed. */
   readonly #failures = new Map<string, string>();
 
-  readonly handlers: Handlers = {
+  readonly handlers: HandlersFor<"RotateCa" | "DescribeCa"> = {
     RotateCa: async (call, { step, skipRegions = [] }) => ({
       phase: await this.#take(call, step, skipRegions),
     }),

@@ -22,7 +22,7 @@ import type { JoinTokenRecord } from "../../core/machine/member-record.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import type { LinkCallReceived } from "../../features/replication/receiving/serve-link-call.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import {
@@ -36,6 +36,7 @@ import type { Configuration, ConfigurationFile } from "../config/config.ts";
 import { copiedSettings, sharedHostNames } from "../config/region-settings.ts";
 import { certificateProfiles } from "./managed-certificates.ts";
 import { requireLiveJoinToken } from "../../core/services/cluster/join-tokens.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 const requestSchema = z.object({
   /** The join token without its addresses. */

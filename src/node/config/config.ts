@@ -14,7 +14,10 @@ import { defaultGrpcServer, grpcServers } from "../../core/transport/grpc/server
 import { trustedProxiesSection } from "../../core/api/auth/client-address.ts";
 import { memorySetting } from "../../base/memory-plan.ts";
 import { readText, readOwnersText, parseFile, parsedFile, jsonOf, yamlOf } from "./checked-file.ts";
-import { auditSection, backupSection, withBackupPaths, withSeenPaths } from "./audit-and-backup.ts";
+import { auditSection, withSeenPaths } from "./audit-section.ts";
+import { backupSection, withBackupPaths } from "../../features/backups/settings.ts";
+import { parseAddress } from "../../base/host-and-port.ts";
+import { wholeNumber } from "../../core/feature/setting-fields.ts";
 
 /** A node's validated configuration. Addresses are `host:port`, paths are absolute. */
 export type Configuration = Omit<z.infer<typeof configurationSchema>, "unseal"> & {
@@ -27,11 +30,6 @@ export type ConfigurationFile = z.input<typeof configurationSchema>;
 
 /** A region's bootstrap administrator: the data needed to authenticate it. */
 export type Administrator = z.infer<typeof administratorSchema>;
-
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
 
 const identifier = z.string().regex(/^[a-z0-9](?:[a-z0-9-]{0,62}[a-z0-9])?$/, {
   error: "must be 1 to 64 lower-case letters, digits and inner hyphens",
@@ -139,31 +137,26 @@ export const configurationSchema = z.strictObject({
   trustedProxies: trustedProxiesSection,
   raft: z
     .strictObject({
-      tickMs: sections
-        .wholeNumber({ from: 5, to: 10_000 })
+      tickMs: wholeNumber({ from: 5, to: 10_000 })
         .default(75)
         .describe("The length of a Raft tick."),
-      electionTicks: sections
-        .wholeNumber({ from: 3, to: 1_000 })
+      electionTicks: wholeNumber({ from: 3, to: 1_000 })
         .default(10)
         .describe("The election timeout, in ticks."),
     })
     .prefault({})
     .describe("Raft timing."),
-  maxFeatureLevel: sections
-    .wholeNumber({ from: 12, to: 1_000 })
+  maxFeatureLevel: wholeNumber({ from: 12, to: 1_000 })
     .optional()
     .describe(
       "Holds the region at this feature level during an upgrade, so that a rollback stays possible.",
     ),
   promotion: z
     .strictObject({
-      lagEntries: sections
-        .wholeNumber({ from: 1, to: 1_000_000 })
+      lagEntries: wholeNumber({ from: 1, to: 1_000_000 })
         .default(1_000)
         .describe("How many log entries the learner may be behind."),
-      stableMs: sections
-        .wholeNumber({ from: 0, to: 3_600_000 })
+      stableMs: wholeNumber({ from: 0, to: 3_600_000 })
         .default(10_000)
         .describe("How long it must stay within that lag."),
     })
@@ -171,12 +164,10 @@ export const configurationSchema = z.strictObject({
     .describe("When the leader promotes a learner to voter."),
   disk: z
     .strictObject({
-      reserveMiB: sections
-        .wholeNumber({ from: 0, to: 1_048_576 })
+      reserveMiB: wholeNumber({ from: 0, to: 1_048_576 })
         .default(64)
         .describe("Space set aside, and released when the disk fills up."),
-      lowSpaceMiB: sections
-        .wholeNumber({ from: 0, to: 1_048_576 })
+      lowSpaceMiB: wholeNumber({ from: 0, to: 1_048_576 })
         .default(256)
         .describe("With less free space than this, writes that add data are rejected."),
     })
@@ -209,8 +200,7 @@ export const configurationSchema = z.strictObject({
     .describe(
       "The gRPC server for clients: Holdfast's own (`lean`, less CPU per call) or that of grpc-js.",
     ),
-  memoryMiB: sections
-    .wholeNumber({ from: memorySetting.least, to: memorySetting.most })
+  memoryMiB: wholeNumber({ from: memorySetting.least, to: memorySetting.most })
     .default(memorySetting.default)
     .describe("The memory that the heap and the caches are sized for. It is not a hard limit."),
   reflection: z.boolean().default(false).describe("Whether to serve gRPC reflection."),
@@ -277,17 +267,6 @@ export function checkConfiguration(source: string, content: unknown): void {
 /** Reads an administrator file, which must be readable only by its owner. */
 export function loadAdministrator(path: string): Administrator {
   return parseFile(path, readOwnersText(path), administratorSchema);
-}
-
-/** Splits `host:port`. An IPv6 host is written in brackets, and returned without them. */
-export function parseAddress(text: string): Address | undefined {
-  const groups = /^(?:\[(?<ipv6>[0-9a-fA-F:.]+)\]|(?<host>[A-Za-z0-9.-]+)):(?<port>\d{1,5})$/.exec(
-    text,
-  )?.groups;
-  const host = groups?.["ipv6"] ?? groups?.["host"];
-  const port = Number(groups?.["port"]);
-  if (host === undefined || port < 1 || port > 65_535) return undefined;
-  return { host, port };
 }
 
 /** Reads the bootstrap file of a new region, which must be readable only by its owner. */

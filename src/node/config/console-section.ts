@@ -1,6 +1,6 @@
 // The `console` section of the configuration file.
 import * as z from "zod";
-import { wholeNumber } from "./sections.ts";
+import { wholeNumber } from "../../core/feature/setting-fields.ts";
 
 const word = z.string().min(1, { error: "must not be empty" }).max(256, { error: "is too long" });
 

@@ -11,12 +11,8 @@ import {
   type NodeFlags,
 } from "../../contract/local/launch-order.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
-import {
-  checkConfiguration,
-  parseAddress,
-  readConfigurationFile,
-  type ConfigurationFile,
-} from "./config.ts";
+import { checkConfiguration, readConfigurationFile, type ConfigurationFile } from "./config.ts";
+import { parseAddress } from "../../base/host-and-port.ts";
 
 export type NodeDirectory = ReturnType<typeof nodeDirectory>;
 

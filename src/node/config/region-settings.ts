@@ -3,7 +3,8 @@
 import { isDeepStrictEqual } from "node:util";
 import * as z from "zod";
 import { oneLine } from "../../base/terminal.ts";
-import { configurationSchema, parseAddress, type ConfigurationFile } from "./config.ts";
+import { configurationSchema, type ConfigurationFile } from "./config.ts";
+import { parseAddress } from "../../base/host-and-port.ts";
 
 /**
  * `copied`: valid on any machine. `named`: a backup records only that it was set, because it refers

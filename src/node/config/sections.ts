@@ -9,19 +9,8 @@ import { defaultThrottle } from "../../core/api/auth/login-throttle.ts";
 import { defaultConnectionLimits } from "../../core/transport/tls-connections.ts";
 import { builtInFunctionNames } from "../../features/rotation/function-at.ts";
 import type { FunctionRules, HostRules } from "../../core/services/outbound-hosts.ts";
-import { usualWatchLimits, type WatchLimits } from "../../features/watch/watch-secrets.ts";
-
-/** An integer in a range. The error message names both bounds. */
-export function wholeNumber({
-  from,
-  to,
-}: {
-  readonly from: number;
-  readonly to: number;
-}): z.ZodNumber {
-  const error = `must be a whole number from ${from} to ${to}`;
-  return z.number().int({ error }).min(from, { error }).max(to, { error });
-}
+import { usualWatchLimits } from "../../features/watch/watch-secrets.ts";
+import { wholeNumber, filePath } from "../../core/feature/setting-fields.ts";
 
 function rate(group: RateGroup): z.ZodDefault<z.ZodNumber> {
   return wholeNumber({ from: 1, to: 1_000_000 }).default(defaultRequestRates[group]);
@@ -134,8 +123,6 @@ export function serviceLimits(given: z.infer<typeof quotas>): ServiceLimits {
     secretsPerRegion,
   };
 }
-
-export const filePath = z.string().min(1, { error: "must not be empty" });
 
 // The hosts that a node may call. All nodes of a region should have the same lists, because the
 // leader's lists apply.
@@ -290,10 +277,6 @@ export const watchSection = z.strictObject({
     .default(heartbeatMs)
     .describe("The interval between heartbeats."),
 });
-
-export function watchLimits({ queueKiB, ...same }: z.infer<typeof watchSection>): WatchLimits {
-  return { ...same, queueBytes: queueKiB * 1024 };
-}
 
 /** Lower-cases, in place, a value that matched no allowed word. Returns whether it changed. */
 export function fixLetterCase(content: unknown, issue: z.core.$ZodIssue): boolean {

@@ -16,9 +16,12 @@ import type { CheckOf } from "../../contract/health/checks.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { nodeSocketOf } from "../../contract/local/node-order.ts";
-import { commandSource, isKeySourceError } from "../../core/services/unsealing/unseal-key-sources.ts";
+import {
+  commandSource,
+  isKeySourceError,
+} from "../../core/services/unsealing/unseal-key-sources.ts";
 import { diskSizeAt, spaceLimitsFor } from "../../core/storage/disk-space.ts";
-import { loadAdministrator, parseAddress, type Configuration } from "../config/config.ts";
+import { loadAdministrator, type Configuration } from "../config/config.ts";
 import { TemporaryFailure } from "../exit.ts";
 import { nodeDirectory } from "../config/node-directory.ts";
 import { isListening, requireFreePorts } from "../launch/preflight.ts";
@@ -33,6 +36,7 @@ import {
   expiresSoon,
 } from "../certificates/certificate-check.ts";
 import { readTexts, type CertificateUse } from "../certificates/live-certificates.ts";
+import { parseAddress } from "../../base/host-and-port.ts";
 
 const mebibyte = 1_048_576;
 /** Free space below this multiple of the node's own threshold is worth a warning. */

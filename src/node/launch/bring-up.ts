@@ -11,7 +11,7 @@ import { ownAddresses } from "../../features/replication/known-regions.ts";
 import { invite } from "../../core/services/cluster/change-members.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
-import { putFollowUp } from "../../core/services/cluster/follow-ups.ts";
+import { putFollowUp } from "../../core/services/follow-ups.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { nodeCaller } from "../../core/services/node-caller.ts";
@@ -24,6 +24,7 @@ import {
   type NodeDirectory,
 } from "../config/node-directory.ts";
 import type { ManagedOrder } from "./prepare.ts";
+import { certificateAuthority } from "../certificates/feature.ts";
 
 export interface Launch {
   readonly order: ManagedOrder;
@@ -54,7 +55,7 @@ export async function bringUp(launch: Launch): Promise<void> {
     report({ kind: "notice", message });
   }, leaderNoticeMs);
   if (unseal.every(({ kind }) => kind === "by_hand")) await requestUnsealing(launch);
-  await until(() => node.managedCertificates.isCurrent && hasLeader(node.services));
+  await until(() => node.providedBy(certificateAuthority).isCurrent && hasLeader(node.services));
   clearTimeout(notice);
 
   const bootstrap = existsSync(directory.pendingAdminEnv)

@@ -17,7 +17,11 @@ import {
   valueRowKey,
   type RowKind,
 } from "../../core/storage/codecs/keys.ts";
-import { recordTables, type RecordTable } from "../../core/storage/codecs/record-table.ts";
+import type {
+  RecordTable,
+  Conversion,
+  StoredTable,
+} from "../../core/storage/codecs/record-table.ts";
 import {
   decodeCounters,
   decodeRecord,
@@ -30,11 +34,13 @@ import {
   encodeValue,
 } from "../../core/storage/codecs/row-codec.ts";
 import type { SnapshotRow } from "../../core/storage/snapshots/snapshot-rows.ts";
-import { ruleFor, type Conversion } from "./convert-records.ts";
 import type { ReEncryption } from "./re-encryption.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { type RuleFor, newKeysRules } from "./convert-records.ts";
 
 interface Run extends Conversion {
   readonly keyring: KeyringRecord;
+  readonly ruleFor: RuleFor;
   /** A second reading of the backup. Values come last in it, in the order of their secrets. */
   readonly values: AsyncIterator<SnapshotRow, void>;
   /** Everything in the backup is dated up to this time. */
@@ -73,11 +79,17 @@ const kinds: Readonly<Record<RowKind, ConvertRow>> = {
 export async function* rowsUnderNewKeys(
   rows: AsyncIterable<SnapshotRow>,
   again: AsyncIterable<SnapshotRow>,
-  options: { readonly keys: ReEncryption; readonly keyring: KeyringRecord; readonly at: number },
+  options: {
+    readonly keys: ReEncryption;
+    readonly keyring: KeyringRecord;
+    readonly at: number;
+    readonly tables: readonly StoredTable[];
+  },
 ): AsyncGenerator<SnapshotRow> {
   const values = valuesIn(again);
   const run: Run = {
     ...options,
+    ruleFor: newKeysRules(options.tables),
     values,
     auditHeads: [],
     formerAuditKeys: [],
@@ -143,7 +155,7 @@ async function convertSecret({ key, payload }: SnapshotRow, run: Run): Promise<S
 
 function convertRecord(row: SnapshotRow, run: Run): SnapshotRow[] {
   const key = keyText(row.key);
-  const rule = ruleFor(key.slice(1, key.indexOf("\0")));
+  const rule = run.ruleFor(key.slice(1, key.indexOf("\0")));
   if (typeof rule === "string") return rule === "keep" ? [row] : [];
   const { revision, content: before } = decodeRecord(row.payload);
   const content = rule(before, run, recordIdOfRowKey(key));

@@ -25,6 +25,8 @@ import { keyProgramTimeoutMs, openBackupKeys } from "../offline/backup-keys.ts";
 import type { OpenConverter } from "../offline/restore-backup.ts";
 import { rowsUnderNewKeys } from "./convert-rows.ts";
 import { ReEncryption } from "./re-encryption.ts";
+import { tablesOf } from "../../core/feature/feature.ts";
+import { features } from "../features.ts";
 
 export function newKeysFor(order: RestoreOrder, directory: NodeDirectory): OpenConverter {
   if ([directory.tls, directory.audit].some((path) => existsSync(path))) {
@@ -51,7 +53,12 @@ export function newKeysFor(order: RestoreOrder, directory: NodeDirectory): OpenC
     const keys = new ReEncryption(from, to);
     return {
       convert: (rows, again) =>
-        rowsUnderNewKeys(rows, again, { keys, keyring, at: systemClock.now() }),
+        rowsUnderNewKeys(rows, again, {
+          keys,
+          keyring,
+          at: systemClock.now(),
+          tables: tablesOf(features),
+        }),
       [Symbol.dispose]: () => {
         from[Symbol.dispose]();
         to[Symbol.dispose]();

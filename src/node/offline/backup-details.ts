@@ -12,7 +12,6 @@ import {
 import { BackupError } from "../../core/storage/backups/backup-format.ts";
 import { recordRowKey, rowKindOf } from "../../core/storage/codecs/keys.ts";
 import { decodeLineage, type LineageStep } from "../../core/storage/codecs/lineage-row.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import { decodeKeyring, decodeRecord, decodeSecret } from "../../core/storage/codecs/row-codec.ts";
 import type { SnapshotRow } from "../../core/storage/snapshots/snapshot-rows.ts";
 import { digestBytes } from "../../core/storage/codecs/state-digest.ts";
@@ -30,6 +29,7 @@ import { decodeSettings, type RecordedSettings } from "../config/region-settings
 import { OfflineRefusal, time, type Fact } from "./report.ts";
 import { parseS3Url, type S3Url } from "../../core/storage/backups/s3-url.ts";
 import type { S3Settings } from "../../features/backups/s3-store.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 export interface CheckedBackup extends CheckedBytes {
   /** The path or URL that was read. */

@@ -7,12 +7,10 @@ import type {
   ExtractSecretOrder,
   ListBackupOrder,
 } from "../../contract/local/offline-order.ts";
-import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
 import type { Keyring } from "../../core/crypto/keyring.ts";
 import { OpenError } from "../../core/crypto/open-error.ts";
 import type { Key } from "../../generated/record-types.ts";
 import { keyIdOf } from "../../core/secrets/data-keys.ts";
-import { owningServiceOf } from "../../core/secrets/owning-service.ts";
 import { homeRegionOf, isReplica } from "../../core/secrets/placement.ts";
 import { currentLabel, type SealedValue, type SecretRecord } from "../../core/secrets/secret.ts";
 import { materialWithRef } from "../../core/services/keys/key-material-of.ts";
@@ -25,7 +23,6 @@ import {
   secretRowKey,
   valueRowKey,
 } from "../../core/storage/codecs/keys.ts";
-import { recordTables } from "../../core/storage/codecs/record-table.ts";
 import {
   decodePolicy,
   decodeRecord,
@@ -37,6 +34,8 @@ import type { SnapshotRow } from "../../core/storage/snapshots/snapshot-rows.ts"
 import { detailsOf, readWholeBackup, isStandardInput } from "./backup-details.ts";
 import { openBackupKeys, proveUnsealKey } from "./backup-keys.ts";
 import { OfflineRefusal, time, type Report } from "./report.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { producedKindOf } from "../../core/secrets/owning-service.ts";
 
 /** Names and dates are not encrypted, so this needs no key. One that is given is checked. */
 export async function listBackup(order: ListBackupOrder): Promise<Report> {
@@ -78,11 +77,9 @@ export async function extractSecret(order: ExtractSecretOrder): Promise<BackedUp
       `The backup ${backup.location} has no such secret; "holdfast backup list" shows its secrets`,
     );
   }
-  if (isLeased({ owningService: owningServiceOf(secret) })) {
-    throw new OfflineRefusal(
-      `Cannot use ${secret.name}: ${leasedReason}. Create it again with "holdfast lease create"`,
-    );
-  }
+  const kind = producedKindOf(secret);
+  if (kind !== undefined)
+    throw new OfflineRefusal(`Cannot use ${secret.name}: ${kind.withoutValue}`);
   const versionIds = chosenVersions(secret, order);
   // The key is required, so prompt for a passphrase or shares unless a file supplies them.
   const unseal = isStandardInput(backup.location) ? order.unseal : true;

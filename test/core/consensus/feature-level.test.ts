@@ -4,7 +4,6 @@ import { describe, it } from "mocha";
 import { nodeId, epochMs, logIndex } from "../../../src/base/ids.ts";
 import { compactionLimits } from "../../../src/core/consensus/runtime/compaction.ts";
 import {
-  since,
   dataFeatureLevel,
   featureLevel,
   UnsupportedDataError,
@@ -21,6 +20,7 @@ import { NodeStore } from "../../../src/core/storage/node-store.ts";
 import { encodeEnvelope } from "../../../src/core/storage/codecs/command-codec.ts";
 import { applyEntry } from "../../../src/core/storage/state/apply-entry.ts";
 import { until } from "../../support/waiting.ts";
+import { since } from "../../../src/contract/feature-levels.ts";
 
 const n1 = nodeId("n1");
 const n2 = nodeId("n2");

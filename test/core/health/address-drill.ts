@@ -1,11 +1,11 @@
 // The drill for a provider that was stored without a decision on its addresses.
 import assert from "node:assert/strict";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
-import { recordTables } from "../../../src/core/storage/codecs/record-table.ts";
 import { callOn } from "../services/access/known-user.ts";
 import { addProvider } from "../../features/people/company.ts";
 import type { Drill } from "./drill.ts";
 import type { SimulatedSite } from "./simulated-site.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 export const addressDrill: Drill<SimulatedSite> = {
   check: "leader/addresses",

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
-import { readRecord, recordTables } from "../../../src/core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
 import { assertRefused, callerOf, serviceNode } from "./service-node.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 const { group: groups } = recordTables;
 

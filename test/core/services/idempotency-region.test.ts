@@ -8,13 +8,13 @@ import type { NodeId } from "../../../src/base/ids.ts";
 import type { RaftNode } from "../../../src/core/consensus/runtime/raft-node.ts";
 import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../../src/core/services/unsealing/keyring-service.ts";
-import { serviceHandlers } from "../../../src/core/services/dispatch/handlers.ts";
 import { openKeys } from "../consensus/open-keys.ts";
 import { cluster, region, RunningRegion, soon } from "../consensus/running-region.ts";
 import { keyInHand } from "../../support/key-in-hand.ts";
 import { asSent, retriedCalls, versionsIn, type Ask } from "./retried-calls.ts";
 import { administrator, assertRefused, unsealKeyOf } from "./service-node.ts";
 import { servicePartsOf } from "../../support/service-parts.ts";
+import { serviceHandlers } from "../../support/service-handlers.ts";
 
 const identity = { region, account: "000000000000" };
 

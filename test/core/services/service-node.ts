@@ -15,10 +15,8 @@ import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../../src/core/services/unsealing/keyring-service.ts";
 import type { DraftOf, OperationName, ResponseOf } from "../../../src/contract/operations.ts";
 import type { ServiceDeps } from "../../../src/core/services/deps.ts";
-import { nodeHandlers } from "../../../src/core/services/jobs/node-handlers.ts";
 import { checkHandlers } from "../../../src/features/rotation/check-rotation.ts";
 import { functionAt } from "../../../src/features/rotation/function-at.ts";
-import { serviceHandlers } from "../../../src/core/services/dispatch/handlers.ts";
 import { webhookHandlers } from "../../../src/features/webhooks/handlers.ts";
 import { keyInHand } from "../../support/key-in-hand.ts";
 import { ListedMembership } from "../../support/listed-membership.ts";
@@ -26,14 +24,21 @@ import { numberedEntropy } from "../../support/numbered-entropy.ts";
 import { SetClock } from "../../support/set-clock.ts";
 import { SoloRaftGroup } from "../../support/solo-raft-group.ts";
 import { servicePartsOf, type ServedParts } from "../../support/service-parts.ts";
-import { ConsoleCredentials, consoleHandlers } from "../../../src/features/sign-in/console-credentials.ts";
+import {
+  ConsoleCredentials,
+  consoleHandlers,
+} from "../../../src/features/sign-in/console-credentials.ts";
 import { rotationHandlers } from "../../../src/features/rotation/operations/handlers.ts";
-import { incidentHandlers } from "../../../src/features/incidents/handlers.ts";
 import { callRegion } from "../../../src/features/replication/relayed-calls.ts";
 import { leaseHandlers } from "../../../src/features/leases/handlers.ts";
 import { Leases } from "../../../src/features/leases/leases.ts";
-import { leaseEngine, type LeaseDeps } from "../../../src/features/leases/superuser.ts";
+import type { LeaseDeps } from "../../../src/features/leases/superuser.ts";
 import { nodeCaller } from "../../../src/core/services/node-caller.ts";
+import { serviceHandlers } from "../../support/service-handlers.ts";
+import { incidentHandlers } from "../../../src/features/incidents/feature.ts";
+import { leaseEngine } from "../../../src/features/leases/engines/leasing-engines.ts";
+import { extend } from "../../../src/core/feature/feature.ts";
+import { runningLeases } from "../../../src/features/leases/feature.ts";
 
 const identity = { region: "us-east-1", account: "000000000000" };
 export const consoleSettings = {
@@ -104,7 +109,6 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
     ...(choices.administrator && accessOn({ ...asMade, view: () => group.view })),
     ...(choices.authorize !== undefined && { authorize: choices.authorize }),
     limits: { ...usual.limits, ...choices.limits },
-    leases: () => leases,
   };
   const leases: Leases = new Leases({
     services: parts,
@@ -115,10 +119,10 @@ export async function serviceNode(choices: NodeChoices = {}): Promise<ServiceNod
     send: (caller, request) => dispatcher.call("IssueLease", caller, request),
     ...choices.leases,
   });
+  extend(parts.extensions, runningLeases(leases));
   const handlers = {
     ...serviceHandlers,
     ...rotationHandlers,
-    ...nodeHandlers,
     ...webhookHandlers,
     ...incidentHandlers,
     ...leaseHandlers(leases),

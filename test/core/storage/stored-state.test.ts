@@ -2,13 +2,10 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { packageFolder } from "../../../src/base/package-folder.ts";
-import { recordTables } from "../../../src/core/storage/codecs/record-table.ts";
-import {
-  kindOfJournal,
-  kindOfRow,
-  kindOfTable,
-  storedState,
-} from "../../../src/contract/stored-state.ts";
+import { storedState } from "../../../src/contract/stored-state.ts";
+import { kindOfJournal, kindOfRow } from "../../../src/core/storage/codecs/record-tables.ts";
+import { tablesOf } from "../../../src/core/feature/feature.ts";
+import { features } from "../../../src/node/features.ts";
 
 describe("the table of stored state", () => {
   it("has a kind for every journal that the source names", () => {
@@ -18,10 +15,7 @@ describe("the table of stored state", () => {
       .flatMap(
         (path) => readFileSync(join(folder, path), "utf8").match(/(?<=")journal-[a-z-]+/g) ?? [],
       );
-    const known = [
-      ...Object.values(recordTables).map(({ name }) => name),
-      ...Object.keys(kindOfJournal),
-    ];
+    const known = [...tablesOf(features).map(({ name }) => name), ...Object.keys(kindOfJournal)];
     assert.ok(named.includes("journal-history"));
     assert.deepEqual(
       named.filter((name) => !known.includes(name)),
@@ -30,7 +24,9 @@ describe("the table of stored state", () => {
   });
 
   it("has no kind that nothing stores", () => {
-    const used = [kindOfTable, kindOfRow, kindOfJournal].flatMap((kinds) => Object.values(kinds));
+    const used = [tablesOf(features).map(({ kind }) => kind), kindOfRow, kindOfJournal].flatMap(
+      (kinds) => Object.values<string>({ ...kinds }),
+    );
     // Settings are in each node's configuration file.
     const unused = Object.keys(storedState).filter((kind) => !used.some((each) => each === kind));
     assert.deepEqual(unused, ["deletions", "settings"]);

@@ -5,8 +5,7 @@ import { nodeId } from "../../../src/base/ids.ts";
 import type { DraftOf } from "../../../src/contract/operations.ts";
 import { startGrantSweep } from "../../../src/features/grants/sweep.ts";
 import { nodeCaller } from "../../../src/core/services/node-caller.ts";
-import { recordTables } from "../../../src/core/storage/codecs/record-table.ts";
-import { accessEvents } from "../../../src/features/webhooks/access-events.ts";
+import { accessEvents } from "../../../src/features/grants/access-events.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import { callerWith, issuer, trustTokens } from "../../core/services/access/known-identity.ts";
@@ -14,6 +13,7 @@ import { iam } from "../../core/services/authorization/search/random-policies.ts
 import { trusting } from "../../core/services/authorization/search/region.ts";
 import { administrator, assertRefused } from "../../core/services/service-node.ts";
 import { hourMs, team, type Team } from "./team.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 const production = ["shop/prod/db", "shop/prod/pci/card"];
 const folder = { prefix: "shop/prod/", level: "read" } as const;

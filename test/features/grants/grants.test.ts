@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { grantedFunctions, grantLevels, grantPolicy } from "../../../src/core/access/grant-policy.ts";
+import { grantedFunctions, grantPolicy } from "../../../src/core/access/grant-policy.ts";
 import { folderPrefix } from "../../../src/core/access/grant-scope.ts";
 import { lintPolicy } from "../../../src/core/access/policy-lint.ts";
 import { readyMadePolicy } from "../../../src/core/access/ready-made-policies.ts";
@@ -10,6 +10,7 @@ import { policyText } from "../../core/access/example-policy.ts";
 import { iam, regional } from "../../core/services/authorization/search/random-policies.ts";
 import { administrator, assertRefused, token } from "../../core/services/service-node.ts";
 import { hourMs, team, type Team } from "./team.ts";
+import { grantLevels } from "../../../src/contract/action-sets.ts";
 
 let t: Team;
 

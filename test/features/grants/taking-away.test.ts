@@ -4,13 +4,13 @@ import type { Principal } from "../../../src/core/access/principal.ts";
 import { holderNamed } from "../../../src/core/services/authorization/grant-holders.ts";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
 import { addGrant } from "../../../src/features/grants/folders.ts";
-import { recordTables } from "../../../src/core/storage/codecs/record-table.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { iam } from "../../core/services/authorization/search/random-policies.ts";
 import { trusting } from "../../core/services/authorization/search/region.ts";
 import { addProvider, signOn, verified } from "../people/company.ts";
 import { administrator, callerOf } from "../../core/services/service-node.ts";
 import { team, type Team } from "./team.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 const prefix = "shop/prod/";
 const reading = { Effect: "Allow", Action: "secretsmanager:GetSecretValue", Resource: "*" };

@@ -6,11 +6,14 @@ import { Client } from "pg";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { postgres } from "../../../src/features/rotation/engines/postgres.ts";
 import { RotationError } from "../../../src/features/rotation/functions/rotation-function.ts";
-import type { DatabaseEngine } from "../../../src/features/rotation/strategies/database-engine.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { serviceNode, token, type ServiceNode } from "../../core/services/service-node.ts";
 import type { PostgresServer } from "../../support/postgres-server.ts";
 import { SetTimers } from "../../support/set-timers.ts";
+import {
+  type LeasingEngine,
+  postgresWithLeases,
+} from "../../../src/features/leases/engines/leasing-engines.ts";
 
 export const secretId = "app/db";
 export const periodMs = 3_600_000;
@@ -121,11 +124,11 @@ export class LeasedRegion {
     return work();
   }
 
-  readonly #engine: DatabaseEngine = {
+  readonly #engine: LeasingEngine = {
     ...postgres,
     open: async (login, signal) => {
-      const session = await this.#ifUp(() => postgres.open(login, signal));
-      const users = session.leased ?? assert.fail();
+      const session = await this.#ifUp(() => postgresWithLeases.open(login, signal));
+      const users = session.leased;
       const leased: typeof users = {
         foreign: (prefix) => users.foreign(prefix),
         survey: (...args) => users.survey(...args),

@@ -3,16 +3,14 @@ import assert from "node:assert/strict";
 import { after, afterEach, before, beforeEach, describe, it } from "mocha";
 import { Client, escapeIdentifier } from "pg";
 import { openMysql } from "../../../src/features/rotation/engines/mysql-client.ts";
-import { mysql } from "../../../src/features/rotation/engines/mysql.ts";
 import { openPostgres } from "../../../src/features/rotation/engines/postgres-client.ts";
-import { postgres } from "../../../src/features/rotation/engines/postgres.ts";
-import { inOwnProcess } from "../../../src/features/rotation/engines/target-process.ts";
 import type { Login } from "../../../src/features/rotation/functions/login.ts";
 import type { LeasedUser, LeasedUsers } from "../../../src/features/leases/engines/leased-users.ts";
 import { mariadbServer, mysqlServer, type MariadbServer } from "../../support/mariadb-server.ts";
 import { pgbouncerServer } from "../../support/pgbouncer-server.ts";
 import { postgresServer, type PostgresServer } from "../../support/postgres-server.ts";
 import { eventually } from "../../support/waiting.ts";
+import { leaseEngine } from "../../../src/features/leases/engines/leasing-engines.ts";
 
 type Sql = (...statements: readonly string[]) => Promise<readonly string[]>;
 
@@ -65,10 +63,9 @@ async function connect(login: Partial<Login> = {}): Promise<Sql> {
 }
 
 async function leasedAs(login: Partial<Login>): Promise<LeasedUsers> {
-  const engine = inOwnProcess(server.place.engine, isPostgres() ? postgres : mysql);
+  const engine = leaseEngine(server.place.engine);
   const session = await engine.open(loginOf(login), signal);
   opened.push(session);
-  assert(session.leased);
   return session.leased;
 }
 

@@ -8,17 +8,17 @@ import { epochMs, nodeId } from "../../../src/base/ids.ts";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { principalFor } from "../../../src/core/services/authorization/outside-identity.ts";
 import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
-import { nodeHandlers } from "../../../src/core/services/jobs/node-handlers.ts";
 import { nodeCaller } from "../../../src/core/services/node-caller.ts";
 import type { ServedParts } from "../../support/service-parts.ts";
 import { providerKeys } from "../../core/services/authorization/search/region.ts";
 import type { ServiceNode } from "../../core/services/service-node.ts";
+import { serviceHandlers } from "../../support/service-handlers.ts";
 
 type Node = Pick<ServiceNode, "parts" | "call">;
 type Claims = Readonly<Record<string, unknown>>;
 
 export function admissionOn({ parts }: Pick<Node, "parts">): ServedParts & AdmissionDeps {
-  const dispatcher = new Dispatcher(parts, nodeHandlers);
+  const dispatcher = new Dispatcher(parts, serviceHandlers);
   const caller = nodeCaller(parts, nodeId("n1"), { deadlineMs: Infinity });
   return { ...parts, record: (batch) => dispatcher.call("NotePeople", caller, batch) };
 }

@@ -6,12 +6,12 @@ import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { holderNamed } from "../../../src/core/services/authorization/grant-holders.ts";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
 import { addGrant } from "../../../src/features/grants/folders.ts";
-import { recordTables } from "../../../src/core/storage/codecs/record-table.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { announceOn } from "../../core/services/announced-members.ts";
 import { team, type Team } from "../grants/team.ts";
 import { assertRefused, callerOf } from "../../core/services/service-node.ts";
 import { addProvider, admissionOn, outcomeOf, presentToken, signOn, verified } from "./company.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 const address = "dana@example.com";
 const dana = `company:person/${address}`;

@@ -30,7 +30,10 @@ import {
   type PushDeps,
   type PushRound,
 } from "../../../src/features/replication/sending/push-documents.ts";
-import { listRegions, regionHandlers } from "../../../src/features/replication/operations/region-handlers.ts";
+import {
+  listRegions,
+  regionHandlers,
+} from "../../../src/features/replication/operations/region-handlers.ts";
 import { RegionLinks } from "../../../src/features/replication/sending/region-links.ts";
 import {
   linkHandlers,
@@ -38,13 +41,12 @@ import {
   type LinkHandler,
 } from "../../../src/features/replication/receiving/link-handlers.ts";
 import type { RegionServiceDeps } from "../../../src/features/replication/known-regions.ts";
-import { readRecord, recordTables } from "../../../src/core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
 import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
 import { KeyringService } from "../../../src/core/services/unsealing/keyring-service.ts";
 import { nodeCaller } from "../../../src/core/services/node-caller.ts";
 import type { DraftOf, OperationName, ResponseOf } from "../../../src/contract/operations.ts";
 import { resumeCluster } from "../../../src/core/services/cluster/resume-cluster.ts";
-import { serviceHandlers } from "../../../src/core/services/dispatch/handlers.ts";
 import { holdPlace, holdRecord } from "../../../src/core/storage/new-cluster.ts";
 import { unsealKeyOf } from "../../core/services/service-node.ts";
 import { keptState, stateFrom, type KeptState } from "../../support/kept-state.ts";
@@ -55,7 +57,7 @@ import { SetClock } from "../../support/set-clock.ts";
 import { SoloRaftGroup } from "../../support/solo-raft-group.ts";
 import { servicePartsOf, type ServedParts } from "../../support/service-parts.ts";
 import { RegionHealth } from "../../../src/core/health/region-health.ts";
-import { webhookHandlers } from "../../../src/features/webhooks/handlers.ts";
+import { webhookHandlers, webhookChecks } from "../../../src/features/webhooks/handlers.ts";
 import { leaseHandlers } from "../../../src/features/leases/handlers.ts";
 import { Leases } from "../../../src/features/leases/leases.ts";
 import { memoryEngine } from "./memory-database.ts";
@@ -63,7 +65,19 @@ import { RegionTime } from "./region-time.ts";
 import { RegionMachine } from "./region-machine.ts";
 import { requireNotOnHold } from "../../../src/core/storage/recovery-hold.ts";
 import { rotationHandlers } from "../../../src/features/rotation/operations/handlers.ts";
-import { incidentHandlers } from "../../../src/features/incidents/handlers.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
+import { serviceHandlers } from "../../support/service-handlers.ts";
+import { incidentHandlers } from "../../../src/features/incidents/feature.ts";
+import { healthSource } from "../../../src/features/replication/protection/health-source.ts";
+import { extend } from "../../../src/core/feature/feature.ts";
+import { runningLeases } from "../../../src/features/leases/feature.ts";
+import { coreChecks } from "../../../src/core/health/leader-checks.ts";
+import { caChecks } from "../../../src/node/certificates/feature.ts";
+import { shippingChecks } from "../../../src/features/audit-shipping/health.ts";
+import { rotationChecks } from "../../../src/features/rotation/health.ts";
+import { addressChecks } from "../../../src/features/people/address-check.ts";
+import { exposureChecks } from "../../../src/features/incidents/exposure-check.ts";
+import { replicationChecks } from "../../../src/features/replication/monitoring/health.ts";
 
 const account = "000000000000";
 const administrator: Principal = {
@@ -131,13 +145,12 @@ export class RegionInProcess {
       membership: new ListedMembership(this.group, clock),
       identity: { region: name, account },
     });
-    this.parts = Object.assign(parts, { leases: () => this.leases });
+    this.parts = parts;
     this.machine = new RegionMachine(this.parts);
-    const regions = () => ({ list: listRegions(this), protection: this.protection });
-    this.health = new RegionHealth({ ...this.machine.healthDeps, regions });
+    this.health = new RegionHealth(this.machine.healthDeps);
     const service = {
       services: this.parts,
-      health: this.health,
+      health: healthSource(this.health),
       clusterId: home.clusterId,
       authority: `the authority of ${name}`,
       caller: (options: { readonly deadlineMs: number }) =>
@@ -161,6 +174,17 @@ export class RegionInProcess {
       engineFor: () => memoryEngine(fleet.clock, fleet.databaseUsers),
       send: (caller, request) => this.#dispatcher.call("IssueLease", caller, request),
     });
+    extend(parts.extensions, runningLeases(this.leases));
+    parts.extensions.checks.push(
+      coreChecks,
+      caChecks,
+      shippingChecks,
+      rotationChecks,
+      webhookChecks,
+      addressChecks,
+      exposureChecks,
+      replicationChecks({ list: listRegions(this), protection: this.protection }),
+    );
     this.#dispatcher = new Dispatcher(this.parts, {
       ...serviceHandlers,
       ...rotationHandlers,

@@ -4,7 +4,7 @@ import type { Principal } from "../../../src/core/access/principal.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
-import { accessEvents } from "../../../src/features/webhooks/access-events.ts";
+import { accessEvents } from "../../../src/features/grants/access-events.ts";
 
 const [here, there] = ["us-east-1", "eu-west-1"];
 const folder = { prefix: "prod/", level: "read" } as const;

@@ -3,13 +3,14 @@ import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { textOf } from "../../../src/base/bytes.ts";
-import { readRecord, recordTables } from "../../../src/core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
 import { principalIn } from "../../../src/core/services/principal-codec.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { randomValueArn } from "../rotation/scripted-rotation.ts";
 import { issuer, someKeys } from "../../core/services/access/known-identity.ts";
 import { assertRefused, stranger } from "../../core/services/service-node.ts";
 import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 const [here, there, elsewhere] = ["us-east-1", "eu-west-1", "ap-south-1"];
 const readsAll = policyText({

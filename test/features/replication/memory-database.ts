@@ -1,14 +1,17 @@
 // The database that the regions of a simulation lease logins from. It goes by the simulated clock.
 import assert from "node:assert/strict";
 import type { Clock } from "../../../src/base/clock.ts";
-import { leaseEngine } from "../../../src/features/leases/superuser.ts";
-import type { DatabaseEngine, Session } from "../../../src/features/rotation/strategies/database-engine.ts";
+import {
+  leaseEngine,
+  type LeasingEngine,
+  type LeasingSession,
+} from "../../../src/features/leases/engines/leasing-engines.ts";
 
 /** `passwords`: those of the leased users, by name. */
-export function memoryEngine(clock: Clock, passwords: Map<string, string>): DatabaseEngine {
+export function memoryEngine(clock: Clock, passwords: Map<string, string>): LeasingEngine {
   const succeed = (): Promise<void> => Promise.resolve();
   const unused = (): never => assert.fail("leases rotate nothing");
-  const session: Session = {
+  const session: LeasingSession = {
     leased: {
       now: async () => clock.now(),
       list: async (prefix) => [...passwords.keys()].filter((name) => name.startsWith(prefix)),

@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { decodeLinkRequest, encodeLinkRequest } from "../../../src/features/replication/region-wire.ts";
-import { readRecord, recordTables } from "../../../src/core/storage/codecs/record-table.ts";
+import {
+  decodeLinkRequest,
+  encodeLinkRequest,
+} from "../../../src/features/replication/region-wire.ts";
+import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
 import { principalIn } from "../../../src/core/services/principal-codec.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 const [here, there] = ["us-east-1", "eu-west-1"];
 

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { allOf } from "../../../src/core/services/all-records.ts";
-import { recordTables } from "../../../src/core/storage/codecs/record-table.ts";
 import { addProvider, outcomeOf, signOn, verified } from "../people/company.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import type { RegionInProcess } from "./fleet-in-process.ts";
 import { from, ProtectedFleet } from "./protected-fleet.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 const address = "dana@example.com";
 const dana = `company:person/${address}`;

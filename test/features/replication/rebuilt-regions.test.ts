@@ -8,10 +8,10 @@ import {
 } from "../../../src/features/replication/region-wire.ts";
 import { applyBootstrap } from "../../../src/core/services/access/bootstrap.ts";
 import { changeRecords, type PlannedRecords } from "../../../src/core/services/change-records.ts";
-import { recordTables } from "../../../src/core/storage/codecs/record-table.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { orRefused, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
 import { allow, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 let regions: ProtectedFleet;
 

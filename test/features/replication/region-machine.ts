@@ -24,7 +24,7 @@ export class RegionMachine {
   backup: BackupStatus = {};
   storedTimeAheadMs = 0;
   report: Partial<NodeReport> = {};
-  readonly healthDeps: Omit<HealthDeps, "regions">;
+  readonly healthDeps: HealthDeps;
 
   constructor({ identity: { region }, group, clock }: ServiceDeps) {
     const nodeId = `${region}-n1`;

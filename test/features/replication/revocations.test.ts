@@ -2,10 +2,11 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { maxRevocations } from "../../../src/features/replication/sending/send-identities.ts";
-import { readRecord, recordTables } from "../../../src/core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { issuer, someKeys } from "../../core/services/access/known-identity.ts";
 import { FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 const [here, there, elsewhere] = ["us-east-1", "eu-west-1", "ap-south-1"];
 const [principal, provider] = ["user/alice", "provider/ci"];

@@ -4,11 +4,9 @@ import { describeRefusal, type RefusalCode, refuse } from "../../../src/contract
 import { wireStatus } from "../../../src/core/api/wire-status.ts";
 import type { SecretRecord } from "../../../src/core/secrets/secret.ts";
 import type { Authorize } from "../../../src/core/services/authorization/authorization.ts";
-import { errorCodes } from "../../../src/features/search/batch-get.ts";
 import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
 import { encodeResponse } from "../../../src/contract/codec.ts";
 import type { DraftOf, ResponseOf } from "../../../src/contract/operations.ts";
-import { serviceHandlers } from "../../../src/core/services/dispatch/handlers.ts";
 import {
   assertRefused,
   callerOf,
@@ -17,6 +15,8 @@ import {
   token,
   type ServiceNode,
 } from "../../core/services/service-node.ts";
+import { errorCodes } from "../../../src/contract/errors/batch-errors.ts";
+import { serviceHandlers } from "../../support/service-handlers.ts";
 
 let node: ServiceNode;
 beforeEach(async () => {

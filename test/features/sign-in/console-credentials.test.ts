@@ -10,7 +10,6 @@ import {
 } from "../../../src/features/sign-in/console-credentials.ts";
 import { sessionPrincipal } from "../../../src/core/services/access/session-credentials.ts";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
-import { recordTables } from "../../../src/core/storage/codecs/record-table.ts";
 import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
 import {
   decodePrincipal,
@@ -26,6 +25,7 @@ import {
 } from "../../core/services/service-node.ts";
 import { callerWith, issuer, trustTokens } from "../../core/services/access/known-identity.ts";
 import { addUser, callOn } from "../../core/services/access/known-user.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 
 const minuteMs = 60_000;
 const settings: ConsoleSettings = {

@@ -4,12 +4,11 @@ import type { Principal } from "../../../src/core/access/principal.ts";
 import { nodeId } from "../../../src/base/ids.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
-import { serviceHandlers } from "../../../src/core/services/dispatch/handlers.ts";
 import { nodeCaller } from "../../../src/core/services/node-caller.ts";
 import type { ServiceDeps } from "../../../src/core/services/deps.ts";
 import { startCensus } from "../../../src/features/usage/count-secrets.ts";
 import { MemberQueries } from "../../../src/core/services/reports/member-queries.ts";
-import { readRecord, recordTables } from "../../../src/core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
 import { announceAll } from "../../core/services/announced-members.ts";
 import { actingAs, addRole } from "../../core/services/access/known-role.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
@@ -23,6 +22,8 @@ import {
 } from "../../core/services/service-node.ts";
 import { type CallBatch, UsageTally } from "../../../src/core/services/notes/call-counts.ts";
 import { until } from "../../support/waiting.ts";
+import { usageTables } from "../../../src/features/usage/tables.ts";
+import { serviceHandlers } from "../../support/service-handlers.ts";
 
 const n1 = nodeId("n1");
 const allow = (Action: string) => ({ statements: [{ Effect: "Allow", Action, Resource: "*" }] });
@@ -153,7 +154,7 @@ describe("usage", () => {
     assert.deepEqual(tags, [{ name: "team=payments", secrets: 1, calls: 1 }]);
 
     const january = () =>
-      [recordTables.usageCalls, recordTables.usageSecrets].map(
+      [usageTables.usageCalls, usageTables.usageSecrets].map(
         (table) => readRecord(node.group.view, table, "2026-01")?.total,
       );
     await census(690 * dayMs);

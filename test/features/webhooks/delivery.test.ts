@@ -5,13 +5,15 @@ import type { Principal } from "../../../src/core/access/principal.ts";
 import { clusterId, logIndex, nodeId } from "../../../src/base/ids.ts";
 import type { DraftOf } from "../../../src/contract/operations.ts";
 import type { ExpiringCertificates } from "../../../src/generated/record-types.ts";
-import { RegionUnreachable, type RegionWire } from "../../../src/features/replication/region-wire.ts";
+import {
+  RegionUnreachable,
+  type RegionWire,
+} from "../../../src/features/replication/region-wire.ts";
 import { RotationError } from "../../../src/features/rotation/functions/rotation-function.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
 import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
 import type { ServiceDeps } from "../../../src/core/services/deps.ts";
-import { recordTables } from "../../../src/core/storage/codecs/record-table.ts";
 import { holdPlace, holdRecord } from "../../../src/core/storage/new-cluster.ts";
 import { WebhookDelivery } from "../../../src/features/webhooks/delivery.ts";
 import { webhookHandlers } from "../../../src/features/webhooks/handlers.ts";
@@ -29,6 +31,8 @@ import {
 import { isSigned, WebhookReceiver } from "../../support/webhook-receiver.ts";
 import { until } from "../../support/waiting.ts";
 import { later, systemClock } from "../../../src/base/clock.ts";
+import { webhookTables } from "../../../src/features/webhooks/tables.ts";
+import { backupTables } from "../../../src/features/backups/tables.ts";
 
 let node: ServiceNode;
 let receiver: WebhookReceiver;
@@ -269,7 +273,7 @@ describe("webhooks", () => {
     deliver();
 
     await addSecret("on-hold");
-    const place = { table: recordTables.expiringCertificates.name, id: "n1" };
+    const place = { table: webhookTables.expiringCertificates.name, id: "n1" };
     await until("the job has run", () => view.record(place) !== undefined);
     await assertRefused(node.call("TestWebhook", { name: "hook" }), "cluster_on_hold");
     assert.equal((await status()).webhook?.state, "on_hold");
@@ -327,7 +331,7 @@ describe("webhooks", () => {
       await changeRecords(callOn(node), (records) => {
         const failure = { at: consecutive, message: "no space", consecutive };
         const schedule = { clusterId: "cluster-1", sequence: consecutive, failure };
-        records.put(recordTables.backupSchedule, "schedule", schedule);
+        records.put(backupTables.backupSchedule, "schedule", schedule);
       });
       await untilScanned();
     }

@@ -2,12 +2,19 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
 import { textOf } from "../../../src/base/bytes.ts";
-import { exposureProblem } from "../../../src/features/incidents/exposure-check.ts";
 import { requireKeyring } from "../../../src/core/services/deps.ts";
-import { readRecord, recordTables } from "../../../src/core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
 import type { RegionInProcess } from "../../features/replication/fleet-in-process.ts";
-import { allow, from, outcomeOf, ProtectedFleet, to } from "../../features/replication/protected-fleet.ts";
+import {
+  allow,
+  from,
+  outcomeOf,
+  ProtectedFleet,
+  to,
+} from "../../features/replication/protected-fleet.ts";
 import { storedRows, underNewKeys } from "./under-new-keys.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
+import { exposureProblem } from "../../../src/features/incidents/exposure-check.ts";
 
 const principal = "user/app";
 
@@ -100,10 +107,13 @@ describe("a region under new keys", () => {
     assert.ok(await region.orphanWith("moved", "unreplicated"));
     const [keyring, { view }] = [requireKeyring(region.parts.keys), region.group];
     const hook = readRecord(view, recordTables.webhook, "hook") ?? assert.fail();
-    assert.match(textOf(keyring.openWebhook(hook.id, hook.credentials).reveal()) ?? "", /\/path/);
+    assert.match(
+      textOf(keyring.openField("webhook", hook.id, hook.credentials).reveal()) ?? "",
+      /\/path/,
+    );
     const client =
       readRecord(view, recordTables.signOn, "all")?.clients[0]?.sealedSecret ?? assert.fail();
-    assert.equal(textOf(keyring.openSignOn("sso", client).reveal()), "client");
+    assert.equal(textOf(keyring.openField("signOn", "sso", client).reveal()), "client");
     const secrets = ["secret db", "secret db/keyed", "secret moved"];
     assert.deepEqual(await exposed(region), [
       `access-key ${accessKeyId}`,

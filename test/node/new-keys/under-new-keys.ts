@@ -16,10 +16,19 @@ import {
   decodeValue,
 } from "../../../src/core/storage/codecs/row-codec.ts";
 import type { SnapshotRow } from "../../../src/core/storage/snapshots/snapshot-rows.ts";
-import { encodeRow, rowKeyOf, type RowOfState } from "../../../src/core/storage/state/stored-row.ts";
-import type { FleetInProcess, RegionInProcess } from "../../features/replication/fleet-in-process.ts";
+import {
+  encodeRow,
+  rowKeyOf,
+  type RowOfState,
+} from "../../../src/core/storage/state/stored-row.ts";
+import type {
+  FleetInProcess,
+  RegionInProcess,
+} from "../../features/replication/fleet-in-process.ts";
 import type { KeptState } from "../../support/kept-state.ts";
 import { unsealKeyOf } from "../../core/services/service-node.ts";
+import { tablesOf } from "../../../src/core/feature/feature.ts";
+import { features } from "../../../src/node/features.ts";
 
 export function storedRows({ rows }: KeptState): SnapshotRow[] {
   return rows
@@ -51,7 +60,12 @@ export async function underNewKeys(
   const rows: RowChange[] = kept.rows.filter(({ row }) =>
     ["index", "order", "policy"].includes(row),
   );
-  for await (const row of rowsUnderNewKeys(read(), read(), { keys, keyring, at })) {
+  for await (const row of rowsUnderNewKeys(read(), read(), {
+    tables: tablesOf(features),
+    keys,
+    keyring,
+    at,
+  })) {
     rows.push(...decoded(row));
   }
   fleet.clock.advance(1_000);

@@ -25,6 +25,7 @@ import {
 } from "./signature.ts";
 import { unpadSessionToken } from "../../crypto/credential-text.ts";
 import { memoized } from "../../../base/lru-cache.ts";
+import { tooManyFields } from "../../../contract/guarded-json.ts";
 
 /** The parsed signature headers. The caller is not authenticated yet. */
 export interface SignatureClaim {
@@ -315,7 +316,6 @@ export interface RequestHeaders {
 }
 
 const fieldLimit = 64;
-export const tooManyFields = "There are too many header fields.";
 
 /** Fields that must not be repeated, because HTTP parsers could disagree on which value applies. */
 const never = { repeated: /^(?:host|authorization|content-|transfer-encoding$|x-amz-)/ };

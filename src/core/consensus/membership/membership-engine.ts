@@ -6,7 +6,7 @@ import type { Clock } from "../../../base/clock.ts";
 import type { Entropy } from "../../../base/entropy.ts";
 import { logIndex, type LogIndex, type NodeId } from "../../../base/ids.ts";
 import type { Command, CommandOutcome, ReplyTo } from "../../machine/command.ts";
-import { since, dataFeatureLevel, requireSupportedData } from "../../machine/feature-level.ts";
+import { dataFeatureLevel, requireSupportedData } from "../../machine/feature-level.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import type { ChangeMembership } from "../../machine/membership.ts";
 import { isVoter, members } from "../../raft/configuration.ts";
@@ -30,6 +30,7 @@ import { Dismissals } from "../peers/peer-link.ts";
 import { admit, type AdmissionDeps, mintJoinToken } from "./join-admission.ts";
 import { MembershipChanges } from "./membership-changes.ts";
 import { NodeRemovedError } from "./region-membership.ts";
+import { since } from "../../../contract/feature-levels.ts";
 
 export interface EngineDeps extends Pick<AdmissionDeps, "requireLiveToken"> {
   readonly identity: NodeIdentity;

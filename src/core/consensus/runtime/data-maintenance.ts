@@ -8,6 +8,8 @@ import { buildIndexStep } from "../../storage/state/build-index.ts";
 import type { StateStore } from "../../storage/state/state-store.ts";
 import { logIndex, type LogIndex } from "../../../base/ids.ts";
 import type { RaftDriver } from "./driver.ts";
+import { Rounds } from "../../../base/rounds.ts";
+import { later } from "../../../base/clock.ts";
 
 export interface DataMaintenanceDeps {
   readonly store: NodeStore;
@@ -86,49 +88,49 @@ const maxUnflushed = 10_000;
 
 export class IndexBuilding {
   readonly #deps: IndexBuildingDeps;
-  readonly #ending = new AbortController();
-  #isBuilding = false;
-  #building: Promise<void> = Promise.resolve();
+  readonly #rounds: Rounds;
 
   constructor(deps: IndexBuildingDeps) {
     this.#deps = deps;
+    this.#rounds = roundsOf(() => this.#slice(), deps);
   }
 
-  /** Called when the state may lack its search index. Does nothing during a build. */
+  /** Called when the state may lack its search index. */
   start(): void {
-    if (this.#isBuilding) return;
-    this.#isBuilding = true;
-    this.#building = this.#build().catch((error: unknown) => {
-      if (!this.#ending.signal.aborted) this.#deps.onFatal(error);
-    });
+    this.#rounds.wake(0);
   }
 
   /** Resolves when the build no longer reads the store. */
-  async close(): Promise<void> {
-    this.#ending.abort();
-    await this.#building;
+  close(): Promise<void> {
+    return this.#rounds.close();
   }
 
-  async #build(): Promise<void> {
+  /** Returns the rest before the next slice. */
+  async #slice(): Promise<number> {
     const { state, monotonicMs, write, hasRoom } = this.#deps;
-    const { signal } = this.#ending;
-    while (!state.isIndexComplete()) {
-      if (!hasRoom()) {
-        await pause(lowSpaceRestMs, undefined, { signal });
-        continue;
-      }
-      const begunMs = monotonicMs();
-      if (state.unflushedCount < maxUnflushed) {
-        await buildIndexStep(state, () => monotonicMs() - begunMs >= sliceMs);
-        signal.throwIfAborted();
-        write();
-      }
-      const restMs = Math.max(restMsMin, restPerWork * (monotonicMs() - begunMs));
-      await pause(restMs, undefined, { signal });
+    if (state.isIndexComplete()) return Infinity;
+    if (!hasRoom()) return lowSpaceRestMs;
+    const begunMs = monotonicMs();
+    if (state.unflushedCount < maxUnflushed) {
+      await buildIndexStep(state, () => monotonicMs() - begunMs >= sliceMs);
+      if (!this.#rounds.isClosed) write();
     }
-    // Cleared in the same turn as the last check, so that a later `start` is never ignored.
-    this.#isBuilding = false;
+    return Math.max(restMsMin, restPerWork * (monotonicMs() - begunMs));
   }
+}
+
+/** An error ends the rounds, and stops the node unless it is already stopping. */
+function roundsOf(
+  round: () => Promise<number>,
+  { onFatal }: Pick<DataMaintenanceDeps, "onFatal">,
+): Rounds {
+  const rounds: Rounds = new Rounds(later, () =>
+    round().catch((error: unknown) => {
+      if (!rounds.isClosed) onFatal(error);
+      return Infinity;
+    }),
+  );
+  return rounds;
 }
 
 export interface ShreddingDeps {
@@ -146,32 +148,30 @@ const logRestMs = 1_000;
 export class Shredding {
   readonly #deps: ShreddingDeps;
   readonly #ending = new AbortController();
-  #running: Promise<void> = Promise.resolve();
+  readonly #rounds: Rounds;
+  /** The applied index when the current interval began. */
+  #before: LogIndex | undefined;
 
   constructor(deps: ShreddingDeps) {
     this.#deps = deps;
+    this.#rounds = roundsOf(() => this.#pass(), deps);
   }
 
   start(): void {
-    this.#running = this.#run().catch((error: unknown) => {
-      if (!this.#ending.signal.aborted) this.#deps.onFatal(error);
-    });
+    this.#rounds.runNow();
   }
 
   /** Resolves when shredding will make no more store calls. LevelDB may still be busy with one. */
   async close(): Promise<void> {
+    const closing = this.#rounds.close();
     this.#ending.abort();
-    await this.#running;
+    await closing;
   }
 
-  async #run(): Promise<void> {
-    const { store, everyMs } = this.#deps;
-    const { signal } = this.#ending;
-    while (!signal.aborted) {
-      const before = store.state.appliedIndex;
-      await pause(everyMs, undefined, { signal });
-      await this.#shredUpTo(before);
-    }
+  async #pass(): Promise<number> {
+    if (this.#before !== undefined) await this.#shredUpTo(this.#before);
+    this.#before = this.#deps.store.state.appliedIndex;
+    return this.#deps.everyMs;
   }
 
   async #shredUpTo(last: LogIndex): Promise<void> {

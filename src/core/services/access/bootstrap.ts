@@ -25,9 +25,11 @@ import { putKey, newKey } from "../keys/change-key.ts";
 import { giveAlias } from "../keys/key-aliases.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { requireKeyring } from "../deps.ts";
-import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import { resetIdentityCursor } from "../regions/identity-home.ts";
 import { BackgroundJob, jobCall, type ServiceJobDeps } from "../background-job.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { bootstrapDescription } from "../../access/principal.ts";
 
 export interface BootstrapData {
   readonly policies: readonly NamedPolicy[];
@@ -73,13 +75,6 @@ export interface FirstKey {
 const done = "done";
 /** The lifetime of one-time credentials. */
 const oneTimeLifetimeMs = 60 * 60 * 1_000;
-
-const bootstrapDescription = "given at the first start";
-
-/** The state holds only digests of tokens, but these are also in files such as admin.env. */
-export function isBootstrapToken({ description }: { readonly description: string }): boolean {
-  return description === bootstrapDescription;
-}
 
 /** Whether the region was bootstrapped, with or without a bootstrap file. */
 export function isBootstrapped(view: Parameters<typeof readRecord>[0]): boolean {

@@ -1,13 +1,13 @@
 // Commits an authorized change to principals, groups, policies, credentials or providers.
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { administratorReplaced } from "../authorization/known-principals.ts";
 import { type PlannedRecords } from "../change-records.ts";
 import { requireDecidesHere } from "../regions/identity-home.ts";
 import type { AuthorizedCall } from "../operation-call.ts";
-import { changeNoted } from "./access-changes.ts";
+import { changeNoted } from "../regions/access-changes.ts";
 import { boundaryOfCaller, callerId } from "./delegation.ts";
 import type { ChangeSetting } from "./plan-entities.ts";
 import { recordRevocations } from "./revocations.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 type Plan<Reply> = (records: PlannedRecords, setting: ChangeSetting) => Reply;
 

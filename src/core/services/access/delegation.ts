@@ -4,7 +4,7 @@
 // policy grants nothing, because the grant would outlive its limits.
 import { hasSessionPolicy, recordIdOf } from "../../access/principal.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
-import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
+import type { RecordReader } from "../../storage/codecs/record-table.ts";
 import {
   required,
   type CallerInState,
@@ -14,6 +14,7 @@ import {
 } from "../requirements.ts";
 import { onEntity, policyTarget } from "./entity-resource.ts";
 import { entityId, type EntityName } from "../entity-names.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 type Call = Pick<CallerInState, "caller">;
 

@@ -1,7 +1,6 @@
 // EndSessions: revokes all sessions of a role, or those that a user or a person started.
 import { personId } from "../../access/principal.ts";
 import { supports } from "../../machine/feature-level.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { personNamed, type NamedPerson } from "../authorization/persons.ts";
 import { entityId, needPrincipal, notFound, parseEntity } from "../entity-names.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
@@ -10,6 +9,7 @@ import { providerNamed } from "./entity-resource.ts";
 import { endPersonSessions, nextMark } from "./revocations.ts";
 import { signOnClients } from "./sign-on-clients.ts";
 import { hasPeople, nobodyNamed } from "./unmatched-names.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 export const endSessions: Handler<"EndSessions"> = async (call, { principal, subject }) => {
   if (subject === undefined) {

@@ -1,12 +1,12 @@
 // Principals, groups, policies and providers as resources to authorize.
 import { issuerInArn, oidcProviderArn } from "../../access/web-identity.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { issuerId } from "../authorization/outside-identity.ts";
 import type { Resource } from "../authorization/resource.ts";
 import { own, type CallerInState, type Permission, type Scope } from "../requirements.ts";
 import { entityArn, entityId, parseEntity, policyNamed, type EntityName } from "../entity-names.ts";
 import type { IdentityProvider } from "../../../generated/record-types.ts";
 import { isReadyMade, readyMadePolicy } from "../../access/ready-made-policies.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 type Deps = Pick<CallerInState, "deps">;
 

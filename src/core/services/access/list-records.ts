@@ -3,9 +3,10 @@ import { iamPath } from "../../../base/arn.ts";
 import { epochMs } from "../../../base/ids.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
 import type { Group, PrincipalRecord } from "../../../generated/record-types.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { derivedId, entityId } from "../entity-names.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 export function isUnder(
   pathPrefix: string | undefined,

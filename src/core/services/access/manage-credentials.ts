@@ -11,9 +11,10 @@ import { entityId, parseEntity, needPrincipal } from "../entity-names.ts";
 import { addAccessKey, addToken, removeCredential } from "./plan-entities.ts";
 import { PlannedRecords, changeRecords } from "../change-records.ts";
 import type { Handler, OperationCall, AuthorizedCall } from "../operation-call.ts";
-import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
+import type { RecordTable } from "../../storage/codecs/record-table.ts";
 import { supports } from "../../machine/feature-level.ts";
 import { nextMark } from "./revocations.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 export const createAccessKey: Handler<"CreateAccessKey"> = async (call, request) => {
   const target = parseEntity(call.deps.identity.account, "principal", request.principal);

@@ -2,7 +2,6 @@
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { epochMs } from "../../../base/ids.ts";
 import type { Group } from "../../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
@@ -18,6 +17,7 @@ import {
   withoutGroup,
 } from "./plan-entities.ts";
 import { readPage } from "../all-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 export const createGroup: Handler<"CreateGroup"> = async (call, request) => {
   const named = parseEntity(call.deps.identity.account, "group", request.group);

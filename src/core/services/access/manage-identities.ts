@@ -4,7 +4,6 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import { epochMs } from "../../../base/ids.ts";
 import type { BoundIdentity, IdentityProvider } from "../../../generated/record-types.ts";
 import { requireSupport, supports } from "../../machine/feature-level.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
@@ -21,6 +20,7 @@ import {
 } from "./provider-check.ts";
 import { namedAfter, providerNamed } from "./entity-resource.ts";
 import { readPage } from "../all-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /** Per provider. Authenticating a token scans all of its provider's bindings. */
 const maxBindings = 200;

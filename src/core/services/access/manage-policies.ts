@@ -5,7 +5,6 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import { epochMs } from "../../../base/ids.ts";
 import type { Group, PrincipalRecord, SharedPolicy } from "../../../generated/record-types.ts";
 import { supports } from "../../machine/feature-level.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { PlannedRecords } from "../change-records.ts";
 import type { Handler } from "../operation-call.ts";
 import { actionCatalog } from "../../../contract/action-catalog.ts";
@@ -40,6 +39,7 @@ import {
 } from "./policy-versions.ts";
 import { policyTarget } from "./entity-resource.ts";
 import { readPage } from "../all-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 export const putPolicy: Handler<"PutPolicy"> = async (call, request) => {
   const { policyName: name, policyDocument: document } = request;

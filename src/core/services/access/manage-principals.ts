@@ -2,7 +2,7 @@
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { epochMs } from "../../../base/ids.ts";
 import type { PrincipalRecord } from "../../../generated/record-types.ts";
-import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { Handler } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
@@ -24,6 +24,7 @@ import { nextMark } from "./revocations.ts";
 import { Plaintext } from "../../../base/plaintext.ts";
 import { hex, utf8 } from "../../../base/bytes.ts";
 import { readPage } from "../all-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /** Every authenticated caller may read its own identity. */
 export const whoAmI: Handler<"WhoAmI"> = async ({ caller, deps }) => {

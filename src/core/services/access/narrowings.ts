@@ -5,13 +5,12 @@
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { rankOf } from "../../access/grant-policy.ts";
 import { isWithin, withinBoth } from "../../access/policy-overlap.ts";
-import { isReadyMade, readyMadePolicy } from "../../access/ready-made-policies.ts";
+import { isReadyMade } from "../../access/ready-made-policies.ts";
 import { digestOf } from "../../crypto/digest.ts";
 import type {
   ApprovalRule,
   ApprovalRules,
   Grant,
-  GrantHolder,
   Group,
   HolderGrants,
   PrincipalRecord,
@@ -20,15 +19,22 @@ import type {
   SignOnClients,
 } from "../../../generated/record-types.ts";
 import type { RecordPlace } from "../../machine/record-place.ts";
-import {
-  recordTables,
-  type RecordReader,
-  type RecordTable,
-} from "../../storage/codecs/record-table.ts";
-import { everyPerson, rulesFor } from "../authorization/grant-holders.ts";
+import type { RecordReader, RecordTable } from "../../storage/codecs/record-table.ts";
+import { rulesFor } from "../authorization/grant-holders.ts";
 import type { PlannedRecords } from "../change-records.ts";
-import { putFollowUp } from "../cluster/follow-ups.ts";
+import { putFollowUp } from "../follow-ups.ts";
 import { countUse, withBoundary, withDetached, withoutGroup } from "./plan-entities.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
+import {
+  lacking,
+  onlyDenies,
+  inlinePolicy,
+  documentOf,
+  isNarrower,
+  isAsStrict,
+  stricterOf,
+  type Holder,
+} from "../regions/access-comparison.ts";
 
 export const narrowedKind = "narrowed";
 
@@ -54,28 +60,6 @@ interface Narrowable<Content> {
   ): readonly Part[];
   /** Returns this region's record with the part narrowed, or else as it was. */
   merge(own: Content | undefined, theirs: Content | undefined, merge: Merge): Content | undefined;
-}
-
-export function lacking<Item>(
-  items: readonly Item[] = [],
-  others: readonly Item[] = [],
-): readonly Item[] {
-  return items.filter((each) => !others.includes(each));
-}
-
-function documentOf(records: RecordReader, name: string): string | undefined {
-  return (records.get(recordTables.policy, name) ?? readyMadePolicy(name))?.document;
-}
-
-export function onlyDenies(records: RecordReader, name: string): boolean {
-  const document = documentOf(records, name);
-  return document !== undefined && isWithin(document, undefined);
-}
-
-type Holder = Group | PrincipalRecord;
-
-export function inlinePolicy({ policies }: Holder, name: string): string | undefined {
-  return policies.find((each) => each.name === name)?.document;
 }
 
 function holderParts(before: Holder, after: Holder, records: RecordReader): readonly Part[] {
@@ -168,11 +152,6 @@ const policies: Narrowable<SharedPolicy> = {
   },
 };
 
-export function isNarrower(grant: Grant, than: Grant): boolean {
-  const isShorter = (grant.expiresAt ?? Infinity) <= (than.expiresAt ?? Infinity);
-  return grant.prefix === than.prefix && isShorter && rankOf(grant.level) <= rankOf(than.level);
-}
-
 /** The wider grant has a revocation of its own. This keeps the one that replaced it. */
 const grants: Narrowable<HolderGrants> = {
   parts(before, after) {
@@ -193,30 +172,6 @@ const grants: Narrowable<HolderGrants> = {
     return { ...own, grants: [...own.grants, ...(kept ?? [])] };
   },
 };
-
-function inBoth(
-  one: readonly GrantHolder[],
-  other: readonly GrantHolder[],
-): readonly GrantHolder[] {
-  if (other.some(({ id }) => id === everyPerson.id)) return one;
-  if (one.some(({ id }) => id === everyPerson.id)) return other;
-  return one.filter(({ id }) => other.some((each) => each.id === id));
-}
-
-function stricterOf(rule: ApprovalRule, other: ApprovalRule): ApprovalRule {
-  return {
-    ...rule,
-    required: Math.max(rule.required, other.required),
-    maxSeconds: Math.min(rule.maxSeconds, other.maxSeconds),
-    approvers: inBoth(rule.approvers, other.approvers),
-    requesters: inBoth(rule.requesters, other.requesters),
-    breakGlass: inBoth(rule.breakGlass, other.breakGlass),
-  };
-}
-
-export function isAsStrict(rule: ApprovalRule, as: ApprovalRule): boolean {
-  return JSON.stringify(stricterOf(rule, as)) === JSON.stringify(rule);
-}
 
 /** The rules of a folder replace those of the folder around it, so a first one may take access. */
 const approvalRules: Narrowable<ApprovalRules> = {

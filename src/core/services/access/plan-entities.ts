@@ -26,8 +26,9 @@ import { issuerId } from "../authorization/outside-identity.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { principalsNamedIn } from "../named-principals.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { recordTables, type RecordTable } from "../../storage/codecs/record-table.ts";
+import type { RecordTable } from "../../storage/codecs/record-table.ts";
 import { isReadyMade, readyMadePolicy } from "../../access/ready-made-policies.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /** The account, time and source of randomness for a change. */
 export interface ChangeSetting {

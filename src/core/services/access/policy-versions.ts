@@ -5,11 +5,15 @@ import { epochMs, type EpochMs } from "../../../base/ids.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { actionCatalog } from "../../../contract/action-catalog.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
-import type { PolicyVersion, PolicyVersions, SharedPolicy } from "../../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import type {
+  PolicyVersion,
+  PolicyVersions,
+  SharedPolicy,
+} from "../../../generated/record-types.ts";
 import type { Handler, AuthorizedCall } from "../operation-call.ts";
 import { changeAccess } from "./change-access.ts";
 import { needPolicy, requireValidPolicy, requireChangeable } from "./plan-entities.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /** AWS: IAM quotas. */
 const maxVersions = 5;

@@ -3,12 +3,13 @@
 import { personIdsOf } from "../../access/principal.ts";
 import type { AccessRequest, AccessRequestStep } from "../../../generated/record-types.ts";
 import { dayMs } from "../../secrets/limits.ts";
-import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
+import type { RecordReader } from "../../storage/codecs/record-table.ts";
 import { removeGrants } from "./plan-entities.ts";
 import { rulesFor } from "../authorization/grant-holders.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { CallerInState } from "../requirements.ts";
-import { displayName } from "../../../features/grants/folders.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { displayName } from "./holder-names.ts";
 
 const shared = { requests: recordTables.accessRequest, grants: recordTables.grants };
 const regional = {
@@ -17,7 +18,9 @@ const regional = {
 };
 export const allTables = [shared, regional] as const;
 
-export function tablesOf({ isBreakGlass }: Pick<AccessRequest, "isBreakGlass">): typeof shared {
+export function tablesOf({
+  isBreakGlass,
+}: Pick<AccessRequest, "isBreakGlass">): (typeof allTables)[number] {
   return isBreakGlass ? regional : shared;
 }
 

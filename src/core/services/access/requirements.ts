@@ -214,110 +214,110 @@ function* releaseSecret(
   requireOwnerOrNone(scope, secret);
 }
 
-export const accessRequirements: RequirementTable<AccessOperationName> = {
-  WhoAmI: nothing,
-  CreatePrincipal: (scope, { principal, path = "/", permissionsBoundary }) => {
-    const target = entity(scope, "principal", principal);
-    return toWritePrincipal(
-      scope,
-      target && { ...target, path },
-      permissionsBoundary ?? boundaryOfCaller(scope, scope.records),
-    );
-  },
-  DescribePrincipal: onPrincipal,
-  ListPrincipals: onRegion,
-  UpdatePrincipal: (scope, { principal, permissionsBoundary }) =>
-    toWritePrincipal(scope, entity(scope, "principal", principal), permissionsBoundary),
-  DeletePrincipal: onPrincipal,
-  CreateGroup: (scope, { group, path = "/" }) => {
-    const target = entity(scope, "group", group);
-    return [onEntity(scope, target && { ...target, path })];
-  },
-  DescribeGroup: onGroup,
-  *ListGroups(scope, { member }) {
-    yield own(scope);
-    if (member !== undefined) {
-      yield* required({ DescribePrincipal: onPrincipal }, scope, "DescribePrincipal", {
-        principal: member,
-      });
-    }
-  },
-  DeleteGroup: onGroup,
-  AddToGroup: toChangeMembership,
-  RemoveFromGroup: toChangeMembership,
-  PutPolicy: toChangePolicy,
-  *CreatePolicy(scope, { policyName, path = "/" }) {
-    const target = policyName === undefined ? undefined : { ...policyNamed(policyName), path };
-    yield onEntity(scope, target);
-    yield* toGrant(scope, target);
-  },
-  CreatePolicyVersion: toChangePolicy,
-  SetDefaultPolicyVersion: toChangePolicy,
-  DeletePolicyVersion: toChangePolicy,
-  TagPolicy: toChangePolicy,
-  LintPolicy: nothing,
-  DescribePolicy: onPolicy,
-  ListPolicies: onRegion,
-  ListPolicyHolders: onPolicy,
-  DeletePolicy: toChangePolicy,
-  AttachPolicy: toChangeAttachment,
-  DetachPolicy: toChangeAttachment,
-  CreateAccessKey: toGrantToPrincipal,
-  DescribeAccessKey: describeAccessKey,
-  UpdateAccessKey: toGrantToPrincipal,
-  DeleteAccessKey: onPrincipal,
-  CreateToken: toGrantToPrincipal,
-  UpdateToken: toGrantToPrincipal,
-  DeleteToken: onPrincipal,
-  ListCredentials: onPrincipal,
-  AssumeRole: (scope, request) =>
-    toAssume(scope, withInherited(request, scope.caller.principal.session)),
-  AssumeRoleWithWebIdentity: (scope, request) => {
-    const claims = scope.caller.principal.token?.claims;
-    // A simulated request has no token.
-    return toAssume(
-      scope,
-      claims
-        ? withSessionClaims(request as RequestOf<"AssumeRoleWithWebIdentity">, claims)
-        : request,
-    );
-  },
-  EndSessions: (scope, request) =>
-    request.subject === undefined
-      ? onPrincipal(scope, request)
-      : onProvider(scope, { provider: request.principal }),
-  // These two grant no permission that the caller does not already have.
-  CreateConsoleLink: (scope) => [unlessDenied(own(scope))],
-  GetSignOnCredentials: (scope) => [unlessDenied(own(scope))],
-  RedeemConsoleLink: nothing,
-  EndConsoleSession: nothing,
-  PutIdentityProvider: putIdentityProvider,
-  DescribeIdentityProvider: onProvider,
-  UpdateIdentityProvider: toChangeProvider,
-  SetSingleSignOn: toChangeProvider,
-  ListIdentityProviders: onRegion,
-  DeleteIdentityProvider: onProvider,
-  *BindIdentity(scope, request) {
-    yield* toGrantToPrincipal(scope, request);
-    yield* unlessProviderDenied(scope, request);
-  },
-  *UnbindIdentity(scope, request) {
-    yield* onPrincipal(scope, request);
-    yield* unlessProviderDenied(scope, request);
-  },
-  // Changing a registration lets the caller take over or release the service's secrets.
-  RegisterManagingService: unlimited,
-  ListManagingServices: onRegion,
-  DeregisterManagingService: unlimited,
-  ReleaseSecret: releaseSecret,
-  ExplainDecision: onRegion,
-  CheckPermissions: nothing,
-  TestAccess: (scope, { principal }) => {
-    const provider = providerOfHolder(principal ?? "");
-    const target =
-      provider === undefined
-        ? entity(scope, /(?:^|:)group\//.test(principal ?? "") ? "group" : "principal", principal)
-        : entity(scope, "provider", `provider/${provider}`);
-    return [onEntity(scope, target)];
-  },
-};
+/** Served by the feature sign-in. */
+export type ConsoleOperation = "CreateConsoleLink" | "RedeemConsoleLink" | "EndConsoleSession";
+
+export const accessRequirements: RequirementTable<Exclude<AccessOperationName, ConsoleOperation>> =
+  {
+    WhoAmI: nothing,
+    CreatePrincipal: (scope, { principal, path = "/", permissionsBoundary }) => {
+      const target = entity(scope, "principal", principal);
+      return toWritePrincipal(
+        scope,
+        target && { ...target, path },
+        permissionsBoundary ?? boundaryOfCaller(scope, scope.records),
+      );
+    },
+    DescribePrincipal: onPrincipal,
+    ListPrincipals: onRegion,
+    UpdatePrincipal: (scope, { principal, permissionsBoundary }) =>
+      toWritePrincipal(scope, entity(scope, "principal", principal), permissionsBoundary),
+    DeletePrincipal: onPrincipal,
+    CreateGroup: (scope, { group, path = "/" }) => {
+      const target = entity(scope, "group", group);
+      return [onEntity(scope, target && { ...target, path })];
+    },
+    DescribeGroup: onGroup,
+    *ListGroups(scope, { member }) {
+      yield own(scope);
+      if (member !== undefined) {
+        yield* required({ DescribePrincipal: onPrincipal }, scope, "DescribePrincipal", {
+          principal: member,
+        });
+      }
+    },
+    DeleteGroup: onGroup,
+    AddToGroup: toChangeMembership,
+    RemoveFromGroup: toChangeMembership,
+    PutPolicy: toChangePolicy,
+    *CreatePolicy(scope, { policyName, path = "/" }) {
+      const target = policyName === undefined ? undefined : { ...policyNamed(policyName), path };
+      yield onEntity(scope, target);
+      yield* toGrant(scope, target);
+    },
+    CreatePolicyVersion: toChangePolicy,
+    SetDefaultPolicyVersion: toChangePolicy,
+    DeletePolicyVersion: toChangePolicy,
+    TagPolicy: toChangePolicy,
+    LintPolicy: nothing,
+    DescribePolicy: onPolicy,
+    ListPolicies: onRegion,
+    ListPolicyHolders: onPolicy,
+    DeletePolicy: toChangePolicy,
+    AttachPolicy: toChangeAttachment,
+    DetachPolicy: toChangeAttachment,
+    CreateAccessKey: toGrantToPrincipal,
+    DescribeAccessKey: describeAccessKey,
+    UpdateAccessKey: toGrantToPrincipal,
+    DeleteAccessKey: onPrincipal,
+    CreateToken: toGrantToPrincipal,
+    UpdateToken: toGrantToPrincipal,
+    DeleteToken: onPrincipal,
+    ListCredentials: onPrincipal,
+    AssumeRole: (scope, request) =>
+      toAssume(scope, withInherited(request, scope.caller.principal.session)),
+    AssumeRoleWithWebIdentity: (scope, request) => {
+      const claims = scope.caller.principal.token?.claims;
+      // A simulated request has no token.
+      return toAssume(
+        scope,
+        claims
+          ? withSessionClaims(request as RequestOf<"AssumeRoleWithWebIdentity">, claims)
+          : request,
+      );
+    },
+    EndSessions: (scope, request) =>
+      request.subject === undefined
+        ? onPrincipal(scope, request)
+        : onProvider(scope, { provider: request.principal }),
+    GetSignOnCredentials: (scope) => [unlessDenied(own(scope))],
+    PutIdentityProvider: putIdentityProvider,
+    DescribeIdentityProvider: onProvider,
+    UpdateIdentityProvider: toChangeProvider,
+    SetSingleSignOn: toChangeProvider,
+    ListIdentityProviders: onRegion,
+    DeleteIdentityProvider: onProvider,
+    *BindIdentity(scope, request) {
+      yield* toGrantToPrincipal(scope, request);
+      yield* unlessProviderDenied(scope, request);
+    },
+    *UnbindIdentity(scope, request) {
+      yield* onPrincipal(scope, request);
+      yield* unlessProviderDenied(scope, request);
+    },
+    // Changing a registration lets the caller take over or release the service's secrets.
+    RegisterManagingService: unlimited,
+    ListManagingServices: onRegion,
+    DeregisterManagingService: unlimited,
+    ReleaseSecret: releaseSecret,
+    ExplainDecision: onRegion,
+    CheckPermissions: nothing,
+    TestAccess: (scope, { principal }) => {
+      const provider = providerOfHolder(principal ?? "");
+      const target =
+        provider === undefined
+          ? entity(scope, /(?:^|:)group\//.test(principal ?? "") ? "group" : "principal", principal)
+          : entity(scope, "provider", `provider/${provider}`);
+      return [onEntity(scope, target)];
+    },
+  };

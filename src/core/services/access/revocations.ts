@@ -8,14 +8,9 @@ import type {
   Revocation,
 } from "../../../generated/record-types.ts";
 import { withStateCount } from "../../keys/key-states.ts";
-import { since, supports } from "../../machine/feature-level.ts";
+import { supports } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import {
-  recordTables,
-  type RecordTable,
-  readRecord,
-  recordsIn,
-} from "../../storage/codecs/record-table.ts";
+import { type RecordTable, readRecord, recordsIn } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { identityHomeId } from "../regions/identity-home.ts";
 import { sessionKeyId } from "../authorization/session-key.ts";
@@ -30,6 +25,8 @@ import {
 import { distrustStolen } from "../regions/distrust.ts";
 import { narrowingsIn } from "./narrowings.ts";
 import { personRevocation } from "../authorization/known-principals.ts";
+import { since } from "../../../contract/feature-levels.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
 const { accessRequest, key: kmsKey, revocation: table } = recordTables;

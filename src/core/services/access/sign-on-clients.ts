@@ -9,7 +9,7 @@ import type {
   IdentityProvider,
   SignOnClient,
 } from "../../../generated/record-types.ts";
-import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
+import type { RecordReader } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { entityId, notFound } from "../entity-names.ts";
 import type { Handler } from "../operation-call.ts";
@@ -17,6 +17,7 @@ import { changeAccess } from "./change-access.ts";
 import { providerNamed } from "./entity-resource.ts";
 import { addPrincipal, type ChangeSetting } from "./plan-entities.ts";
 import { invalid } from "./provider-check.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const { identityProvider, principal, signOn } = recordTables;
 const recordId = "all";
@@ -37,7 +38,7 @@ export const setSingleSignOn: Handler<"SetSingleSignOn"> = async (call, request)
   const { enabled = true, clientSecret, label, scopes = [], groupsClaim = "groups" } = request;
   const { name } = providerNamed(call, request.provider);
   using secret = clientSecret === undefined ? undefined : Plaintext.take(utf8(clientSecret));
-  const sealedSecret = secret && call.keyring.sealSignOn(name, secret);
+  const sealedSecret = secret && call.keyring.sealField("signOn", name, secret);
   const settings = { sealedSecret, label, scopes: [...scopes], groupsClaim };
   await changeAccess(call, (records, setting) => {
     const provider = records.get(identityProvider, name);

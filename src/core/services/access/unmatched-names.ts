@@ -1,7 +1,6 @@
 // Says so when the name of a person, or of a provider's group, matches nobody who has signed in.
 import { closestWord } from "../../../base/closest-word.ts";
 import { supports } from "../../machine/feature-level.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { contentsOf } from "../all-records.ts";
 import { providerOfHolder } from "../authorization/grant-holders.ts";
 import {
@@ -14,6 +13,7 @@ import {
   type NamedPerson,
 } from "../authorization/persons.ts";
 import { isMet, own, type CallerInState } from "../requirements.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 export function maySeePeople(call: CallerInState): boolean {
   return isMet(call, [own({ operation: "ListPeople", context: {} })]);

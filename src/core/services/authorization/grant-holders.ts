@@ -9,7 +9,7 @@ import {
 } from "../../access/principal.ts";
 import { digestOf } from "../../crypto/digest.ts";
 import type { ApprovalRule, GrantHolder } from "../../../generated/record-types.ts";
-import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
+import type { RecordReader } from "../../storage/codecs/record-table.ts";
 import {
   isAnother,
   ownerOf,
@@ -19,6 +19,7 @@ import {
   provenAddresses,
   shownPerson,
 } from "./persons.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /** In a rule's list of requesters: every person. */
 export const everyPerson: GrantHolder = { name: "*", id: "*" };

@@ -20,12 +20,7 @@ import type {
 } from "../../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import {
-  recordTables,
-  readRecord,
-  recordsIn,
-  type RecordReader,
-} from "../../storage/codecs/record-table.ts";
+import { readRecord, recordsIn, type RecordReader } from "../../storage/codecs/record-table.ts";
 import { holdPlace, relinkPlace } from "../../storage/new-cluster.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
 import { RecordCache, type Cached, type TrackedView } from "./record-cache.ts";
@@ -43,6 +38,7 @@ import {
 import { compileGrant } from "../../access/grant-policy.ts";
 import { prefixText, secretOf, withoutExceptions } from "../../access/grant-scope.ts";
 import { readyMadePolicy } from "../../access/ready-made-policies.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
 

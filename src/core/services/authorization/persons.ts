@@ -5,7 +5,8 @@ import { foldedAddress, personId, type FederatedPerson } from "../../access/prin
 import { withoutScheme } from "../../access/web-identity.ts";
 import { digestOf } from "../../crypto/digest.ts";
 import type { IdentityProvider, Person, PersonAddress } from "../../../generated/record-types.ts";
-import { recordTables, type RecordReader } from "../../storage/codecs/record-table.ts";
+import type { RecordReader } from "../../storage/codecs/record-table.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 export type PersonIdentity = Pick<Person, "issuer" | "subject">;
 

@@ -1,11 +1,8 @@
 // Decides whether this region trusts the shared session key, with which regions that share
 // identities issue role sessions.
 import type { SessionKey } from "../../../generated/record-types.ts";
-import {
-  identityHomePlace,
-  recordTables,
-  type RecordTable,
-} from "../../storage/codecs/record-table.ts";
+import type { RecordTable } from "../../storage/codecs/record-table.ts";
+import { identityHomePlace, recordTables } from "../../storage/codecs/record-tables.ts";
 
 interface Records {
   get<Content>(table: RecordTable<Content>, id: string): Content | undefined;

@@ -7,13 +7,14 @@ import type { ClusterMember, InviteMemberRequest } from "../../../generated/publ
 import type { Member } from "../../consensus/membership/region-membership.ts";
 import { isUsed } from "../../machine/membership.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
 import { readAuthority } from "./region-authority.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { hex } from "../../../base/bytes.ts";
 import { tokenDigest } from "../../consensus/membership/join-admission.ts";
 import { recordCreator } from "./join-tokens.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /** 15 minutes: an operator requests a join token just before starting the new node. */
 const defaultLifetimeSeconds = 900;

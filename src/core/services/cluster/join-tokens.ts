@@ -6,7 +6,7 @@ import { epochMs, nodeId } from "../../../base/ids.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
 import { supports } from "../../machine/feature-level.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import {
   isPersonRevoked,
   isSessionRevoked,
@@ -24,9 +24,10 @@ import {
   storedPrincipal,
 } from "../principal-codec.ts";
 import { isMet, required } from "../requirements.ts";
-import { clusterRequirements } from "./requirements.ts";
 import type { KnownPrincipals } from "../authorization/known-principals.ts";
 import { allOf } from "../all-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { invitations } from "./requirements.ts";
 
 const { tokenCreator: creators, "region-ticket": tickets } = recordTables;
 
@@ -94,7 +95,7 @@ export function hasEndedWithCreator(
     (principal.session !== undefined && isSessionRevoked(principal.session, known)) ||
     isPersonRevoked(principal.person, known) ||
     isSignInRevoked({ binding }, known) ||
-    !isMet(call, required(clusterRequirements, call, operation, {}))
+    !isMet(call, required(invitations, call, operation, {}))
   );
 }
 

@@ -5,10 +5,11 @@ import { Plaintext } from "../../../base/plaintext.ts";
 import type { Authority } from "../../crypto/certificate-authority.ts";
 import type { RegionAuthority, StandbyAuthority } from "../../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import { changeRecords } from "../change-records.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { requireKeyring, type KeyringHolder } from "../deps.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const recordId = "region";
 

@@ -4,15 +4,16 @@ import type { StateView, IndexedName } from "../../machine/state-view.ts";
 import { supports } from "../../machine/feature-level.ts";
 import { keyReplacement } from "../exposure/key-replacement.ts";
 import { closeRequest, stateOf, stepOf } from "../access/request-records.ts";
-import { awaitRegions, putFollowUp, requestLoginChecks } from "./follow-ups.ts";
+import { awaitRegions, putFollowUp, requestLoginChecks } from "../follow-ups.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
-import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import { holdPlace } from "../../storage/new-cluster.ts";
 import { neverDue } from "../../secrets/queries/index-entries.ts";
 import { resetIdentityCursor } from "../regions/identity-home.ts";
 import { allOf } from "../all-records.ts";
 import { nameVisibleTo } from "../listing/visible-secrets.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 interface ClusterHold {
   readonly reason: string;

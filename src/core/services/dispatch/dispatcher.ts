@@ -38,7 +38,6 @@ import { decodeOrigin, decodePrincipal, encodePrincipal } from "../principal-cod
 import { addressedCaller } from "../regions/stand-in.ts";
 import { requireOwnName } from "../node-caller.ts";
 import { perform, type RequirementTable, type PendingRequirements } from "../requirements.ts";
-import { requirements } from "./requirements.ts";
 import { requireAllowedName, requireAllowedSecretId } from "../secrets/find-secret.ts";
 import { accessRequestIn } from "../authorization/authorization.ts";
 
@@ -147,7 +146,7 @@ export class Dispatcher {
     requireKeyring(this.#deps.keys);
 
     requireTokenAndName(operation, request);
-    const table = requirements as RequirementTable<Name, PendingRequirements>;
+    const table = this.#deps.extensions.requirements as RequirementTable<Name, PendingRequirements>;
     const usage = new BilledCall(this.#deps, caller, operation, request);
     const counted: Handler<Name> = (call, valid) => {
       if (operation !== "ChangeSecrets") usage.count("authorized");

@@ -3,15 +3,9 @@
 import { policiesOf } from "../../access/decide.ts";
 import { explainDecision as explanationOf } from "../../access/explain-decision.ts";
 import { describeRefusal, refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
-import {
-  actionNamed,
-  operations,
-  type RequestOf,
-  type CallName,
-} from "../../../contract/operations.ts";
+import { actionNamed, operations, type RequestOf } from "../../../contract/operations.ts";
 import type { Principal } from "../../access/principal.ts";
 import { unmatchedHolders } from "../access/unmatched-names.ts";
-import { holderName, needHolder } from "../../../features/grants/folders.ts";
 import { callersNamed } from "../prediction/callers.ts";
 import { roleResource } from "../access/requirements.ts";
 import type { Authorize, Simulation } from "../authorization/authorization.ts";
@@ -22,13 +16,14 @@ import type { Resource } from "../authorization/resource.ts";
 import { findKey, keyResource, keySearch } from "../keys/find-key.ts";
 import { callWith, type Handler, type OperationCall } from "../operation-call.ts";
 import { memberIds, queryMember } from "../reports/member-queries.ts";
-import { enforce, isDenial, required, type PendingRequirements } from "../requirements.ts";
+import { enforce, isDenial, type PendingRequirements } from "../requirements.ts";
 import { WorkSlices } from "../work-slices.ts";
 import { planAll } from "../secrets/batch-change.ts";
 import { addressedCaller } from "../regions/stand-in.ts";
-import { requirements } from "./requirements.ts";
 import { operationOf, simulatedRequest, type AccessQuery } from "./simulated-request.ts";
 import { unqualified } from "../../access/secret-actions.ts";
+import { holderName, needHolder } from "../access/holder-names.ts";
+import { requirementsOf } from "./requirements.ts";
 
 export const explainDecision: Handler<"ExplainDecision"> = async (call, { decisionId }) => {
   // The leader authorizes writes, and a client such as a browser or one behind a load balancer
@@ -155,12 +150,7 @@ async function simulate(
       enforce(call, [{ action, resource: resourceOfAction(call, action, query.resource) }]);
       return undefined;
     }
-    const pending: PendingRequirements = required<CallName, PendingRequirements>(
-      requirements,
-      call,
-      operation,
-      request,
-    );
+    const pending: PendingRequirements = requirementsOf(call, operation, request);
     enforce(call, await pending);
     if (operation === "ChangeSecrets") await rehearse(call, request);
     return undefined;

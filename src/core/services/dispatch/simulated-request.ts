@@ -179,7 +179,7 @@ function targetField(deps: ServiceDeps, operation: CallName, resource: string): 
     };
   }
   if (operations[operation].service === "Grants") return { prefix: nameIn(resource) };
-  if (/^Create(Leased)?Secret$/.test(operation)) return { name: nameIn(resource) };
+  if (/^Create\w*Secret$/.test(operation)) return { name: nameIn(resource) };
   if (operation === "RecreateSecret") {
     return { name: nameIn(resource), ...(resource.startsWith("arn:") && { arn: resource }) };
   }

@@ -7,12 +7,12 @@ import type { Keyring } from "../../crypto/keyring.ts";
 import { supports } from "../../machine/feature-level.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { changeRecords } from "../change-records.ts";
 import { requireKeyring } from "../deps.ts";
 import type { ProposingCall } from "../operation-call.ts";
 import { revealedUntil } from "./key-replacement.ts";
 import { sensitiveFields } from "./version-state.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const { exposedValue: table } = recordTables;
 /** Two secrets may have the same shorter value by chance. */

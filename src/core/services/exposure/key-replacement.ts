@@ -1,9 +1,12 @@
 // Until when stolen keys reveal what this region has: its own former keys, or a linked region's.
 import type { KeyReplacement } from "../../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { revocationId } from "../regions/revocation-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { isHolder } from "../../secrets/placement.ts";
 
 export const keyReplacementId = "latest";
 
@@ -31,4 +34,10 @@ export function revealedUntil({
   const cutOff = stolenAt(view, identity.region) ?? -1;
   const backupAt = view.forgottenTimes().findLast(({ after }) => after <= replaced.at)?.after ?? 0;
   return cutOff >= backupAt ? Math.min(cutOff, replaced.at) : replaced.at;
+}
+
+/** Another region's keys reveal only the secrets that it had. */
+export function wasRevealed(view: Pick<StateView, "record">, secret: SecretRecord): boolean {
+  const region = keyReplacement(view)?.region;
+  return !region || isHolder(secret, region);
 }

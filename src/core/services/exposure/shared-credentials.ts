@@ -2,12 +2,13 @@
 // credentials back, nor those created after its backup. So the source disables them first.
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { KnownRegion, Revocation } from "../../../generated/record-types.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import { isBootstrapToken } from "../access/bootstrap.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import { allOf } from "../all-records.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { stolenAt } from "./key-replacement.ts";
 import { revocationId } from "../regions/revocation-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { isBootstrapToken } from "../../access/principal.ts";
 
 /**
  * The revocations that a follower's new `keys-replaced` records imply. Apply them before those

@@ -15,7 +15,7 @@ import {
 import { requireKeyring, type ServiceDeps } from "../deps.ts";
 import { keySearch } from "../keys/find-key.ts";
 import { decryptingMaterial } from "../keys/key-material-of.ts";
-import { isLeased } from "../../secrets/owning-service.ts";
+import { hasStoredValue } from "../../secrets/owning-service.ts";
 
 export function versionState(deps: ServiceDeps, secret: SecretRecord, seen: string): VersionState {
   const state = stateOf(deps, secret, seen);
@@ -28,7 +28,7 @@ export function isPlain({ tags }: SecretRecord): boolean {
 
 function stateOf(deps: ServiceDeps, secret: SecretRecord, seen: string): VersionState {
   // Logins are revoked instead.
-  if (isLeased(secret)) return "replaced";
+  if (!hasStoredValue(secret)) return "replaced";
   const overlap = (label: string) => overlapOf(deps, secret, [seen, secret.labels.get(label)]);
   try {
     const current = overlap(currentLabel);

@@ -6,9 +6,9 @@ import { epochMs } from "../../../base/ids.ts";
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import { changeRecords } from "../change-records.ts";
 import { keyReplacement } from "../exposure/key-replacement.ts";
-import type { Handler, Handlers } from "../operation-call.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import type { Handler, HandlersFor } from "../operation-call.ts";
 import { BackgroundJob, type JobDeps } from "../background-job.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const { auditHead: heads } = recordTables;
 
@@ -44,7 +44,7 @@ const listAuditHeads: Handler<"ListAuditHeads"> = async (call) => {
   };
 };
 
-export const auditHeadHandlers: Handlers = {
+export const auditHeadHandlers: HandlersFor<"NoteAuditHead" | "ListAuditHeads"> = {
   NoteAuditHead: noteAuditHead,
   ListAuditHeads: listAuditHeads,
 };

@@ -1,11 +1,9 @@
-// Takes what nodes report to the leader: reads, credential use, sign-ins, usage and audit heads.
+// Takes what nodes report to the leader: reads, credential use and audit heads.
 import { storedSecretArn } from "../../../base/arn.ts";
 import { dayMs } from "../../secrets/limits.ts";
 import { noteCredentialUses } from "../access/manage-credentials.ts";
-import { notePeople } from "../../../features/people/note-people.ts";
-import { noteUsage } from "../../../features/usage/handlers.ts";
 import { auditHeadHandlers } from "./audit-heads.ts";
-import { propose, type Handler, type Handlers } from "../operation-call.ts";
+import { propose, type Handler } from "../operation-call.ts";
 
 /** Internal only: no public API exposes this operation. */
 const noteAccesses: Handler<"NoteAccesses"> = async (call, request) => {
@@ -22,10 +20,8 @@ const noteAccesses: Handler<"NoteAccesses"> = async (call, request) => {
   return {};
 };
 
-export const nodeHandlers: Handlers = {
+export const nodeHandlers = {
   NoteAccesses: noteAccesses,
   NoteCredentialUses: noteCredentialUses,
-  NotePeople: notePeople,
-  NoteUsage: noteUsage,
   ...auditHeadHandlers,
 };

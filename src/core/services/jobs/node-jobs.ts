@@ -1,12 +1,10 @@
-// Starts a node's background jobs. Every node reports reads, credential use, call counts and its
-// audit head to the leader. The leader also bootstraps a new region, purges secrets whose recovery
-// window has ended, rotates and deletes keys, and counts secrets.
+// Starts the core's background jobs. Every node reports reads, credential use and its audit head
+// to the leader. The leader also bootstraps a new region, purges secrets whose recovery window has
+// ended, and rotates and deletes keys.
 import type { WaitOptions } from "../../consensus/raft-group.ts";
 import type { AuditSigner } from "../../crypto/curve-keys.ts";
-import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import { startBootstrap, type BootstrapData } from "../access/bootstrap.ts";
-import { supports } from "../../machine/feature-level.ts";
-import { startCensus } from "../../../features/usage/count-secrets.ts";
 import { AuditHeadReport, type AuditHeadReportDeps } from "./audit-heads.ts";
 import { PurgeJob } from "./purge-job.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
@@ -19,7 +17,7 @@ import {
   type AccessReportDeps,
 } from "../notes/access-report.ts";
 import type { DraftOf, OperationName } from "../../../contract/operations.ts";
-import { startGrantSweep } from "../../../features/grants/sweep.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 export interface NodeJobsDeps extends ServiceJobDeps, RecoveryWindowsDeps {
   readonly services: ServicesWithUsage;
@@ -55,47 +53,30 @@ export function startNodeJobs(deps: NodeJobsDeps): NodeJobs {
     clock,
   });
   const started = [
-    ...startUsageJobs(deps),
+    startReport(deps, "access-dates", "NoteAccesses", services.accessNotes),
+    startReport(deps, "credential-uses", "NoteCredentialUses", services.access.uses),
     auditHeads,
     new PurgeJob(deps),
     new KeyJob(deps),
-    startGrantSweep(deps),
     ...(firstStart === undefined ? [] : [startBootstrap(deps, firstStart)]),
   ];
   return {
     close: async () => {
-      services.callCounts.closeBatch();
       await Promise.all(started.map((job) => job.close()));
     },
   };
 }
 
-function startUsageJobs(deps: NodeJobsDeps): readonly NodeJobs[] {
-  const { group, clock, entropy, accessNotes, access, callCounts } = deps.services;
-  const report = <Name extends OperationName>(
-    name: string,
-    operation: Name,
-    notes: AccessReportDeps<DraftOf<Name>>["notes"],
-  ): NodeJobs => {
-    const send = (batch: DraftOf<Name>, options: WaitOptions): Promise<unknown> =>
-      deps.dispatcher.call(operation, deps.caller(options), batch);
-    const below = entropy.below.bind(entropy);
-    return new AccessReport({ ...deps, group, clock, below, notes, send }, name);
-  };
-  return [
-    report("access-dates", "NoteAccesses", accessNotes),
-    report("credential-uses", "NoteCredentialUses", access.uses),
-    report("sign-ins", "NotePeople", {
-      batch: () => (supports(group.view, "people") ? access.sightings.batch() : undefined),
-      settle: access.sightings.settle.bind(access.sightings),
-    }),
-    report("usage", "NoteUsage", {
-      batch: () => {
-        const batch = callCounts.batch();
-        return batch && supports(group.view, "usage") ? batch : undefined;
-      },
-      settle: callCounts.settle.bind(callCounts),
-    }),
-    startCensus(deps),
-  ];
+/** Sends what a node has noted to the leader, in batches. */
+export function startReport<Name extends OperationName>(
+  deps: ServiceJobDeps & Pick<NodeJobsDeps, "dispatcher">,
+  name: string,
+  operation: Name,
+  notes: AccessReportDeps<DraftOf<Name>>["notes"],
+): NodeJobs {
+  const { group, clock, entropy } = deps.services;
+  const send = (batch: DraftOf<Name>, options: WaitOptions): Promise<unknown> =>
+    deps.dispatcher.call(operation, deps.caller(options), batch);
+  const below = entropy.below.bind(entropy);
+  return new AccessReport({ ...deps, group, clock, below, notes, send }, name);
 }

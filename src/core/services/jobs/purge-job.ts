@@ -20,7 +20,8 @@ import {
   jobCall,
   type ServiceJobDeps,
 } from "../background-job.ts";
-import { mayHaveUsers } from "../../../features/leases/read-lease.ts";
+import { kindOf } from "../extensions.ts";
+import { hasStoredValue } from "../../secrets/owning-service.ts";
 
 /** Until the index is complete, each round scans this many secrets and then pauses. */
 const scanned = { secrets: 200, restMs: 100 } as const;
@@ -86,8 +87,10 @@ export class PurgeJob extends BackgroundJob {
     if (deleted.length === 0) return true;
     const call = jobCall(this.#deps);
     const isOver = await this.#windows.update(call);
+    const isInUse = (secret: SecretRecord): boolean =>
+      kindOf(call.deps, secret)?.isInUse(secret) ?? !hasStoredValue(secret);
     const due = deleted.filter(
-      (secret) => isEmptied(secret) || (isOver(secret) && !mayHaveUsers(view, secret)),
+      (secret) => isEmptied(secret) || (isOver(secret) && !isInUse(secret)),
     );
     if (due.length === 0) return true;
     const targets = due.map(({ name, arn }) => ({ name, arn }));

@@ -4,9 +4,10 @@
 import type { TimeGap, TimeGaps } from "../../../generated/record-types.ts";
 import { dayMs, recoveryWindowDays } from "../../secrets/limits.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { recordTables, readRecord } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import { changeRecords } from "../change-records.ts";
 import type { OperationCall } from "../operation-call.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 export interface RecoveryWindowsDeps {
   /** Whether the clocks of a majority of the voters, and of at least two, agree. */

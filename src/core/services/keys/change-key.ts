@@ -1,5 +1,5 @@
 // Creating and changing one key: look up, plan, and write it with its related records.
-import { changeNoted } from "../access/access-changes.ts";
+import { changeNoted } from "../regions/access-changes.ts";
 import type { RegionIdentity } from "../../../base/arn.ts";
 import type { EpochMs } from "../../../base/ids.ts";
 import { refuseCall, RefusedError, type Outcome } from "../../../contract/errors/errors.ts";
@@ -15,7 +15,7 @@ import { requireDecidesHere } from "../regions/identity-home.ts";
 import { findKey, keySearch, type KeySearch } from "./find-key.ts";
 import { principalsNamedIn } from "../named-principals.ts";
 import type { OperationCall, AuthorizedCall } from "../operation-call.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 export interface KeyPlan {
   readonly key: Key;

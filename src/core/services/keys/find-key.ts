@@ -8,10 +8,11 @@ import { defaultKeyOf } from "../../keys/default-key.ts";
 import { keyArn, parseKeyId } from "../../keys/key-name.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
 import type { StateView } from "../../machine/state-view.ts";
-import { recordTables, recordsIn } from "../../storage/codecs/record-table.ts";
+import { recordsIn } from "../../storage/codecs/record-table.ts";
 import type { Resource } from "../authorization/resource.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import type { ServiceDeps } from "../deps.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /**
  * Where keys are looked up: the current state, or a plan, whose commit then depends on the reads.

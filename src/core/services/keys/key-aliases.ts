@@ -1,11 +1,10 @@
 // Key aliases. An alias points to one key at a time, and can be moved to another. A secret whose
 // key was chosen by alias uses the alias's new key from its next value on.
-import { changeNoted } from "../access/access-changes.ts";
+import { changeNoted } from "../regions/access-changes.ts";
 import { refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import type { Key } from "../../../generated/record-types.ts";
 import { aliasArn, checkNewAlias } from "../../keys/key-name.ts";
 import { defaultKeyAlias } from "../../keys/keyring-record.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { type PlannedRecords } from "../change-records.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
@@ -19,6 +18,7 @@ import {
   requireUnlinked,
 } from "./change-key.ts";
 import { defaultKey, findKey, keySearch } from "./find-key.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const aliasesMax = 50;
 const { keyAlias } = recordTables;

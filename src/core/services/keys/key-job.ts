@@ -2,7 +2,6 @@
 // that a rotation left under an older version.
 import type { Key } from "../../../generated/record-types.ts";
 import { nextRotationAt, destroyed, isToBeDestroyed } from "../../keys/key-states.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { putKey } from "./change-key.ts";
 import { defaultKey, keySearch, keyWithId } from "./find-key.ts";
 import { rewrapSome } from "./rewrap.ts";
@@ -16,6 +15,7 @@ import {
   type ServiceJobDeps,
 } from "../background-job.ts";
 import { contentsOf } from "../all-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /** The pause between two steps of rewrapping, which leaves room for other writes. */
 const stepRestMs = 50;

@@ -10,8 +10,8 @@ import type { QueryView } from "../../machine/state-view.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
 import { noSuchKey } from "./change-key.ts";
 import { findKey, keyWithId, type KeySearch } from "./find-key.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { contentsOf } from "../all-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /**
  * The material that encrypts under a `KmsKeyId`. Throws `kms_key_not_found`, `kms_key_elsewhere`,

@@ -1,5 +1,5 @@
 // The operations that create, describe and list keys, and change their metadata and policies.
-import { changeNoted } from "../access/access-changes.ts";
+import { changeNoted } from "../regions/access-changes.ts";
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { decide, type AttachedPolicy } from "../../access/decide.ts";
 import { malformedFindings } from "../../access/policy-findings.ts";
@@ -22,8 +22,8 @@ import { principalsNamedIn } from "../named-principals.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { recordsOf } from "../all-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const keysMax = 10_000;
 const standardPageSize = 100;

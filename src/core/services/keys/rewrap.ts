@@ -18,7 +18,7 @@ import { keySearch, keyWithId } from "./find-key.ts";
 import { newestMaterial, orphansUnder, materialWithRef } from "./key-material-of.ts";
 import { propose, type OperationCall } from "../operation-call.ts";
 import { WorkSlices } from "../work-slices.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /** How many pages one step scans at most without finding work. */
 const maxPages = 16;

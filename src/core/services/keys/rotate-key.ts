@@ -7,9 +7,9 @@ import { keyRefFor, type Keyring } from "../../crypto/keyring.ts";
 import { keyArn } from "../../keys/key-name.ts";
 import { keyVersionsMax, newestVersion, nextVersionNumber, mayDo } from "../../keys/key-states.ts";
 import { supports } from "../../machine/feature-level.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { Handler } from "../operation-call.ts";
 import { changeKey, requireChangeable, requireOwn, type KeyPlan } from "./change-key.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /**
  * AWS: RotateKeyOnDemand, which here also accepts the default key. Throws `kms_key_state`, and

@@ -13,9 +13,6 @@ import type { Resource } from "../authorization/resource.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { isVisible } from "../regions/stand-in.ts";
 import { isMet, listing, type Permission } from "../requirements.ts";
-import { searchSecrets, usualSearchLimits } from "../../../features/search/search-secrets.ts";
-import type { PageRange, SecretPage, SortedSearch } from "../../../features/search/sorted-search.ts";
-import { WorkSlices } from "../work-slices.ts";
 import { requestableFolder } from "../authorization/grant-holders.ts";
 
 const describe = policyAction("DescribeSecret");
@@ -108,33 +105,6 @@ function outermost(prefixes: readonly string[]): readonly string[] {
     if (kept.length === 0 || !each.startsWith(kept.at(-1) ?? "")) kept.push(each);
   }
   return kept;
-}
-
-/** One page of the search, as the caller may see it. */
-export async function searchVisible(
-  call: OperationCall,
-  search: SortedSearch,
-  range: PageRange,
-): Promise<SecretPage> {
-  const { group, clock } = call.deps;
-  const state = { view: group.view, slices: new WorkSlices(clock, call.caller.deadlineMs) };
-  if (!isLimited(call)) return visiblePage(call, await searchSecrets(state, search, range));
-  const values = await ownPrefixes(call);
-  if (values.length === 0) return { secrets: [], places: [], next: undefined };
-  const filters = [
-    ...search.filters,
-    ...(values[0] === "" ? [] : [{ key: "name", values } as const]),
-  ];
-  const own = { ...search, filters, only: ownedBy(call) };
-  const page = await searchSecrets(state, own, range, { ...usualSearchLimits, passed: Infinity });
-  return { ...page, next: page.next && page.places.at(-1) };
-}
-
-/** A page of a search without the secrets that do not exist for the caller. */
-function visiblePage(call: OperationCall, page: SecretPage): SecretPage {
-  const visible = page.secrets.map(listableBy(call));
-  const isKept = (_entry: unknown, at: number): boolean => visible[at] === true;
-  return { ...page, secrets: page.secrets.filter(isKept), places: page.places.filter(isKept) };
 }
 
 /** Whether the listing of a caller who may list all secrets shows this one. */

@@ -1,14 +1,14 @@
 // Registers the services that manage secrets.
-import { changeNoted } from "../access/access-changes.ts";
+import { changeNoted } from "../regions/access-changes.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { epochMs } from "../../../base/ids.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { entityId, parseEntity, needPrincipal } from "../entity-names.ts";
 import { type PlannedRecords } from "../change-records.ts";
 import { requireDecidesHere } from "../regions/identity-home.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { principalOfService } from "./ownership.ts";
 import { readPage } from "../all-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const { managingService: table } = recordTables;
 

@@ -4,10 +4,15 @@ import { hasSessionPolicy, type Principal } from "../../access/principal.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { ManagingService, PrincipalRecord } from "../../../generated/record-types.ts";
 import { requireSupport } from "../../machine/feature-level.ts";
-import { isLeased, owningServiceOf } from "../../secrets/owning-service.ts";
+import {
+  owningServiceOf,
+  hasStoredValue,
+  requireStoredValue,
+} from "../../secrets/owning-service.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import type { CallerInState } from "../requirements.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 type Call = Pick<CallerInState, "deps" | "caller">;
 
@@ -39,7 +44,7 @@ function isService(caller: Principal, service: ManagingService | undefined): boo
 export function requireOwner(call: Call, secret: SecretRecord): void {
   const name = owningServiceOf(secret);
   const { principal } = call.caller;
-  if (name === undefined || principal.kind === "node" || isLeased(secret)) return;
+  if (name === undefined || principal.kind === "node" || !hasStoredValue(secret)) return;
   const service = registered(call, name);
   if (isService(principal, service)) return;
   const isGone = principalOfService(call, service) === undefined;
@@ -76,7 +81,7 @@ export interface Rotator {
 export function rotatorOf(call: Call, secret: SecretRecord): Rotator {
   const name = owningServiceOf(secret);
   if (name === undefined) return {};
-  if (isLeased(secret)) throw refuseCall("secret_leased", {});
+  requireStoredValue(secret);
   const service = registered(call, name);
   const functionName = service?.rotationFunction;
   if (isService(call.caller.principal, service)) return { functionName };

@@ -3,9 +3,9 @@ import type { AttachedPolicy } from "../../access/decide.ts";
 import type { PolicyStatement } from "../../access/policy-document.ts";
 import type { Principal } from "../../access/principal.ts";
 import type { Grant } from "../../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { byAddress, holderNamesOf } from "../authorization/grant-holders.ts";
 import type { ServiceDeps } from "../deps.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 export interface AllowSource {
   /** Equal policies share their statements, so one may have several sources. */

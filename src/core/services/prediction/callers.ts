@@ -2,7 +2,6 @@
 import { recordNamed } from "../../access/policy-principal.ts";
 import { foldedAddress, sessionCaller, type Principal } from "../../access/principal.ts";
 import type { IdentityProvider, Person, PrincipalRecord } from "../../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { maxChainLength, sessionRoleOf } from "../access/manage-sessions.ts";
 import { accessRequirements } from "../access/requirements.ts";
 import { isDefaultBinding, signOnClients } from "../access/sign-on-clients.ts";
@@ -15,6 +14,7 @@ import type { ServiceDeps } from "../deps.ts";
 import { entityId } from "../entity-names.ts";
 import { required } from "../requirements.ts";
 import { predict } from "./predict.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /** A user or role that presents its own credential. */
 export function asItself({ identity }: ServiceDeps, record: PrincipalRecord): Principal {

@@ -1,8 +1,6 @@
 // The user, role or federated person that a question is about.
 import { federatedPersonOf, recordIdOf, type Principal } from "../../access/principal.ts";
 import type { ActivityFilter } from "../../audit/activity.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
-import { entityOfWho } from "../../../features/incidents/requirements.ts";
 import { allOf } from "../all-records.ts";
 import {
   addressOf,
@@ -10,9 +8,12 @@ import {
   personHolder,
   personNamed,
   type NamedPerson,
+  personForm,
 } from "../authorization/persons.ts";
-import { entityId, notFound, type EntityName } from "../entity-names.ts";
+import { entityId, notFound, type EntityName, entityNamed } from "../entity-names.ts";
 import type { CallerInState } from "../requirements.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { invalid } from "../access/provider-check.ts";
 
 type Deps = Pick<CallerInState, "deps">;
 
@@ -60,4 +61,13 @@ export function isBehind({ holder, person }: Who, principal: Principal): boolean
 export async function allRegions({ deps }: Deps): Promise<readonly string[]> {
   const linked = await allOf(deps.group.view, recordTables.region);
   return [deps.identity.region, ...linked.map(([{ region }]) => region)];
+}
+
+/** For a person, their provider. Looks nothing up. Throws `validation_failed`. */
+export function entityOfWho({ deps }: Pick<CallerInState, "deps">, text: string): EntityName {
+  const provider = personForm.exec(text)?.[1];
+  const kinds = provider === undefined ? ["user", "role"] : ["provider"];
+  const entity = entityNamed(deps.identity.account, provider ? `provider/${provider}` : text);
+  if (entity !== undefined && kinds.includes(entity.kind)) return entity;
+  throw invalid("who", "be user/NAME, role/NAME or PROVIDER:person/NAME");
 }

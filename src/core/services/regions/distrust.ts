@@ -1,9 +1,9 @@
 // Stops trusting a linked region, and keeps all that its successor needs in order to return like a
 // region that was rebuilt: its replicas, its rules, the stand-in and the record of the takeover.
 import type { Revocation } from "../../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { sessionKeyId } from "../authorization/session-key.ts";
 import type { PlannedRecords } from "../change-records.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const { region: regions } = recordTables;
 

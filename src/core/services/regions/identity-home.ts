@@ -2,8 +2,8 @@
 // because the next batch from the source would overwrite them.
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { IdentityHome } from "../../../generated/record-types.ts";
-import { identityHomePlace, recordTables } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
+import { identityHomePlace, recordTables } from "../../storage/codecs/record-tables.ts";
 
 /** The ID of the table's only record. */
 export const identityHomeId = identityHomePlace.id;

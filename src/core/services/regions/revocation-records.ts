@@ -1,8 +1,8 @@
 // The records of table `revocation`. access/revocations.ts says what each kind means.
 import type { Revocation } from "../../../generated/record-types.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { identityHomeId } from "./identity-home.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const { identityHome, revocation: table } = recordTables;
 

@@ -1,9 +1,9 @@
 // Audit events for the side effects of a write: pruned versions and abandoned rotations.
-import type { ServiceEventName } from "../../audit/audit-event.ts";
 import { isOpen } from "../../secrets/rotation-progress.ts";
 import type { RotationRun } from "../../secrets/rotation.ts";
 import type { SecretRecord, VersionId } from "../../secrets/secret.ts";
 import type { ServiceDeps } from "../deps.ts";
+import type { ServiceEventName } from "../../../contract/service-events.ts";
 
 type VersionEventName = Extract<ServiceEventName, `${string}VersionDelet${string}`>;
 

@@ -34,7 +34,7 @@ import {
   type RequirementTable,
 } from "../requirements.ts";
 import { inBatch, secretRequirements, secretResource } from "./requirements.ts";
-import { requireNotLeased } from "../../../features/leases/read-lease.ts";
+import { requireStoredValue } from "../../secrets/owning-service.ts";
 
 export type Change = NonNullable<RequestOf<"ChangeSecrets">["changes"]>[number];
 type Version = NonNullable<Change["versions"]>[number];
@@ -345,7 +345,7 @@ class StagedSecret {
   ): Promise<ResponseOf<Name>> {
     const table = secretRequirements as RequirementTable<Name>;
     const checked: typeof handler = (call, valid) => {
-      requireNotLeased(this.secret);
+      requireStoredValue(this.secret);
       return handler(call, valid);
     };
     const response = await perform(

@@ -3,7 +3,12 @@ import { deferDeletion, lenderOf } from "./defer-deletion.ts";
 import { mintSecretArn, type SecretReference } from "../../../base/arn.ts";
 import { refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import { recoveryWindowDays } from "../../secrets/limits.ts";
-import { isLeased, owningServiceOf, owningServiceTag } from "../../secrets/owning-service.ts";
+import {
+  owningServiceOf,
+  owningServiceTag,
+  requireStoredValue,
+  hasStoredValue,
+} from "../../secrets/owning-service.ts";
 import { isReplica, explicitCopies } from "../../secrets/placement.ts";
 import { pendingLabel, type SecretRecord } from "../../secrets/secret.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
@@ -11,7 +16,7 @@ import { findOwnSecret, findSecret, lookUpSecret, findLiveSecret } from "./find-
 import { propose, type Handler, type OperationCall } from "../operation-call.ts";
 import { auditAbandoned, auditVersions } from "./audit-events.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
-import { mayHaveUsers, requireNotLeased } from "../../../features/leases/read-lease.ts";
+import { kindOf } from "../extensions.ts";
 
 /** AWS: UpdateSecretVersionStage. */
 export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = async (
@@ -22,7 +27,7 @@ export const updateSecretVersionStage: Handler<"UpdateSecretVersionStage"> = asy
 
   const secret = findOwnSecret(call, secretId);
   const { name, arn } = secret;
-  requireNotLeased(secret);
+  requireStoredValue(secret);
   if (removeFromVersionId === undefined && moveToVersionId === undefined) {
     throw refuseCall("label_change_missing", {});
   }
@@ -121,7 +126,7 @@ async function deleteOrElse(
     return reply;
   }
   const { name, arn } = secret;
-  if (days === 0 && isLeased(secret)) await dropUsersFirst(call, secret);
+  if (days === 0 && !hasStoredValue(secret)) await releaseFirst(call, secret);
   const command = { kind: "delete_secret", name, arn, recoveryWindowDays: days } as const;
   const outcome = await call.deps.group.propose(command, call.caller);
   if (outcome.ok) {
@@ -136,15 +141,15 @@ async function deleteOrElse(
   throw new RefusedError(outcome.refusal);
 }
 
-/** Scheduling the deletion stops new logins. Throws `leases_remain`. */
-async function dropUsersFirst(call: OperationCall, secret: SecretRecord): Promise<void> {
+/** Scheduling the deletion stops new values. Throws if the old ones are still in use. */
+async function releaseFirst(call: OperationCall, secret: SecretRecord): Promise<void> {
   const { name, arn, deletion } = secret;
-  const { group, leases } = call.deps;
-  if (!mayHaveUsers(group.view, secret)) return;
+  const kind = kindOf(call.deps, secret);
+  if (kind === undefined) requireStoredValue(secret);
+  if (kind?.isInUse(secret) !== true) return;
   const window = { recoveryWindowDays: recoveryWindowDays.least };
   if (deletion === undefined) await propose(call, { kind: "delete_secret", name, arn, ...window });
-  await leases?.().clear(call.caller, secret);
-  if (mayHaveUsers(group.view, findSecret(call, arn))) throw refuseCall("leases_remain", {});
+  await kind.release(call, secret);
 }
 
 /** Throws `secret_not_found` and `secret_already_deleted`. */
@@ -196,7 +201,7 @@ export const releaseSecret: Handler<"ReleaseSecret"> = async (call, { secretId }
   if (isReplica(secret)) throw refuseCall("replica_read_only", {});
   const { name, arn } = secret;
   if (owningServiceOf(secret) === undefined) return { arn, name };
-  requireNotLeased(secret);
+  requireStoredValue(secret);
   const tagKeys = [owningServiceTag];
   return propose(call, { kind: "untag_resource", name, arn, tagKeys });
 };

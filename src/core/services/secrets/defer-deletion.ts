@@ -2,11 +2,12 @@
 // have a secret of that name that was never replicated, so the deletion is kept until it returns.
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { supports } from "../../machine/feature-level.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
 import { changeRecords } from "../change-records.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const { takeover: takeovers, protectionCopy } = recordTables;
 /** Listed in docs/limits.md. */

@@ -3,7 +3,6 @@
 import { RefusedError } from "../../../contract/errors/errors.ts";
 import type { DraftOf } from "../../../contract/operations.ts";
 import { validateRequest } from "../../../contract/validate-request.ts";
-import { isLeased } from "../../secrets/owning-service.ts";
 import { chooseVersion } from "../../secrets/queries/get-secret-value.ts";
 import type { Authorize } from "../authorization/authorization.ts";
 import type { Caller } from "../authorization/caller.ts";
@@ -13,6 +12,7 @@ import { addressedCaller } from "../regions/stand-in.ts";
 import { required, requirePermission } from "../requirements.ts";
 import { lookUpSecret } from "./find-secret.ts";
 import { secretRequirements } from "./requirements.ts";
+import { hasStoredValue } from "../../secrets/owning-service.ts";
 
 /** The fields of the response that the audit record has. */
 export interface ExpectedRead {
@@ -21,7 +21,7 @@ export interface ExpectedRead {
 }
 
 /**
- * Undefined if the call would fail, or would return a lease. Decrypts nothing, records no denial,
+ * Undefined if the call would fail, or has no stored value. Decrypts nothing, records no denial,
  * and has no effect except on `caller.onAllowed`.
  */
 export function expectedRead(
@@ -48,7 +48,7 @@ const predict: typeof expectedRead = (deps, original, draft) => {
     if ("action" in requirement) requirePermission(silently, caller, requirement);
   }
   const { secret } = lookUpSecret(call, secretId);
-  if (secret === undefined || isLeased(secret)) return undefined;
+  if (secret === undefined || !hasStoredValue(secret)) return undefined;
   const chosen = chooseVersion(secret, { versionId, label });
   if (!chosen.ok) return undefined;
   // Throws if the key is disabled.

@@ -15,16 +15,28 @@ import { chooseVersion, type VersionChoice } from "../../secrets/queries/get-sec
 import { openingMaterial } from "../keys/key-of-secret.ts";
 import type { SealedValue, SecretRecord, VersionId } from "../../secrets/secret.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
-import { isLeased } from "../../secrets/owning-service.ts";
-import { readLease } from "../../../features/leases/read-lease.ts";
+import { kindOf } from "../extensions.ts";
+import { requireStoredValue } from "../../secrets/owning-service.ts";
 
 /** AWS: GetSecretValue. Also throws `decryption_failed` if the stored value does not decrypt. */
 export const getSecretValue: Handler<"GetSecretValue"> = async (call, request) => {
   const { secretId, versionId, versionStage: label } = request;
 
   const secret = findSecret(call, secretId);
-  return (isLeased(secret) ? readLease : readVersion)(call, secret, { versionId, label });
+  return readValue(call, secret, { versionId, label });
 };
+
+/** The stored value, or the one that the secret's kind produces for this caller. */
+export function readValue(
+  call: OperationCall,
+  secret: SecretRecord,
+  choice: VersionChoice,
+): ResponseOf<"GetSecretValue"> | Promise<ResponseOf<"GetSecretValue">> {
+  const kind = kindOf(call.deps, secret);
+  if (kind !== undefined) return kind.read(call, secret, choice);
+  requireStoredValue(secret);
+  return readVersion(call, secret, choice);
+}
 
 /** AWS: DescribeSecret. Works on a secret marked for deletion. */
 export const describeSecret: Handler<"DescribeSecret"> = async (call, request) => {

@@ -21,13 +21,13 @@ import {
   type RegionCopy,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { findLiveSecret, findOwnSecret } from "./find-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
 import { placeSecrets } from "./place-secrets.ts";
 import { dayToTime } from "./secret-view.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 type ReplicaRegions = RequestOf<"ReplicateSecretToRegions">["addReplicaRegions"];
 type ReplicationStatus = NonNullable<ResponseOf<"DescribeSecret">["replicationStatus"]>;

@@ -3,7 +3,6 @@ import { parseSecretId, unmintedArn } from "../../../base/arn.ts";
 import {
   policyAction,
   type OperationName,
-  type OperationOf,
   type SecretOperationName,
 } from "../../../contract/operations.ts";
 import type { Outcome } from "../../../contract/errors/errors.ts";
@@ -26,8 +25,6 @@ import {
   type Requirements,
   type RequirementTable,
   type Scope,
-  onListing,
-  toList,
 } from "../requirements.ts";
 import { localArn } from "../regions/stand-in.ts";
 import { requireAllowedSecretId, resourceNamed } from "./find-secret.ts";
@@ -63,7 +60,7 @@ export function* toChange(
 }
 
 /** Another operation's action, with this request's condition keys. */
-function also(
+export function also(
   { context }: Scope,
   operation: OperationName,
   resource: Resource | undefined,
@@ -227,10 +224,13 @@ export function inBatch(resource: Resource | undefined): Permission {
   return { action: policyAction("ChangeSecrets"), resource, allowedByDefault: true };
 }
 
-/** The operations of rotation are in ../rotation. */
+/** The others belong to the features rotation, search and undo. */
 type Name =
-  | Exclude<SecretOperationName, "RotateSecret" | "CancelRotateSecret">
-  | OperationOf<"Changes">
+  | Exclude<
+      SecretOperationName,
+      "RotateSecret" | "CancelRotateSecret" | "BatchGetSecretValue" | `List${string}`
+    >
+  | "ChangeSecrets"
   | "RecreateSecret";
 
 export const secretRequirements: RequirementTable<Name> = {
@@ -240,15 +240,8 @@ export const secretRequirements: RequirementTable<Name> = {
   UpdateSecret: updateSecret,
   UpdateSecretVersionStage: updateVersionStage,
   GetSecretValue: getSecretValue,
-  // Each secret is then read as GetSecretValue, and a denial is that item's error.
-  *BatchGetSecretValue(scope, { filters = [] }) {
-    yield own(scope);
-    if (filters.length > 0) yield toList(scope);
-  },
   GetRandomPassword: onRegion,
   DescribeSecret: onSecret,
-  ListSecrets: onListing,
-  ListSecretVersionIds: onSecret,
   DeleteSecret: toChange,
   RestoreSecret: toChange,
   TagResource: (scope, request) => {
@@ -279,11 +272,4 @@ export const secretRequirements: RequirementTable<Name> = {
   StopReplicationToReplica: toChange,
   // Each step is performed as its own operation, on the result of the steps before: batch-steps.ts.
   ChangeSecrets: (_scope, { changes = [] }) => (changes.length === 0 ? [inBatch(undefined)] : []),
-  GetSecretHistory: (scope, request) => {
-    const resource = secretResource(scope, request);
-    return [own(scope, resource), also(scope, "ListSecretVersionIds", resource)];
-  },
-  ListPurgedSecrets: onListing,
-  ListDeletedSecrets: onListing,
-  ListFolder: onListing,
 };

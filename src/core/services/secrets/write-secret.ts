@@ -27,9 +27,9 @@ import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { requireValue, takeValue, sealFor } from "./request-value.ts";
 import { auditAbandoned, auditPruned } from "./audit-events.ts";
 import { localArn, standInPlacement } from "../regions/stand-in.ts";
-import { recordTables } from "../../storage/codecs/record-table.ts";
 import { contentsOf } from "../all-records.ts";
-import { requireNotLeased } from "../../../features/leases/read-lease.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { requireStoredValue } from "../../secrets/owning-service.ts";
 
 /**
  * AWS: CreateSecret. A retry plans another ARN, but returns the stored one. Replicas are requested
@@ -94,7 +94,7 @@ export const putSecretValue: Handler<"PutSecretValue"> = async (call, request) =
 
   const found = findOwnSecret(call, request.secretId);
   const { name, arn } = found;
-  requireNotLeased(found);
+  requireStoredValue(found);
   const { rotationToken } = request;
   if (rotationToken !== undefined) requireOwnRotation(found, rotationToken, versionId);
   using value = requireValue(request);
@@ -133,7 +133,7 @@ export const updateSecret: Handler<"UpdateSecret"> = async (call, request) => {
   const { name, arn } = found;
   using value = takeValue(request);
   // Disabling a key must not stop revocation, which needs the stored settings.
-  if ((value ?? request.kmsKeyId) !== undefined) requireNotLeased(found);
+  if ((value ?? request.kmsKeyId) !== undefined) requireStoredValue(found);
   const reply = await planUntilApplied(call, () => {
     const secret = asItIs(call, found);
     const chosen =
@@ -177,7 +177,7 @@ function requirePossibleRetry(call: OperationCall, existing: SecretRecord, token
   if (isHiddenTombstone(existing)) return;
   if (existing.deletion !== undefined) throw refuseCall("secret_name_scheduled", {});
   if (!mayBeRetry(existing, token)) throw refuseCall("secret_exists", { name: existing.name });
-  requireNotLeased(existing);
+  requireStoredValue(existing);
   // A retry may add replicas.
   requireOwner(call, existing);
 }

@@ -2,7 +2,6 @@
 // credential. `/metrics` needs any principal's token unless the scraper is on this machine.
 import type { ServerResponse } from "node:http";
 import type { LogIndex, NodeId, Term } from "../../../base/ids.ts";
-import type { RotationCounts } from "../../../features/rotation/operations/rotation-counts.ts";
 import type { RouteHandler } from "./listen.ts";
 import type { Entropy } from "../../../base/entropy.ts";
 import type { NodeMetrics } from "../../observability/node-metrics.ts";
@@ -28,7 +27,9 @@ export interface NodeHealth {
   /** Present while the node cannot write its audit log, and so returns no values. */
   readonly auditFailing?: true | undefined;
   /** How many rotations are due, failed or overdue. Only the leader reports this. */
-  readonly rotations?: RotationCounts | undefined;
+  readonly rotations?:
+    | Readonly<Record<"due" | "failed" | "overdue" | "oldestMs", number>>
+    | undefined;
 }
 
 /** `voter`: the node can serve a read, and also counts toward the quorum. */

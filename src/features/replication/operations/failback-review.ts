@@ -15,7 +15,7 @@ import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
 import { takenFrom } from "../../../core/services/regions/stand-in.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { borrowerOf } from "../takeover.ts";
 import { identityHome } from "../identity-source.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
@@ -27,6 +27,7 @@ import { namesOnly } from "../protection/regional-policies.ts";
 import { isMet, required } from "../../../core/services/requirements.ts";
 import { secretRequirements } from "../../../core/services/secrets/requirements.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** The maximum number of examples listed for each kind of problem. */
 const maxNamed = 20;

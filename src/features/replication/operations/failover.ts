@@ -4,7 +4,7 @@ import { epochMs } from "../../../base/ids.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
 import { homeRegionOf, isReplica } from "../../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import type { Handler, OperationCall } from "../../../core/services/operation-call.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { takeOverIdentities } from "./identity-handlers.ts";
@@ -20,11 +20,13 @@ import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts
 import type { ResponseOf } from "../../../contract/operations.ts";
 import type { ConsultedRegion } from "../../../generated/public-contract.ts";
 import { supports } from "../../../core/machine/feature-level.ts";
-import { putFollowUp, requestLoginChecks } from "../../../core/services/cluster/follow-ups.ts";
+import { putFollowUp, requestLoginChecks } from "../../../core/services/follow-ups.ts";
 import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
-import { Consultation, type ConsultDeps } from "../consult-regions.ts";
+import { Consultation, type ConsultDeps } from "./consult-regions.ts";
 import { identityHome } from "../identity-source.ts";
 import { rotationPauseMs, type MoveOptions } from "../move-primaries.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { replicationTables } from "../tables.ts";
 
 /** A failover that is not continued for this long asks the other regions again. */
 const idleMs = 30_000;
@@ -174,7 +176,8 @@ async function leaveFollowUps(call: OperationCall, from: string): Promise<void> 
 
 /** Combines this node's last contact, `heardAt`, with the times that earlier leaders stored. */
 function lastContact(view: QueryView, region: string, heardAt: number | undefined) {
-  const { "region-cursor": cursors, "region-announcement": announcements } = recordTables;
+  const { "region-cursor": cursors } = recordTables;
+  const { "region-announcement": announcements } = replicationTables;
   const announcement = readRecord(view, announcements, region);
   const times = [heardAt, announcement?.heardAt, readRecord(view, cursors, region)?.heardAt];
   const last = Math.max(...times.map((at) => at ?? 0));

@@ -4,18 +4,24 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import { requireSupport, supports } from "../../../core/machine/feature-level.ts";
 import { withoutOrigin } from "../../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
-import { isBootstrapToken } from "../../../core/services/access/bootstrap.ts";
 import { changeShared } from "../../../core/services/access/change-access.ts";
 import { nextMark } from "../../../core/services/access/revocations.ts";
 import { allOf } from "../../../core/services/all-records.ts";
 import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
-import { noteContact, putFollowUp } from "../../../core/services/cluster/follow-ups.ts";
+import { noteContact, putFollowUp } from "../../../core/services/follow-ups.ts";
 import { keyReplacementId } from "../../../core/services/exposure/key-replacement.ts";
-import type { AuthorizedCall, Handler, OperationCall } from "../../../core/services/operation-call.ts";
+import type {
+  AuthorizedCall,
+  Handler,
+  OperationCall,
+} from "../../../core/services/operation-call.ts";
 import { distrust } from "../../../core/services/regions/distrust.ts";
-import { putRevocation, revocationCount } from "../../../core/services/regions/revocation-records.ts";
+import {
+  putRevocation,
+  revocationCount,
+} from "../../../core/services/regions/revocation-records.ts";
 import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { identityHome } from "../identity-source.ts";
 import { requireEverLinked, requireKnown } from "../known-regions.ts";
@@ -24,6 +30,8 @@ import { identityHomeId } from "../../../core/services/regions/identity-home.ts"
 import { newSessionKey } from "../sending/session-key.ts";
 import { forgetIdentities } from "./identity-handlers.ts";
 import { forgetProtection } from "./protection-handlers.ts";
+import { isBootstrapToken } from "../../../core/access/principal.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 const { region: regions, keyReplacement: replacements, accessToken, accessKey } = recordTables;
 

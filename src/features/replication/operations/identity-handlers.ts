@@ -9,15 +9,16 @@ import {
 } from "../../../core/services/regions/identity-home.ts";
 import { sessionKeyId } from "../../../core/services/authorization/session-key.ts";
 import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
-import type {
-  Handler,
-  OperationCall,
-  Handlers,
-  ProposingCall,
-} from "../../../core/services/operation-call.ts";
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
-import { identityHome, takenOver, underSource, withoutRegion } from "../identity-source.ts";
-import { isSharedWith, putGaps, requireNotRebuilt } from "../peer-gaps.ts";
+import type { Handler, OperationCall, HandlersFor } from "../../../core/services/operation-call.ts";
+import {
+  identityHome,
+  takenOver,
+  underSource,
+  withoutRegion,
+  changeIdentityHome,
+} from "../identity-source.ts";
+import { putGaps, requireNotRebuilt } from "../peer-gaps.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 const { identityHome: table, region: regions } = recordTables;
 
@@ -75,7 +76,7 @@ function requireNotFollowed(
   throw refuseCall("identities_decided_here", { region });
 }
 
-export const identityHandlers: Handlers = {
+export const identityHandlers: HandlersFor<"ShareIdentities" | "FollowIdentities"> = {
   ShareIdentities: shareIdentities,
   FollowIdentities: followIdentities,
 };
@@ -98,17 +99,6 @@ export function takeOverIdentities(
     if (![from, relay].includes(decidingRegion(home))) return undefined;
     const taken = takenOver(home, { region, from });
     return relay === undefined ? taken : { ...taken, epoch: taken.epoch + 3 };
-  });
-}
-
-/** Takes over the identities of a lost region, only to hand them to `to`, whose copy is older. */
-export function relayIdentities(
-  call: ProposingCall,
-  { lost, to }: Readonly<Record<"lost" | "to", string>>,
-): Promise<void> {
-  return changeIdentityHome(call, (home, region) => {
-    if (decidingRegion(home) !== lost || !isSharedWith(call.deps.group.view, to)) return undefined;
-    return { ...takenOver(home, { region, from: lost }), before: home.before ?? lost, givenTo: to };
   });
 }
 
@@ -148,15 +138,4 @@ export function forgetIdentities(records: PlannedRecords, region: string, here: 
   // A follower keeps the session key's record, but distrusts it until the source replaces it.
   if (left !== undefined && left.region !== here) return;
   records.remove(recordTables.sessionKey, sessionKeyId);
-}
-
-function changeIdentityHome(
-  call: ProposingCall,
-  change: (home: IdentityHome, region: string) => IdentityHome | undefined,
-): Promise<void> {
-  return changeRecords(call, (records) => {
-    const home = records.get(table, identityHomeId);
-    const changed = home && change(home, call.deps.identity.region);
-    if (changed !== undefined) records.put(table, identityHomeId, changed);
-  });
 }

@@ -1,11 +1,11 @@
 // The operations that move secrets' primary region: switchover and failback with the old primary's
 // consent, failover without it.
-import type { Handler, Handlers } from "../../../core/services/operation-call.ts";
+import type { Handler, HandlersFor } from "../../../core/services/operation-call.ts";
 import { handOverIdentities } from "./identity-handlers.ts";
 import { requireKnown } from "../known-regions.ts";
 import { handOverPrimaries, type Handover } from "../move-primaries.ts";
 import type { RegionLinks } from "../sending/region-links.ts";
-import type { ConsultDeps } from "../consult-regions.ts";
+import type { ConsultDeps } from "./consult-regions.ts";
 import { failOver } from "./failover.ts";
 import { failBack } from "./failback.ts";
 import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
@@ -16,7 +16,9 @@ export interface MovingDeps extends ConsultDeps {
   readonly links: RegionLinks;
 }
 
-export function movingHandlers(deps: MovingDeps): Handlers {
+export function movingHandlers(
+  deps: MovingDeps,
+): HandlersFor<"SwitchOver" | "FailOver" | "FailBack"> {
   return { SwitchOver: switchOver(deps), FailOver: failOver(deps), FailBack: failBack(deps.wire) };
 }
 

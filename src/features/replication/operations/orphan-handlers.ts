@@ -21,16 +21,17 @@ import {
   propose,
   type Handler,
   type OperationCall,
-  type Handlers,
   type AuthorizedCall,
+  type HandlersFor,
 } from "../../../core/services/operation-call.ts";
 import { storedOrphanId } from "./orphan-requirements.ts";
 import { keepExposed } from "../../../core/services/exposure/exposed-values.ts";
 import { sealFor } from "../../../core/services/secrets/request-value.ts";
 import { internal } from "../../../core/storage/codecs/internal-codec.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { decodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 interface AdoptionDeps {
   readonly service: { readonly clusterId: ClusterId };
@@ -185,7 +186,9 @@ const discardOrphan: Handler<"DiscardOrphan"> = async (call, { id, dryRun }) => 
   return {};
 };
 
-export function orphanHandlers(deps: AdoptionDeps): Handlers {
+export function orphanHandlers(
+  deps: AdoptionDeps,
+): HandlersFor<"ListOrphans" | "GetOrphan" | "AdoptOrphan" | "DiscardOrphan"> {
   return {
     ListOrphans: listOrphans,
     GetOrphan: getOrphan,

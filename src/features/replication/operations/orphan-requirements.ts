@@ -8,7 +8,6 @@ import type { Orphan } from "../../../generated/record-types.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
 import { isReplica } from "../../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
 import { decodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import type { Resource } from "../../../core/services/authorization/resource.ts";
 import { toDecrypt, toEncrypt } from "../../../core/services/keys/key-use.ts";
@@ -22,7 +21,8 @@ import {
 } from "../../../core/services/requirements.ts";
 import { requireOwner } from "../../../core/services/managed/ownership.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";
-import { requireNotLeased } from "../../leases/read-lease.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { requireStoredValue } from "../../../core/secrets/owning-service.ts";
 
 const { orphan: table } = recordTables;
 
@@ -85,7 +85,7 @@ export const orphanRequirements = {
       const target = { named: secret.name, arn: secret.arn, secret };
       yield own({ operation: "PutSecretValue", context: {} }, target);
       requireOwner(scope, secret);
-      requireNotLeased(secret);
+      requireStoredValue(secret);
     }
     // Writing through a replica requires the permission to make this region the primary.
     if (isReplica(secret)) yield own({ operation: "FailOver", context: {} });

@@ -4,8 +4,8 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import { epochMs } from "../../../base/ids.ts";
 import { requireSupport } from "../../../core/machine/feature-level.ts";
 import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
-import type { Handler, OperationCall, Handlers } from "../../../core/services/operation-call.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import type { Handler, OperationCall, HandlersFor } from "../../../core/services/operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { requireDistinctKeys } from "../../../core/services/request-tags.ts";
 import { shareIdentities } from "./identity-handlers.ts";
@@ -21,10 +21,17 @@ import {
   type RuleFilter,
 } from "../stored-rules.ts";
 import { isRebuilt, isSharedWith } from "../peer-gaps.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { replicationTables } from "../tables.ts";
 
-const { protectionRules: table, protectionCopy, readinessReport } = recordTables;
+const { protectionRules: table, readinessReport } = replicationTables;
+const { protectionCopy } = recordTables;
 
-export function protectionHandlers(protection: RegionProtection): Handlers {
+export function protectionHandlers(
+  protection: RegionProtection,
+): HandlersFor<
+  "ProtectRegion" | "UnprotectRegion" | "ListProtection" | "CheckReadiness" | "SetStandIn"
+> {
   return {
     ProtectRegion: protectRegion,
     UnprotectRegion: unprotectRegion,

@@ -15,7 +15,7 @@ import {
   type RegionServiceDeps,
 } from "../known-regions.ts";
 import { forgetRegion } from "./forget-region.ts";
-import { undoneChanges } from "../../../core/services/access/access-changes.ts";
+import { undoneChanges } from "../../../core/services/regions/access-changes.ts";
 import { movingHandlers } from "./moving-handlers.ts";
 import { countOrphans, orphanHandlers } from "./orphan-handlers.ts";
 import { peeringTokenId } from "../receiving/link-handlers.ts";
@@ -28,11 +28,12 @@ import { changeRecords } from "../../../core/services/change-records.ts";
 import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
-import type { Handler, Handlers, OperationCall } from "../../../core/services/operation-call.ts";
-import { recordTables, readRecord } from "../../../core/storage/codecs/record-table.ts";
+import type { Handler, OperationCall, HandlersFor } from "../../../core/services/operation-call.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { recordCreator } from "../../../core/services/cluster/join-tokens.ts";
 import { putLinked, rebuiltDetails } from "../peer-gaps.ts";
 import { isOnHold } from "../../../core/storage/recovery-hold.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 export interface RegionHandlerDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -47,7 +48,11 @@ export interface RegionHandlerDeps {
 
 const defaultLifetimeSeconds = 3_600;
 
-export function regionHandlers(deps: RegionHandlerDeps): Handlers {
+export function regionHandlers(
+  deps: RegionHandlerDeps,
+): HandlersFor<"ListRegions" | "InviteRegion" | "JoinRegion" | "ForgetRegion" | "CompareRegion"> &
+  ReturnType<typeof movingHandlers> &
+  ReturnType<typeof orphanHandlers> {
   return {
     ListRegions: listRegions(deps),
     InviteRegion: inviteRegion(deps),

@@ -1,7 +1,6 @@
 // Reconciles the replicas in one region with the protection rules for it. A sweep visits every
 // secret; between sweeps only changed secrets are visited. No progress is persisted, because a new
 // leader starts with a sweep.
-import { isLeased } from "../../../core/secrets/owning-service.ts";
 import type { LogIndex } from "../../../base/ids.ts";
 import type { KnownRegion, StoredRule } from "../../../generated/record-types.ts";
 import type { PlacementChange } from "../../../core/secrets/commands/place-secret.ts";
@@ -10,14 +9,15 @@ import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import type { RegionWire } from "../region-wire.ts";
 import { withoutRuleReplica, withRuleReplica, dependenciesOf } from "./rules.ts";
 import { fetchTargetStatus } from "./target-status.ts";
 import { isMatched } from "../stored-rules.ts";
+import { replicationTables } from "../tables.ts";
+import { hasStoredValue } from "../../../core/secrets/owning-service.ts";
 
-const { protectionRules: table } = recordTables;
+const { protectionRules: table } = replicationTables;
 /** Secrets in one Raft entry. */
 const batchSize = 200;
 const eventPageSize = 1_000;
@@ -126,7 +126,7 @@ async function allDependencies(
   const dependencies = new Set<string>();
   if (rules.length === 0) return dependencies;
   const mayDepend = (secret: SecretRecord): boolean =>
-    (secret.rotation !== undefined || isLeased(secret)) && isMatched(rules, secret);
+    (secret.rotation !== undefined || !hasStoredValue(secret)) && isMatched(rules, secret);
   for await (const secret of sharedSecrets(call.deps.group.view, mayDepend, call.caller)) {
     for (const name of dependenciesOf(call, secret)) dependencies.add(name);
   }

@@ -1,10 +1,11 @@
 // The shared identities that a region on an earlier release drops, or does not honour.
 import { exceptionsOf, prefixText, secretOf } from "../../../core/access/grant-scope.ts";
-import { since } from "../../../core/machine/feature-level.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";
 import { signOnClients } from "../../../core/services/access/sign-on-clients.ts";
-import { recordsIn, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { recordsIn } from "../../../core/storage/codecs/record-table.ts";
+import { since } from "../../../contract/feature-levels.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** Yields what would stop working, or lose a restriction, in a region at that feature level. */
 export async function* unservedBy(view: QueryView, level: number): AsyncGenerator<string> {

@@ -1,6 +1,5 @@
 // Assesses what would break if this region were lost now and another had to take over. It takes one
 // pass over the secrets, one over the policies, and one call to the other region.
-import { isLeased } from "../../../core/secrets/owning-service.ts";
 import { arnIn } from "../../../base/arn.ts";
 import type { RegionPair } from "../../../contract/health/readiness-checks.ts";
 import type {
@@ -9,7 +8,6 @@ import type {
   ReportedFinding,
   StoredRule,
 } from "../../../generated/record-types.ts";
-import { since } from "../../../core/machine/feature-level.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import type { RegionSetup } from "../known-regions.ts";
 import { Findings } from "./findings.ts";
@@ -32,10 +30,13 @@ import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { urlAddress } from "../../../core/services/outbound-hosts.ts";
 import { principalIn } from "../../../core/services/principal-codec.ts";
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
 import { isMatched, rulesFor } from "../stored-rules.ts";
 import { isSharedWith } from "../peer-gaps.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { replicationTables } from "../tables.ts";
+import type { ProducedKind } from "../../../contract/secret-kinds.ts";
+import { producedKindOf } from "../../../core/secrets/owning-service.ts";
 
 export interface Readiness {
   /** Secrets whose primary region this is. */
@@ -95,7 +96,7 @@ export async function reportFindings(
 ): Promise<void> {
   if (findings.some(({ kind }) => kind === "unreachable")) return;
   const isTrusted = isSharedWith(deps.group.view, to.region);
-  const report = recordTables.readinessReport.encode({
+  const report = replicationTables.readinessReport.encode({
     findings: findings
       // Omit findings about the target's health, which it can check for itself.
       .filter(({ kind }) => !kind.startsWith("target_"))
@@ -134,7 +135,7 @@ class Survey {
   readonly #providerHosts = new Map<string, string>();
   /** The other regions that have replicas. */
   readonly #holders = new Set<string>();
-  readonly #leased: string[] = [];
+  readonly #produced: (readonly [name: string, ProducedKind])[] = [];
   #hasRegionalPolicy = false;
 
   constructor(call: OperationCall, to: string, maxLagSeconds: number) {
@@ -226,8 +227,8 @@ class Survey {
   }
 
   #addGapsOf({ featureLevel, linked }: TargetStatus): void {
-    if (featureLevel < since.leases) {
-      for (const name of this.#leased) this.addUnserved(`leased secret ${name}`);
+    for (const [name, kind] of this.#produced) {
+      if (featureLevel < kind.since) this.addUnserved(`${kind.title} ${name}`);
     }
     for (const region of linked.length > 0 ? this.#holders : []) {
       if (region !== this.regions.to && !linked.includes(region)) {
@@ -280,8 +281,9 @@ class Survey {
 
   #visitRotation(secret: SecretRecord): void {
     const { name, rotation } = secret;
-    if (isLeased(secret)) {
-      this.#leased.push(name);
+    const kind = producedKindOf(secret);
+    if (kind !== undefined) {
+      this.#produced.push([name, kind]);
       this.#visitSuperuser(secret);
     }
     if (rotation?.isEnabled !== true) return;

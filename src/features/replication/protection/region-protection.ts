@@ -3,13 +3,14 @@
 // by the rounds of the region's link, so they run only where and when replication does.
 import { defaultMaxLagSeconds } from "../../../contract/limits.ts";
 import type { KnownRegion } from "../../../generated/record-types.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { isLinkError } from "../region-wire.ts";
 import type { RegionLinksDeps } from "../sending/region-links.ts";
 import { RuleApplier } from "./apply-rules.ts";
 import { assessReadiness, reportFindings, type Readiness } from "./readiness.ts";
 import { BackgroundJob, jobCall, type JobDeps } from "../../../core/services/background-job.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 export interface RegionProtectionDeps
   extends Omit<RegionLinksDeps, "onRound">, Pick<JobDeps, "jobs"> {

@@ -5,8 +5,8 @@ import type { RegionPair } from "../../../contract/health/readiness-checks.ts";
 import type { NamedPolicy } from "../../../generated/record-types.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
 
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** Captures the region in an ARN or `kms:ViaService` value, or any string that could be one. */
 const regionMention =

@@ -18,9 +18,8 @@ import { principalIn, decodeOrigin } from "../../../core/services/principal-code
 import { resourceNamed } from "../../../core/services/secrets/find-secret.ts";
 import { isMet, required } from "../../../core/services/requirements.ts";
 import { secretRequirements } from "../../../core/services/secrets/requirements.ts";
-import { isLeased } from "../../../core/secrets/owning-service.ts";
-import { utf8 } from "../../../base/bytes.ts";
-import { definitionOf } from "../../leases/lease-definition.ts";
+import { hasStoredValue } from "../../../core/secrets/owning-service.ts";
+import { kindOf } from "../../../core/services/extensions.ts";
 
 /** Whether this region accepts writes for the secret, and it is not scheduled for deletion. */
 export function isLivePrimary(secret: SecretRecord): boolean {
@@ -94,7 +93,7 @@ type Call = Pick<OperationCall, "deps" | "keyring">;
 
 /** Undefined if the secret has no rotation, names no superuser, or names one that is not here. */
 export function superuserOf(call: Call, secret: SecretRecord): SecretRecord | undefined {
-  if (secret.rotation === undefined && !isLeased(secret)) return undefined;
+  if (secret.rotation === undefined && hasStoredValue(secret)) return undefined;
   const named = masterArnOf(call, secret);
   if (named === undefined) return undefined;
   // Resolve it as the rotation does: an ARN of any region refers to the local secret.
@@ -124,7 +123,7 @@ const maxChain = 8;
 
 /** The encoded principal that a secret's superuser secret is read as. */
 export function superuserReader(deps: Call["deps"], user: SecretRecord): Uint8Array | undefined {
-  return isLeased(user) ? utf8(definitionOf(deps, user).creator) : user.rotation?.principal;
+  return kindOf(deps, user)?.superuserReader(user) ?? user.rotation?.principal;
 }
 
 function mayRead({ deps }: Call, user: SecretRecord, secret: SecretRecord): boolean {

@@ -4,7 +4,7 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import { without } from "../../../base/objects.ts";
 import type { KnownRegion, ReadinessReport } from "../../../generated/record-types.ts";
 import { mayDo } from "../../../core/keys/key-states.ts";
-import { since, supports, featureLevel } from "../../../core/machine/feature-level.ts";
+import { supports, featureLevel } from "../../../core/machine/feature-level.ts";
 import type { QueryView, StateView } from "../../../core/machine/state-view.ts";
 import { isReplica, ruleOrigin, type Placement } from "../../../core/secrets/placement.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
@@ -15,9 +15,8 @@ import { functionAddress } from "../../../core/services/outbound-hosts.ts";
 import {
   findRotationFunction,
   rotationFunctionArn,
-} from "../../rotation/rotation-functions.ts";
+} from "../../rotation/operations/rotation-functions.ts";
 import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { identityHome } from "../identity-source.ts";
 import {
@@ -30,6 +29,8 @@ import { borrowerOf } from "../takeover.ts";
 import type { LinkResponse, LinkRequest, RegionWire } from "../region-wire.ts";
 import { boundedFindings } from "./findings.ts";
 import { isSharedWith } from "../peer-gaps.ts";
+import { since } from "../../../contract/feature-levels.ts";
+import { replicationTables } from "../tables.ts";
 
 /** The maximum number of functions, and of keys, that one call checks. */
 const maxNames = 10_000;
@@ -98,7 +99,7 @@ export async function serveReadiness(
 ): Promise<LinkResponse<"readiness">> {
   const { deps } = call;
   const { view } = deps.group;
-  if (report) await keepReport(call, from, recordTables.readinessReport.decode(report));
+  if (report) await keepReport(call, from, replicationTables.readinessReport.decode(report));
   const sharesIdentities = isSharedWith(view, from);
   // Do not reveal which functions and keys exist to a region that does not share identities.
   const requested = (names: readonly string[] | null | undefined): readonly string[] =>
@@ -156,7 +157,7 @@ async function keepReport(
   from: string,
   report: ReadinessReport,
 ): Promise<void> {
-  const { readinessReport: table } = recordTables;
+  const { readinessReport: table } = replicationTables;
   const findings = boundedFindings(report.findings);
   await changeRecords(call, (records) => {
     const known = records.get(table, from)?.findings;

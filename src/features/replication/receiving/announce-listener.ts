@@ -2,10 +2,11 @@
 // region can give its peers a complete list.
 import { nodeId } from "../../../base/ids.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
-import type { Handler, Handlers } from "../../../core/services/operation-call.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import type { Handler, HandlersFor } from "../../../core/services/operation-call.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";
 import { BackgroundJob, type JobDeps } from "../../../core/services/background-job.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 const { "region-listener": table } = recordTables;
 
@@ -17,7 +18,9 @@ const announceListener: Handler<"AnnounceListener"> = async (call, { nodeId: nod
   return {};
 };
 
-export const listenerHandlers: Handlers = { AnnounceListener: announceListener };
+export const listenerHandlers: HandlersFor<"AnnounceListener"> = {
+  AnnounceListener: announceListener,
+};
 
 export interface AnnouncementDeps extends JobDeps {
   readonly services: Pick<ServiceDeps, "group">;

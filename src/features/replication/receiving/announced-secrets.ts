@@ -2,15 +2,16 @@
 // is lost, the failover can list what is missing.
 import type { RecordWrite } from "../../../core/machine/change-records.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { outcomes } from "../region-wire.ts";
 import type { ReceivedItem } from "./receive-items.ts";
 import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { tornAfter } from "../torn-batches.ts";
 import { supports } from "../../../core/machine/feature-level.ts";
+import { replicationTables } from "../tables.ts";
 
-const { "region-announcement": table } = recordTables;
+const { "region-announcement": table } = replicationTables;
 
 type Call = Pick<OperationCall, "deps" | "caller">;
 

@@ -25,12 +25,12 @@ import { requireKeyring } from "../../../core/services/deps.ts";
 import { WorkSlices } from "../../../core/services/work-slices.ts";
 import { counterOf, present, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { textOr } from "../../../core/storage/codecs/message-fields.ts";
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
 import { hasEndedWithCreator } from "../../../core/services/cluster/join-tokens.ts";
 import { noteRelease, putLinked, isRebuilt } from "../peer-gaps.ts";
 import { copyDigest, storeCopy } from "../rules-copy.ts";
 import { cursorOf, prepareLeaderCall, takeBatch, type LeaderCall } from "./take-batch.ts";
 import { serveFetch, serveSurvey } from "../sending/serve-survey.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** Serves one call. `from`: the region that the caller's certificate names. */
 export type LinkHandler<Call extends LinkCall> = (

@@ -33,11 +33,12 @@ import {
   type Fields,
 } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { storeOrphans } from "../orphans.ts";
 import { deletedFamily } from "../deleted-secrets.ts";
 import { receiveDeletion } from "./receive-deletion.ts";
-import { takeForcedDeletion } from "../forced-deletions.ts";
+import { takeForcedDeletion } from "../sending/forced-deletions.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 type Service = Omit<RegionServiceDeps, "onContact">;
 /** `fetched`: this region asked for it, so it may have any primary's documents. */

@@ -7,8 +7,8 @@ import { changeRecords } from "../../../core/services/change-records.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { counterOf } from "../../../core/storage/codecs/internal-codec.ts";
 import { textOr } from "../../../core/storage/codecs/message-fields.ts";
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
 import type { LinkRequest } from "../region-wire.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** The old CA and the new one. */
 export const maxLinkAuthorities = 2;

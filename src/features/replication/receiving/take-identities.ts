@@ -9,7 +9,6 @@ import { sourceCluster, identityHomeId } from "../../../core/services/regions/id
 import { PlannedRecords } from "../../../core/services/change-records.ts";
 import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
 import { unsentPeople } from "../unsent-people.ts";
 import { isForgottenTime } from "../forgotten-times.ts";
 import {
@@ -29,12 +28,13 @@ import {
 } from "../linked-tables.ts";
 import { maxRevocations, placeOf } from "../sending/send-identities.ts";
 import { isParticipant, putGaps } from "../peer-gaps.ts";
-import { noteUndone } from "../../../core/services/access/access-changes.ts";
+import { noteUndone } from "../../../core/services/regions/access-changes.ts";
 import { narrowablePlace } from "../../../core/services/access/narrowings.ts";
 import { maxKnownRegions } from "../known-regions.ts";
 import { narrowingBatch } from "../sending/merge-revocations.ts";
 import { beginTakeover } from "../takeover.ts";
 import { recordsOf } from "../../../core/services/all-records.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 type Sender = Pick<KnownRegion, "region" | "clusterId" | "lacksTables">;
 type Piece = Fields<"IdentityPiece">;

@@ -9,8 +9,9 @@ import { identityHomeId } from "../../../core/services/regions/identity-home.ts"
 import { revocationId } from "../../../core/services/regions/revocation-records.ts";
 import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr } from "../../../core/storage/codecs/message-fields.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import type { PushDeps } from "./push-documents.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** In one Raft entry. */
 export const revocationBatch = 200;

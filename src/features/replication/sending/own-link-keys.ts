@@ -7,10 +7,11 @@ import { LinkKeys } from "../../../core/crypto/curve-keys.ts";
 import { keyBytes, SecretKey } from "../../../core/crypto/secret-key.ts";
 import type { RegionIdentity } from "../../../generated/record-types.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
+import { replicationTables } from "../tables.ts";
 
-const table = recordTables["region-identity"];
+const table = replicationTables["region-identity"];
 const recordId = "own";
 
 /** No secret has this ARN, so no secret's value decrypts as a seed. */

@@ -5,11 +5,12 @@ import { requireKeyring } from "../../../core/services/deps.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { WorkSlices } from "../../../core/services/work-slices.ts";
 import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { packHistory } from "../shared-history.ts";
 import type { BatchGroup } from "./batch-groups.ts";
 import { packedItem, type PackedItem, type PendingSecret } from "./packed-item.ts";
 import type { PendingBatch } from "../torn-batches.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** Soft limits: a batch that has reached either accepts no further group. */
 const full = { bytes: 1_048_576, secrets: 256 };

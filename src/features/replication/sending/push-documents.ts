@@ -26,8 +26,8 @@ import { withdrawSessionKey } from "./session-key.ts";
 import { identitiesFor } from "./send-identities.ts";
 import { isRebuilt } from "../peer-gaps.ts";
 import { sendCopy } from "../rules-copy.ts";
-import { noteContact } from "../../../core/services/cluster/follow-ups.ts";
-import { sendForcedDeletion } from "../forced-deletions.ts";
+import { noteContact } from "../../../core/services/follow-ups.ts";
+import { sendForcedDeletion } from "./forced-deletions.ts";
 import { groupOf, stillPending } from "./batch-groups.ts";
 
 export interface PushDeps {

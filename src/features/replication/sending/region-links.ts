@@ -9,11 +9,14 @@ import { lagOf, retryFailedReplicas } from "./failed-replicas.ts";
 import { LagHistory, type LagSample } from "./lag-history.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
 import { pushRound, type PushDeps, type PushRound } from "./push-documents.ts";
-import { repairReplicas, type Comparison } from "./repair-replicas.ts";
+import type { Comparison } from "./repair-replicas.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
 import { requireKeyring } from "../../../core/services/deps.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { isOnHold } from "../../../core/storage/recovery-hold.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { ReplicaComparison } from "./replica-comparison.ts";
+import { Rounds } from "../../../base/rounds.ts";
 
 export interface RegionLinksDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -55,10 +58,9 @@ interface Link {
   resumeAfter: IndexPlace | undefined;
   /** The time of the next retry of failed replicas, and its delay; undefined if none failed. */
   retry: { readonly atMs: number; readonly delayMs: number } | undefined;
-  inProgress: Promise<void> | undefined;
+  readonly rounds: Rounds;
   /** Whether something has changed since the current round began. */
   isOutdated: boolean;
-  cancelTimer: () => void;
 }
 
 export class RegionLinks {
@@ -104,10 +106,10 @@ export class RegionLinks {
   /** Resolves when no round is in progress. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    const ends = [...this.#links.values()].map(({ cancelTimer, inProgress, comparison }) => {
-      cancelTimer();
-      return Promise.all([inProgress, comparison.close()]);
-    });
+    const ends = [...this.#links.values()].flatMap(({ rounds, comparison }) => [
+      rounds.close(),
+      comparison.close(),
+    ]);
     await Promise.all(ends);
   }
 
@@ -116,7 +118,7 @@ export class RegionLinks {
       const link = this.#linkTo(region);
       link.isOutdated = true;
       // A link that is backing off after a failure waits for its timer.
-      if (link.inProgress === undefined && link.failures === 0) this.#begin(region, link);
+      if (link.failures === 0 && !this.#isClosed) link.rounds.runNow();
     }
   }
 
@@ -130,24 +132,16 @@ export class RegionLinks {
     return this.#known.regions;
   }
 
-  #begin(region: string, link: Link): void {
-    link.cancelTimer();
-    if (this.#isClosed) return;
+  async #roundIfLeading(region: string, link: Link): Promise<number> {
     if (!this.#isLeading()) {
       // Reset the backoff, so that a round starts immediately if this node leads again.
       link.failures = 0;
-      return;
+      return Infinity;
     }
     link.isOutdated = false;
     this.#deps.onRound?.(region);
-    link.inProgress = this.#round(region, link).then((waitMs) => {
-      link.inProgress = undefined;
-      if (this.#isClosed) return;
-      const isImmediate = link.isOutdated && link.failures === 0;
-      link.cancelTimer = this.#deps.later(isImmediate ? 0 : waitMs, () => {
-        this.#begin(region, link);
-      });
-    });
+    const waitMs = await this.#round(region, link);
+    return isDueAgain(link) ? 0 : waitMs;
   }
 
   /** Returns the delay until the next round. */
@@ -236,9 +230,8 @@ export class RegionLinks {
       history: new LagHistory(this.#deps.service.services.clock),
       resumeAfter: undefined,
       retry: undefined,
-      inProgress: undefined,
+      rounds: new Rounds(this.#deps.later, () => this.#roundIfLeading(region, link)),
       isOutdated: false,
-      cancelTimer: () => undefined,
     };
     this.#links.set(region, link);
     return link;
@@ -250,127 +243,13 @@ export class RegionLinks {
   }
 }
 
-// The leader compares another region's replicas with their primaries. That takes time in proportion
-// to the secrets, so it runs alongside replication.
-
-/** A leader compares when it first reaches a region, and then at this interval. */
-const everyMs = 86_400_000;
-/** The interval after a comparison that found secrets without a primary region. */
-const afterFailureMs = 3_600_000;
-/** The backoff after a comparison that did not finish. */
-const comparisonBackoff = { firstMs: 60_000, mostMs: 3_600_000 };
-
-class ReplicaComparison {
-  readonly #deps: Omit<RegionLinksDeps, "later">;
-  readonly #ending = new AbortController();
-  #inProgress: Promise<void> | undefined;
-  #comparedAt: number | undefined;
-  #comparedWith: string | undefined;
-  /** Whether the last comparison found secrets without a primary region. */
-  #hasFailed = false;
-  #attempts = 0;
-  #retryAtMs = 0;
-  #trouble: string | undefined;
-
-  constructor(deps: Omit<RegionLinksDeps, "later">) {
-    this.#deps = deps;
-  }
-
-  /** Why the last comparison did not finish, or what it found that needs an operator. */
-  get trouble(): string | undefined {
-    return this.#trouble;
-  }
-
-  /** Clears an unfinished comparison's error once the link recovers. The retry stays scheduled. */
-  forgetError(): void {
-    if (this.#attempts > 0) this.#trouble = undefined;
-  }
-
-  note(found: Comparison, region: string): void {
-    this.#attempts = 0;
-    this.#trouble = describeComparison(found, region);
-    // An operator may soon choose a primary, here or in another region.
-    this.#hasFailed ||= found.undecided.length > 0;
-  }
-
-  /** Called when the backlog is empty. */
-  beginIfDue(known: KnownRegion): void {
-    if (this.#inProgress !== undefined || this.#ending.signal.aborted || !this.#isDue(known)) {
-      return;
-    }
-    this.#inProgress = this.#compare(known).finally(() => {
-      this.#inProgress = undefined;
-    });
-  }
-
-  /** Aborts a comparison in progress, and resolves when it has stopped reading secrets. */
-  async close(): Promise<void> {
-    this.#ending.abort();
-    await this.#inProgress;
-  }
-
-  #isDue({ clusterId }: KnownRegion): boolean {
-    const now = this.#deps.service.services.clock.monotonicMs();
-    if (now < this.#retryAtMs) return false;
-    const waitMs = this.#hasFailed ? afterFailureMs : everyMs;
-    const isRecent = this.#comparedAt !== undefined && now - this.#comparedAt < waitMs;
-    return !isRecent || this.#comparedWith !== clusterId;
-  }
-
-  async #compare(known: KnownRegion): Promise<void> {
-    const { service, wire, onFatal } = this.#deps;
-    const { clock, entropy } = service.services;
-    const { signal } = this.#ending;
-    const hadFailed = this.#hasFailed;
-    this.#hasFailed = false;
-    const call = {
-      deps: service.services,
-      // A new deadline for each change, because the total duration is unknown.
-      get caller() {
-        return { ...service.caller({ deadlineMs: clock.monotonicMs() + timeoutMs }), signal };
-      },
-    };
-    try {
-      const found = await repairReplicas({ call, wire, clusterId: service.clusterId }, known, {
-        undecided: "name",
-      });
-      this.#comparedAt = clock.monotonicMs();
-      this.#comparedWith = known.clusterId;
-      this.note(found, known.region);
-    } catch (error) {
-      if (signal.aborted) return;
-      if (!isLinkError(error)) onFatal(error);
-      this.#trouble = error instanceof Error ? error.message : String(error);
-      this.#hasFailed ||= hadFailed;
-      this.#attempts += 1;
-      const delayMs =
-        1_000 + backoffMs(comparisonBackoff, this.#attempts, entropy.below(1_000) / 1_000);
-      this.#retryAtMs = clock.monotonicMs() + delayMs;
-    }
-  }
+function isDueAgain({ isOutdated, failures }: Link): boolean {
+  return isOutdated && failures === 0;
 }
 
 function rebuildSteps(survivor: string): string {
   return (
     `This region was rebuilt, and ${survivor} has its identities. If this was the primary region, ` +
     `run "holdfast region failover --to ${survivor}" there. Then run "holdfast region identities follow ${survivor}" here.`
-  );
-}
-
-function describeComparison(
-  { stranded, undecided }: Comparison,
-  region: string,
-): string | undefined {
-  const [[first], [waiting]] = [stranded, undecided];
-  if (waiting !== undefined) {
-    return (
-      `${undecided.length} secrets have no primary region and cannot be changed, such as ${waiting}. ` +
-      `Run "holdfast region compare ${region} --decide" to make this region their primary.`
-    );
-  }
-  if (first === undefined) return undefined;
-  return (
-    `${stranded.length} replicas in ${region} no longer receive updates, such as ${first}. ` +
-    `Run "holdfast region compare ${region}" to list them.`
   );
 }

@@ -28,7 +28,7 @@ import { deletedFamily } from "../deleted-secrets.ts";
 import { deliverAlone } from "./deliver-batch.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
 import { outcomes } from "../region-wire.ts";
-import { noteContact } from "../../../core/services/cluster/follow-ups.ts";
+import { noteContact } from "../../../core/services/follow-ups.ts";
 import { requireKeyring } from "../../../core/services/deps.ts";
 
 /** Secrets in one Raft entry. */

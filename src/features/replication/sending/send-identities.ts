@@ -10,7 +10,6 @@ import { requireKeyring } from "../../../core/services/deps.ts";
 import { identityHomeId } from "../../../core/services/regions/identity-home.ts";
 import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
 import {
   afterLearningOf,
   identityHome,
@@ -22,11 +21,12 @@ import { identityFormat, linkedTables, type LinkedTable } from "../linked-tables
 import type { Keyring } from "../../../core/crypto/keyring.ts";
 import type { PushDeps } from "./push-documents.ts";
 import { shareSessionKey } from "./session-key.ts";
-import { pruneAccessChanges } from "../../../core/services/access/access-changes.ts";
+import { pruneAccessChanges } from "../../../core/services/regions/access-changes.ts";
 import { mergeRevocations, revocationBatch } from "./merge-revocations.ts";
 import { isRebuilt, putGaps } from "../peer-gaps.ts";
 import { mergePeople } from "../unsent-people.ts";
 import { recordsOf } from "../../../core/services/all-records.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** A batch exceeds this by one change at most. */
 const maxPieceBytes = 524_288;

@@ -9,11 +9,9 @@ import { owedCopy, replicaKeyId, ruleOrigin } from "../../../core/secrets/placem
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { counterOf, present, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
-import { identityHome } from "../identity-source.ts";
+import { identityHome, changeIdentityHome, takenOver } from "../identity-source.ts";
 import { isSameVersion, offeredVersions, offerOf } from "../offered-secret.ts";
-import { relayIdentities } from "../operations/identity-handlers.ts";
 import { applyDeletion, isDeletedBy, knownDeletions } from "../passed-deletions.ts";
 import { isSharedWith } from "../peer-gaps.ts";
 import type { LinkRequest, LinkResponse } from "../region-wire.ts";
@@ -21,6 +19,10 @@ import { isMatched } from "../stored-rules.ts";
 import { sealBatch } from "./deliver-batch.ts";
 import { packBatch, type OfferedSecret } from "./packed-batch.ts";
 import type { PushDeps } from "./push-documents.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { replicationTables } from "../tables.ts";
+import type { ProposingCall } from "../../../core/services/operation-call.ts";
+import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
 
 /** Secrets read for one page. Their names fit into a response. */
 const pageSize = 4_000;
@@ -71,7 +73,7 @@ function heldBy(
   from: string,
   { lost, rules: encoded }: LinkRequest<"survey">,
 ): (secret: SecretRecord) => SecretRecord | undefined {
-  const { rules } = recordTables.protectionRules.decode(bytesOr(encoded));
+  const { rules } = replicationTables.protectionRules.decode(bytesOr(encoded));
   const isTrusted = isSharedWith(group.view, from);
   return (secret) => {
     const { placement } = secret;
@@ -154,4 +156,15 @@ function lackedBy(region: string, secret: SecretRecord, known: Fields<"OfferedSe
   return [...secret.versions].flatMap(([id, own]) =>
     isSameVersion(theirs.get(id), own) ? [] : id,
   );
+}
+
+/** Takes over the identities of a lost region, only to hand them to `to`, whose copy is older. */
+function relayIdentities(
+  call: ProposingCall,
+  { lost, to }: Readonly<Record<"lost" | "to", string>>,
+): Promise<void> {
+  return changeIdentityHome(call, (home, region) => {
+    if (decidingRegion(home) !== lost || !isSharedWith(call.deps.group.view, to)) return undefined;
+    return { ...takenOver(home, { region, from: lost }), before: home.before ?? lost, givenTo: to };
+  });
 }

@@ -4,12 +4,16 @@ import { hasSameBytes } from "../../../base/bytes.ts";
 import { keyBytes, SecretKey } from "../../../core/crypto/secret-key.ts";
 import type { KnownRegion, SessionKey, SessionKeyHolder } from "../../../generated/record-types.ts";
 import { supports } from "../../../core/machine/feature-level.ts";
-import { sessionKeyId, trustedSessionKey } from "../../../core/services/authorization/session-key.ts";
+import {
+  sessionKeyId,
+  trustedSessionKey,
+} from "../../../core/services/authorization/session-key.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
 import { requireKeyring, type ServiceDeps } from "../../../core/services/deps.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { identityHome } from "../identity-source.ts";
 import type { PushDeps } from "./push-documents.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 const { sessionKey: table } = recordTables;
 

@@ -28,7 +28,6 @@ import {
   type DescribedAccount,
 } from "./mysql-accounts.ts";
 import { openMysql, type MysqlClient } from "./mysql-client.ts";
-import { MysqlLeasedUsers } from "../../leases/engines/mysql-leased-users.ts";
 import {
   alterUsers,
   hasSeveralPasswords,
@@ -63,7 +62,10 @@ export const mariadb: DatabaseEngine = {
 };
 
 async function open(login: Login, signal: AbortSignal): Promise<Session> {
-  const client = await openMysql(login, signal);
+  return mysqlSession(await openMysql(login, signal), login, signal);
+}
+
+export function mysqlSession(client: MysqlClient, login: Login, signal: AbortSignal): Session {
   const logsIn = async (credential: Credential): Promise<boolean> => {
     const opened = await logIn(mysql, { ...login, ...credential, dbname: undefined }, signal);
     if (opened instanceof RotationError) return false;
@@ -74,7 +76,6 @@ async function open(login: Login, signal: AbortSignal): Promise<Session> {
   const hasSeveral = (username: string) =>
     hasSeveralPasswords(client, username).catch(ignoreLasting);
   const session: Session = {
-    leased: new MysqlLeasedUsers(client, () => requireWritable(client, login)),
     async prove() {
       await client.run("SELECT NOW()");
     },
@@ -174,7 +175,7 @@ function isOutside(pattern: string, host: string): boolean {
 }
 
 /** Rejects a read-only replica, where a superuser's change would succeed but stay local. */
-async function requireWritable(client: MysqlClient, { host, port }: Login): Promise<void> {
+export async function requireWritable(client: MysqlClient, { host, port }: Login): Promise<void> {
   if (client.isExpired) return;
   const [isReadOnly] = await client.run("SELECT @@GLOBAL.read_only");
   if (["0", "OFF"].includes(String(isReadOnly))) return;

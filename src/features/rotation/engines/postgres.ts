@@ -12,7 +12,6 @@ import { isLoginRejection, misconfigured, RotationError } from "../functions/rot
 import { scramParametersOf, scramVerifier } from "./scram-verifier.ts";
 import { tryTwinOnThrowAway, type ThrowAwayMeans } from "../strategies/throw-away-login.ts";
 import { openPostgres, type PostgresClient } from "./postgres-client.ts";
-import { PostgresLeasedUsers } from "../../leases/engines/postgres-leased-users.ts";
 import {
   isVerifierOf,
   expiryOf,
@@ -30,12 +29,17 @@ export const postgres: DatabaseEngine = {
   port: 5432,
   longestNameBytes: 63,
   cloneSuffix: "_clone",
-  async open(login, signal) {
-    const { dbname = "postgres" } = login;
-    const connect = (other?: Override) => openPostgres({ ...login, dbname, ...other }, signal);
-    return new PostgresSession(await connect(), login, connect);
-  },
+  open: openPostgresSession,
 };
+
+export async function openPostgresSession(
+  login: Login,
+  signal: AbortSignal,
+): Promise<PostgresSession> {
+  const { dbname = "postgres" } = login;
+  const connect = (other?: Override) => openPostgres({ ...login, dbname, ...other }, signal);
+  return new PostgresSession(await connect(), login, connect);
+}
 
 type TransactionEnd = "COMMIT" | "ROLLBACK";
 type Override = Credential | { readonly dbname: string };
@@ -45,26 +49,24 @@ type Connect = (other: Override) => Promise<PostgresClient>;
 const poolerWait = { attempts: 4, pauseMs: 500 };
 
 class PostgresSession implements Session {
-  readonly leased: PostgresLeasedUsers;
-  readonly #client: PostgresClient;
+  readonly client: PostgresClient;
   readonly #login: Login;
-  readonly #connect: Connect;
+  readonly connect: Connect;
 
   constructor(client: PostgresClient, login: Login, connect: Connect) {
-    this.#client = client;
+    this.client = client;
     this.#login = login;
-    this.#connect = connect;
-    this.leased = new PostgresLeasedUsers(client, login, (dbname) => connect({ dbname }));
+    this.connect = connect;
   }
 
   async prove(): Promise<void> {
-    await untimed(this.#client, "SELECT now()");
+    await untimed(this.client, "SELECT now()");
   }
 
   async holdsPassword(credential: Credential): Promise<"all" | "none"> {
     // What the server stores says nothing about a pooler that rejects it.
     if (await this.#isPooled()) return "none";
-    const stored = await storedVerifier(this.#client, credential.username);
+    const stored = await storedVerifier(this.client, credential.username);
     return stored !== undefined && isVerifierOf(stored, credential) ? "all" : "none";
   }
 
@@ -78,7 +80,7 @@ class PostgresSession implements Session {
     await this.#setVerifier(
       "COMMIT",
       username,
-      await newVerifier(this.#client, this.#login, change),
+      await newVerifier(this.client, this.#login, change),
     );
     if (before === undefined || (await this.#poolerAccepts(change))) return;
     await this.#setVerifier("COMMIT", username, before);
@@ -99,14 +101,14 @@ class PostgresSession implements Session {
     await this.#setVerifier(
       "ROLLBACK",
       username,
-      await newVerifier(this.#client, this.#login, change),
+      await newVerifier(this.client, this.#login, change),
     );
     if (!(await this.#isPooled())) return await this.#expiryNote(username);
     // A pooler with the plaintext password generates its own salt, which differs from the server's.
     const isOwn = username === this.#login.username;
-    await using user = await this.#connect({ username, password: former });
-    const stored = isOwn ? undefined : await storedVerifier(this.#client, username);
-    const expected = isOwn ? this.#client.handshake.scram : scramParametersOf(stored ?? "");
+    await using user = await this.connect({ username, password: former });
+    const stored = isOwn ? undefined : await storedVerifier(this.client, username);
+    const expected = isOwn ? this.client.handshake.scram : scramParametersOf(stored ?? "");
     const offered = user.handshake.scram;
     if (expected && offered && !Buffer.from(expected.salt).equals(offered.salt)) {
       throw misconfigured(this.#stalePooler(username));
@@ -118,7 +120,7 @@ class PostgresSession implements Session {
   }
 
   async tryTwin(change: TwinChange): Promise<readonly string[]> {
-    const client = this.#client;
+    const client = this.client;
     await this.#changeTwin("ROLLBACK", change);
     const exists = async (username: string): Promise<boolean> =>
       (await roleOf(client, username)) !== undefined;
@@ -131,7 +133,7 @@ class PostgresSession implements Session {
     const means: ThrowAwayMeans = {
       superuser: this,
       logIn: async (credential) =>
-        new PostgresSession(await this.#connect(credential), this.#login, this.#connect),
+        new PostgresSession(await this.connect(credential), this.#login, this.connect),
       exists,
       drop: (username) => this.#transact("COMMIT", [`DROP ROLE ${client.name(username)}`]),
     };
@@ -141,13 +143,13 @@ class PostgresSession implements Session {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#client[Symbol.asyncDispose]();
+    await this.client[Symbol.asyncDispose]();
   }
 
   /** An operator may have disabled the first user while its clone was in use. */
   async #requireLogin({ username, twin, rights }: TwinChange): Promise<readonly string[]> {
     if (rights !== "own") return await this.#expiryNote(twin);
-    if ((await roleOf(this.#client, username))?.canLogIn === false) {
+    if ((await roleOf(this.client, username))?.canLogIn === false) {
       const message = `${quoted(username)} is NOLOGIN. To rotate to it, run ALTER ROLE … LOGIN.`;
       throw new RotationError("misconfigured", message, "blocked");
     }
@@ -155,13 +157,13 @@ class PostgresSession implements Session {
   }
 
   async #expiryNote(username: string): Promise<readonly string[]> {
-    const role = await roleOf(this.#client, username);
+    const role = await roleOf(this.client, username);
     return role?.hasExpired === true ? [expiryOf(username, role)] : [];
   }
 
   async #changeTwin(end: TransactionEnd, change: TwinChange): Promise<void> {
-    const statements = await twinStatements(this.#client, change);
-    const verifier = await newVerifier(this.#client, this.#login, change);
+    const statements = await twinStatements(this.client, change);
+    const verifier = await newVerifier(this.client, this.#login, change);
     await this.#transact(end, [...statements, this.#passwordStatement(change.username, verifier)]);
   }
 
@@ -172,12 +174,12 @@ class PostgresSession implements Session {
   }
 
   #passwordStatement(username: string, verifier: string): string {
-    return `ALTER ROLE ${this.#client.name(username)} PASSWORD ${this.#client.text(verifier)}`;
+    return `ALTER ROLE ${this.client.name(username)} PASSWORD ${this.client.text(verifier)}`;
   }
 
   /** Sends the whole transaction in one message, which even a pooler in statement mode accepts. */
   async #transact(end: TransactionEnd, statements: readonly string[]): Promise<void> {
-    const { run } = this.#client;
+    const { run } = this.client;
     await run(["BEGIN READ WRITE", transactionSettings, ...statements, end].join("; ")).catch(
       async (error: unknown) => {
         await run("ROLLBACK").catch(() => undefined);
@@ -190,10 +192,10 @@ class PostgresSession implements Session {
    * Reuses the old salt if it is known, because a pooler may hold a copy of that exact verifier.
    */
   async #formerVerifier({ username, former }: PasswordChange): Promise<string> {
-    const { scram } = this.#client.handshake;
+    const { scram } = this.client.handshake;
     if (username === this.#login.username && scram) return scramVerifier(former, scram);
-    const stored = await storedVerifier(this.#client, username);
-    return stored ?? (await newVerifier(this.#client, this.#login, { username, password: former }));
+    const stored = await storedVerifier(this.client, username);
+    return stored ?? (await newVerifier(this.client, this.#login, { username, password: former }));
   }
 
   async #poolerAccepts(credential: Credential): Promise<boolean> {
@@ -206,7 +208,7 @@ class PostgresSession implements Session {
 
   async #rejectionOf({ username, password }: Credential): Promise<RotationError | undefined> {
     try {
-      const client = await this.#connect({ username, password });
+      const client = await this.connect({ username, password });
       await client[Symbol.asyncDispose]();
       return undefined;
     } catch (error) {
@@ -216,8 +218,8 @@ class PostgresSession implements Session {
   }
 
   async #isPooled(): Promise<boolean> {
-    const [processId] = await untimed(this.#client, "SELECT pg_backend_pid()");
-    return processId !== this.#client.handshake.processId;
+    const [processId] = await untimed(this.client, "SELECT pg_backend_pid()");
+    return processId !== this.client.handshake.processId;
   }
 
   #stalePooler(username: string): string {

@@ -9,7 +9,6 @@ import type {
   Session,
   TwinChange,
 } from "../strategies/database-engine.ts";
-import type { LeasedUsers } from "../../leases/engines/leased-users.ts";
 import type { Login } from "../functions/login.ts";
 import {
   RotationError,
@@ -21,7 +20,8 @@ import {
 export type TargetOrder =
   | { readonly kind: "open"; readonly engine: string; readonly login: Login }
   | { readonly kind: "prove" | "close" }
-  | { readonly kind: "leased"; readonly method: keyof LeasedUsers; readonly args: unknown[] }
+  /** Calls a method of what the driver program adds to a session. */
+  | { readonly kind: "extension"; readonly method: string; readonly args: unknown[] }
   | { readonly kind: "holdsPassword"; readonly credential: Credential }
   | { readonly kind: "hasSeveralLogins"; readonly username: string }
   | { readonly kind: "setPassword" | "tryPassword"; readonly change: PasswordChange }
@@ -36,7 +36,7 @@ export type TargetResponse =
       readonly obstacle: LoginObstacle | undefined;
     };
 
-const program = compiledProgram("features/rotation/engines/target-process-main");
+const rotationProgram = compiledProgram("features/rotation/engines/target-process-main");
 
 /** How long an idle process is kept: steps follow each other closely, and startup is costly. */
 const restMs = 5_000;
@@ -49,30 +49,43 @@ const resting = new Set<TargetProcess>();
 export function inOwnProcess(engineName: string, engine: DatabaseEngine): DatabaseEngine {
   return {
     ...engine,
-    async open(login, signal) {
-      const place = `${login.host}:${login.port}`;
-      if (signal.aborted) {
-        throw new RotationError(
-          "transport",
-          `The step timed out or was cancelled before ${place} was contacted.`,
-        );
-      }
-      const held = Array.from(resting).find((each) => each.place === place);
-      const target = held ?? new TargetProcess(place);
-      target.take(signal);
-      try {
-        const hasLeases = await target.ask<boolean>({ kind: "open", engine: engineName, login });
-        return { ...sessionIn(target), ...(hasLeases && { leased: leasedUsersIn(target) }) };
-      } catch (error) {
-        target.rest();
-        throw error;
-      }
-    },
+    open: (login, signal) => openInProcess(rotationProgram, engineName, login, signal),
   };
 }
 
-function sessionIn(target: TargetProcess): Session {
+export interface RemoteSession extends Session {
+  readonly callExtension: <Result>(method: string, args: unknown[]) => Promise<Result>;
+}
+
+/** `program` is a driver program: it calls `serveTarget` with its engines. */
+export async function openInProcess(
+  program: string,
+  engine: string,
+  login: Login,
+  signal: AbortSignal,
+): Promise<RemoteSession> {
+  const place = `${login.host}:${login.port}`;
+  if (signal.aborted) {
+    throw new RotationError(
+      "transport",
+      `The step timed out or was cancelled before ${place} was contacted.`,
+    );
+  }
+  const held = Array.from(resting).find((each) => each.place === place && each.program === program);
+  const target = held ?? new TargetProcess(program, place);
+  target.take(signal);
+  try {
+    await target.ask({ kind: "open", engine, login });
+    return sessionIn(target);
+  } catch (error) {
+    target.rest();
+    throw error;
+  }
+}
+
+function sessionIn(target: TargetProcess): RemoteSession {
   return {
+    callExtension: (method, args) => target.ask({ kind: "extension", method, args }),
     holdsPassword: (credential) => target.ask({ kind: "holdsPassword", credential }),
     hasSeveralLogins: (username) => target.ask({ kind: "hasSeveralLogins", username }),
     async prove() {
@@ -100,32 +113,13 @@ function sessionIn(target: TargetProcess): Session {
   };
 }
 
-function leasedUsersIn(target: TargetProcess): LeasedUsers {
-  const remote =
-    (method: keyof LeasedUsers) =>
-    <Result>(...args: unknown[]): Promise<Result> =>
-      target.ask({ kind: "leased", method, args });
-  return {
-    now: remote("now"),
-    list: remote("list"),
-    foreign: remote("foreign"),
-    survey: remote("survey"),
-    isControlledBy: remote("isControlledBy"),
-    checkRole: remote("checkRole"),
-    create: remote("create"),
-    align: remote("align"),
-    withoutRole: remote("withoutRole"),
-    tryAsUser: remote("tryAsUser"),
-    drop: remote("drop"),
-  };
-}
-
 interface PendingOrder {
   readonly resolve: (result: unknown) => void;
   readonly reject: (problem: RotationError) => void;
 }
 
 class TargetProcess {
+  readonly program: string;
   readonly place: string;
   readonly #child: ChildProcess;
   #pending: PendingOrder | undefined;
@@ -134,7 +128,8 @@ class TargetProcess {
   #stopResting: () => void = () => undefined;
   #leaveStep: () => void = () => undefined;
 
-  constructor(place: string) {
+  constructor(program: string, place: string) {
+    this.program = program;
     this.place = place;
     // Discard the output: a crashing driver may print anything that it was sent.
     this.#child = fork(program, [`${process.pid}`], {
@@ -172,11 +167,11 @@ class TargetProcess {
     if (this.#problem !== undefined) return;
     this.#child.unref();
     this.#child.channel?.unref();
-    const timeouts = setTimeout(() => {
+    const idleTimer = setTimeout(() => {
       this.end();
     }, restMs).unref();
     this.#stopResting = () => {
-      clearTimeout(timeouts);
+      clearTimeout(idleTimer);
       resting.delete(this);
     };
     resting.add(this);

@@ -2,9 +2,9 @@
 // user, and which secret holds the superuser. Unknown keys are preserved.
 import { parseJson } from "../../../base/json-text.ts";
 import { readFailure } from "../../../base/text-file.ts";
-import { leasedName } from "../../../contract/leases.ts";
 import { misconfigured } from "./rotation-function.ts";
 import { jsonIfAny } from "../../../base/json-object.ts";
+import { reservedUserReason } from "../../../contract/secret-kinds.ts";
 
 /** Connection settings. Invariant: no string has a NUL, which would truncate it in the protocol. */
 export interface Login {
@@ -104,15 +104,11 @@ export function trustOf({ authority }: Login): { readonly ca?: string } {
 
 /**
  * Throws `misconfigured` for a name that the database would truncate, possibly to another's, and
- * for a leased user, whose clone or new password would outlast its lease.
+ * for a reserved user, whose clone or new password would outlast it.
  */
 export function fittingName(name: string, { title, longestNameBytes }: LoginRules): string {
-  // Anywhere in the name: a server may strip quotes or spaces, or cut off the end.
-  if (leasedName.test(name)) {
-    throw misconfigured(
-      `${quoted(name)} is a leased login, which ends with its lease. Use a fixed user.`,
-    );
-  }
+  const reserved = reservedUserReason(name);
+  if (reserved !== undefined) throw misconfigured(`${quoted(name)} ${reserved}. Use a fixed user.`);
   if (Buffer.byteLength(name) <= longestNameBytes) return name;
   throw misconfigured(
     `${title} allows user names of at most ${longestNameBytes} bytes. Use a shorter one than ${quoted(name)}.`,

@@ -4,11 +4,16 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { EpochMs } from "../../../base/ids.ts";
 import type { RotationRun, SecretRotation } from "../../../core/secrets/rotation.ts";
 import type { NewVersion, SecretRecord, SecretTarget } from "../../../core/secrets/secret.ts";
-import { recordTables, readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { planUntilApplied } from "../../../core/services/change-records.ts";
-import { propose, type OperationCall, type ProposingCall } from "../../../core/services/operation-call.ts";
+import {
+  propose,
+  type OperationCall,
+  type ProposingCall,
+} from "../../../core/services/operation-call.ts";
 import { withEndByHand, withNote, type RunNote } from "./rotation-history.ts";
 import { auditAbandoned } from "../../../core/services/secrets/audit-events.ts";
+import { rotationTables } from "./tables.ts";
 
 export interface PlannedRotation {
   readonly rotation: SecretRotation;
@@ -57,7 +62,7 @@ async function proposeRotation(
   { rotation, note, version }: PlannedRotation,
   at: EpochMs,
 ): Promise<void> {
-  const { rotationHistory } = recordTables;
+  const { rotationHistory } = rotationTables;
   const kept = readRecord(call.deps.group.view, rotationHistory, arn) ?? { rotations: [] };
   const recorded = withEndByHand(kept, before?.run);
   const history = note && rotationHistory.encode(withNote(recorded, note.run, { ...note, at }));

@@ -35,11 +35,7 @@ import type { RequestOf } from "../../../contract/operations.ts";
 import { encodePrincipal, storedPrincipal } from "../../../core/services/principal-codec.ts";
 import { sealFor } from "../../../core/services/secrets/request-value.ts";
 import { openStored } from "../../../core/services/secrets/read-secret.ts";
-import {
-  findRotationFunction,
-  resolveFunctionName,
-  functionToCall,
-} from "../rotation-functions.ts";
+import { findRotationFunction, resolveFunctionName, functionToCall } from "./rotation-functions.ts";
 import { requireNotOnHold } from "../../../core/storage/recovery-hold.ts";
 
 /**

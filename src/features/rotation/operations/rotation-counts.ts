@@ -2,6 +2,8 @@
 import type { EpochMs } from "../../../base/ids.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
 import { hourMs } from "../../../core/secrets/rotation-window.ts";
+import type { Metric, Sample } from "../../../core/observability/node-metrics.ts";
+import { only, gauge } from "../../../core/observability/metric-kinds.ts";
 
 export interface RotationCounts {
   /** Rotations for which the leader has work to do now. */
@@ -55,4 +57,29 @@ export async function troubledRotations(
     .filter(({ dueBy }) => dueBy < now)
     .sort(byDeadline);
   return { due: due.length, failed: failed.length, overdue };
+}
+
+export function rotationMetrics(rotations: {
+  readonly counts: RotationCounts | undefined;
+}): readonly Metric[] {
+  const read = (pick: (counts: RotationCounts) => number) => (): readonly Sample[] =>
+    rotations.counts === undefined ? [] : only(pick(rotations.counts));
+  return [
+    gauge("holdfast_rotations_due", "Rotations that are due or in progress.", {
+      read: read(({ due }) => due),
+    }),
+    gauge("holdfast_rotations_failed", "Secrets whose newest rotation failed.", {
+      read: read(({ failed }) => failed),
+    }),
+    gauge("holdfast_rotations_overdue", "Rotations that are past their scheduled date.", {
+      read: read(({ overdue }) => overdue),
+    }),
+    gauge(
+      "holdfast_rotations_oldest_overdue_seconds",
+      "How long the oldest overdue rotation has been overdue.",
+      {
+        read: read(({ oldestMs }) => oldestMs / 1_000),
+      },
+    ),
+  ];
 }

@@ -15,7 +15,7 @@ import {
   unfinishedVersion,
 } from "../../../core/secrets/rotation.ts";
 import { pendingLabel, type SecretRecord, type VersionId } from "../../../core/secrets/secret.ts";
-import { readRecord, recordTables } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import type { Handler, OperationCall } from "../../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../../core/services/page-token.ts";
 import { findOwnSecret, findSecret } from "../../../core/services/secrets/find-secret.ts";
@@ -26,6 +26,7 @@ import { tryAgain } from "./rotate-secret.ts";
 import { requireNotOnHold } from "../../../core/storage/recovery-hold.ts";
 import { isLimited, ownedBy } from "../../../core/services/listing/visible-secrets.ts";
 import { own } from "../../../core/services/requirements.ts";
+import { rotationTables } from "./tables.ts";
 
 const standardPageSize = 100;
 
@@ -119,7 +120,7 @@ export const previewRotation: Handler<"PreviewRotation"> = async (call, request)
 export const describeRotation: Handler<"DescribeRotation"> = async (call, { secretId }) => {
   const secret = findSecret(call, secretId);
   const { rotation } = secret;
-  const history = readRecord(call.deps.group.view, recordTables.rotationHistory, secret.arn);
+  const history = readRecord(call.deps.group.view, rotationTables.rotationHistory, secret.arn);
   return {
     rotation: summaryOf(secret, call.deps.clock.now()),
     rotationLambdaArn: rotation?.functionArn,

@@ -1,7 +1,6 @@
 // Registers, lists and removes a region's rotation functions. A listing includes the built-in ones.
-import { changeNoted } from "../../../core/services/access/access-changes.ts";
+import { changeNoted } from "../../../core/services/regions/access-changes.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
-import { recordTables } from "../../../core/storage/codecs/record-table.ts";
 import {
   decidingRegion,
   sourceCluster,
@@ -13,8 +12,9 @@ import { functionAddress, type FunctionRules } from "../../../core/services/outb
 import { isMet, own } from "../../../core/services/requirements.ts";
 import type { Handler } from "../../../core/services/operation-call.ts";
 import type { RequestOf } from "../../../contract/operations.ts";
-import { rotationFunctionArn } from "../rotation-functions.ts";
+import { rotationFunctionArn } from "./rotation-functions.ts";
 import { allOf } from "../../../core/services/all-records.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 const { rotationFunction: table, identityHome } = recordTables;
 

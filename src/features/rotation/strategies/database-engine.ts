@@ -1,7 +1,6 @@
 // The interface through which both strategies use a database. engines/ has an adapter for each.
 import type { Login, LoginRules } from "../functions/login.ts";
 import type { PasswordRules } from "../functions/new-password.ts";
-import type { LeasedUsers } from "../../leases/engines/leased-users.ts";
 
 export interface DatabaseEngine extends LoginRules, PasswordRules {
   /** Appended to the first user's name to form the clone's name. */
@@ -23,9 +22,6 @@ export interface DatabaseEngine extends LoginRules, PasswordRules {
 
 /** An authenticated connection. Methods throw `RotationError`, which never contains a password. */
 export interface Session extends AsyncDisposable {
-  /** For PostgreSQL, MySQL and MariaDB. */
-  readonly leased?: LeasedUsers;
-
   /** Runs a trivial read: a server may accept a login and still reject queries. */
   prove(): Promise<void>;
 

@@ -14,9 +14,9 @@ import { signingKey } from "../../../../src/core/api/auth/signature.ts";
 import { KnownPrincipals } from "../../../../src/core/services/authorization/known-principals.ts";
 import { applyBootstrap } from "../../../../src/core/services/access/bootstrap.ts";
 import { changeRecords } from "../../../../src/core/services/change-records.ts";
-import { recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
 import { addUser, callOn, changeUser } from "../../services/access/known-user.ts";
 import { assertRefused, serviceNode, type ServiceNode } from "../../services/service-node.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 const scope = { time: "20261122T031542Z", region: "us-east-1", service: "secretsmanager" };
 const accessKey = mintAccessKey(systemEntropy);

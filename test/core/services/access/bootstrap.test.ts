@@ -7,12 +7,13 @@ import {
   applyBootstrap,
   type BootstrapData,
 } from "../../../../src/core/services/access/bootstrap.ts";
-import { readRecord, recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../../src/core/storage/codecs/record-table.ts";
 import { nodeId } from "../../../../src/base/ids.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { assertRefused, serviceNode, unsealKeyOf, type ServiceNode } from "../service-node.ts";
 import { SetTimers } from "../../../support/set-timers.ts";
 import { callOn } from "./known-user.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 const document = policyText({ Effect: "Allow", Action: "secretsmanager:*", Resource: "*" });
 const alice = {

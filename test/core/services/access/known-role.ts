@@ -1,14 +1,19 @@
 // Roles as the region's records know them, and sessions of theirs, made without a wire between.
-import { type Principal, sessionCaller, type Session } from "../../../../src/core/access/principal.ts";
+import {
+  type Principal,
+  sessionCaller,
+  type Session,
+} from "../../../../src/core/access/principal.ts";
 import { systemEntropy } from "../../../../src/base/entropy.ts";
 import { epochMs } from "../../../../src/base/ids.ts";
 import type { PrincipalRecord } from "../../../../src/generated/record-types.ts";
 import { changeRecords } from "../../../../src/core/services/change-records.ts";
-import { readRecord, recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../../src/core/storage/codecs/record-table.ts";
 import { addPrincipal, withOwnPolicy } from "../../../../src/core/services/access/plan-entities.ts";
 import { policyText } from "../../access/example-policy.ts";
 import type { ServiceNode } from "../service-node.ts";
 import { callOn, type UserChoices } from "./known-user.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 export async function addRole(
   node: ServiceNode,

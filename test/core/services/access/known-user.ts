@@ -9,10 +9,10 @@ import {
   addPrincipal,
   withOwnPolicy,
 } from "../../../../src/core/services/access/plan-entities.ts";
-import { recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { callerOf, type ServiceNode } from "../service-node.ts";
 import { needPrincipal } from "../../../../src/core/services/entity-names.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 export interface KnownUser {
   readonly principal: Principal;

@@ -8,9 +8,9 @@ import { assertRefused, serviceNode, withSecret, type ServiceNode } from "../ser
 import { actingAs, addRole } from "./known-role.ts";
 import { addUser, callOn, changeUser } from "./known-user.ts";
 import { changeRecords } from "../../../../src/core/services/change-records.ts";
-import { recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
 import type { PrincipalRecord } from "../../../../src/generated/record-types.ts";
 import { needPrincipal } from "../../../../src/core/services/entity-names.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 let node: ServiceNode;
 beforeEach(async () => {

@@ -4,7 +4,6 @@ import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../../src/core/access/principal.ts";
 import { RefusedError, type ErrorDetailsByCode } from "../../../../src/contract/errors/errors.ts";
 import { changeRecords } from "../../../../src/core/services/change-records.ts";
-import { recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
 import { policyText } from "../../access/example-policy.ts";
 import {
   administrator,
@@ -16,6 +15,7 @@ import {
   type ServiceNode,
 } from "../service-node.ts";
 import { addUser, callOn, changeUser } from "../access/known-user.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 let node: ServiceNode;
 let arn: string;

@@ -10,11 +10,11 @@ import { dayMs } from "../../../../src/core/secrets/limits.ts";
 import { changeRecords } from "../../../../src/core/services/change-records.ts";
 import type { UsageBatch } from "../../../../src/core/services/authorization/credential-uses.ts";
 import { nodeCaller } from "../../../../src/core/services/node-caller.ts";
-import { recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
 import { SetTimers } from "../../../support/set-timers.ts";
 import { assertRefused, serviceNode, type ServiceNode } from "../service-node.ts";
 import { addUser, callOn } from "../access/known-user.ts";
 import { AccessReport } from "../../../../src/core/services/notes/access-report.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 let node: ServiceNode;
 let alice: Principal;

@@ -12,7 +12,6 @@ import {
   type PublicOperationName,
   listPermitted,
 } from "../../../../src/contract/operations.ts";
-import { recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
 import { policyText } from "../../access/example-policy.ts";
 import { administrator, serviceNode, stranger, token, type ServiceNode } from "../service-node.ts";
 import { askedActions, furtherActions } from "../access/asked-actions.ts";
@@ -20,6 +19,7 @@ import { drafts } from "../access/asked-operations.ts";
 import { addBoundCaller, type BoundCaller } from "../access/known-identity.ts";
 import { actingAs, addRole } from "../access/known-role.ts";
 import { addUser, callOn, changeUser } from "../access/known-user.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 const givingRights = "holdfast:PutPolicy";
 /** For the holder of an OIDC token alone: see transport/https/web-identity.test.ts. */

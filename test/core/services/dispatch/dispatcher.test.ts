@@ -14,7 +14,6 @@ import {
   type OperationName,
 } from "../../../../src/contract/operations.ts";
 import { encodePrincipal } from "../../../../src/core/services/principal-codec.ts";
-import { serviceHandlers } from "../../../../src/core/services/dispatch/handlers.ts";
 import { nodeCaller } from "../../../../src/core/services/node-caller.ts";
 import {
   administrator,
@@ -28,6 +27,7 @@ import {
   type ServiceNode,
 } from "../service-node.ts";
 import { rotationHandlers } from "../../../../src/features/rotation/operations/handlers.ts";
+import { serviceHandlers } from "../../../support/service-handlers.ts";
 
 const create = { name: "db", clientRequestToken: token(1), secretString: "hunter2" };
 

@@ -5,11 +5,11 @@ import { nodeId } from "../../../../src/base/ids.ts";
 import { KeyJob } from "../../../../src/core/services/keys/key-job.ts";
 import { changeRecords } from "../../../../src/core/services/change-records.ts";
 import { nodeCaller } from "../../../../src/core/services/node-caller.ts";
-import { recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
 import { SetTimers } from "../../../support/set-timers.ts";
 import { callOn } from "../access/known-user.ts";
 import { assertRefused, serviceNode, type ServiceNode } from "../service-node.ts";
 import { freshToken, sealersOf, storedKey, valueOf, withKey, withSealed } from "./keyed-node.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 const hour = 3_600_000;
 const day = 24 * hour;

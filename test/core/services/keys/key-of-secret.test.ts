@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { refuse } from "../../../../src/contract/errors/errors.ts";
-import { recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
 import { assertRefused, serviceNode, type ServiceNode } from "../service-node.ts";
 import { addUser } from "../access/known-user.ts";
 import { freshToken, sealersOf, storedKey, valueOf, withKey, withSealed } from "./keyed-node.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 let node: ServiceNode;
 beforeEach(async () => {

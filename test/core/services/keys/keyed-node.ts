@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import type { Key } from "../../../../src/generated/record-types.ts";
 import type { RequestOf } from "../../../../src/contract/operations.ts";
-import { readRecord, recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../../src/core/storage/codecs/record-table.ts";
 import { token, type ServiceNode } from "../service-node.ts";
+import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 let tokens = 5_000;
 

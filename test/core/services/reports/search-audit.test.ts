@@ -9,12 +9,12 @@ import { utf8 } from "../../../../src/base/bytes.ts";
 import { epochMs, nodeId } from "../../../../src/base/ids.ts";
 import type { DraftOf } from "../../../../src/contract/operations.ts";
 import { Dispatcher } from "../../../../src/core/services/dispatch/dispatcher.ts";
-import { serviceHandlers } from "../../../../src/core/services/dispatch/handlers.ts";
 import type { ServiceDeps } from "../../../../src/core/services/deps.ts";
 import { MemberQueries } from "../../../../src/core/services/reports/member-queries.ts";
 import { anEvent, openTrail } from "../../audit/example-trail.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../../support/temporary-folder.ts";
 import { assertRefused, callerOf, serviceNode, type ServiceNode } from "../service-node.ts";
+import { serviceHandlers } from "../../../support/service-handlers.ts";
 
 const count = 3_000;
 const timeOf = (number: number) => epochMs(Date.UTC(2026, 0, 1) + number * 60_000);

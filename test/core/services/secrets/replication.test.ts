@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { Dispatcher } from "../../../../src/core/services/dispatch/dispatcher.ts";
-import { serviceHandlers } from "../../../../src/core/services/dispatch/handlers.ts";
 import {
   assertRefused,
   callerOf,
@@ -12,6 +11,7 @@ import {
   withSecret,
   type ServiceNode,
 } from "../service-node.ts";
+import { serviceHandlers } from "../../../support/service-handlers.ts";
 
 let node: ServiceNode;
 let arn: string;

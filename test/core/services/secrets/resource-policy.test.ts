@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { Dispatcher } from "../../../../src/core/services/dispatch/dispatcher.ts";
 import type { DraftOf } from "../../../../src/contract/operations.ts";
-import { serviceHandlers } from "../../../../src/core/services/dispatch/handlers.ts";
 import { policyText, statement } from "../../access/example-policy.ts";
 import {
   assertRefused,
@@ -14,6 +13,7 @@ import {
   withSecret,
   type ServiceNode,
 } from "../service-node.ts";
+import { serviceHandlers } from "../../../support/service-handlers.ts";
 
 const narrow = policyText(statement());
 const broad = policyText(statement({ Principal: "*" }));

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { secretsUnder } from "../../../../src/cli/changes/read-secrets.ts";
 import { changeRecords } from "../../../../src/core/services/change-records.ts";
-import { readRecord, recordTables } from "../../../../src/core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../../src/core/storage/codecs/record-table.ts";
 import { allWebhooks } from "../../../../src/features/webhooks/registry.ts";
 import { pageAfter, Sender } from "../../../../src/features/webhooks/sender.ts";
 import type { WebhookReceiver } from "../../../support/webhook-receiver.ts";
@@ -13,6 +13,7 @@ import type { Facts } from "./observe.ts";
 import { labelsOf } from "../../../../src/contract/undo/values.ts";
 import { rotatedName } from "./rotation-steps.ts";
 import { leasedName } from "./lease-steps.ts";
+import { webhookTables } from "../../../../src/features/webhooks/tables.ts";
 
 export const webhookName = "hook";
 
@@ -28,7 +29,7 @@ export async function deliverEvents(region: RegionInProcess): Promise<void> {
   const { call, wire } = await region.pushParts();
   const ignore = (): void => undefined;
   for (const webhook of allWebhooks(view)) {
-    const progress = readRecord(view, recordTables.webhookProgress, webhook.name);
+    const progress = readRecord(view, webhookTables.webhookProgress, webhook.name);
     assert.ok(progress !== undefined);
     const { page } = await pageAfter(view, progress.cursor);
     const last = page.events.at(-1);
@@ -51,7 +52,7 @@ export async function deliverEvents(region: RegionInProcess): Promise<void> {
     const sender = new Sender(deps, webhook, progress);
     await sender.run();
     await changeRecords(call, (records) => {
-      records.put(recordTables.webhookProgress, webhook.name, sender.progress);
+      records.put(webhookTables.webhookProgress, webhook.name, sender.progress);
     });
   }
 }

@@ -50,7 +50,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "a failover asks no other region",
-    file: "src/features/replication/consult-regions.ts",
+    file: "src/features/replication/operations/consult-regions.ts",
     find: "region !== this.#lost &&",
     replace: "false &&",
     seed: 19,
@@ -91,7 +91,9 @@ export async function differencesWith(mutant: Mutant, seed: number): Promise<rea
     // A lease check ends the run, and would hide the finding that another mutant is there for.
     const entries = (mutant.hasTwists ? script.scriptOf : script.plainScriptOf)(seed).filter(
       (entry) =>
-        mutant.file.startsWith("src/features/leases/") || entry.kind !== "step" || entry.state !== "leases",
+        mutant.file.startsWith("src/features/leases/") ||
+        entry.kind !== "step" ||
+        entry.state !== "leases",
     );
     return (await oracle.judge(entries)).differences;
   } finally {

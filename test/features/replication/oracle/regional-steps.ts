@@ -6,11 +6,11 @@ import {
 } from "../../../../src/features/sign-in/console-credentials.ts";
 import { sightingOf } from "../../../../src/core/services/authorization/sightings.ts";
 import { Dispatcher } from "../../../../src/core/services/dispatch/dispatcher.ts";
-import { nodeHandlers } from "../../../../src/core/services/jobs/node-handlers.ts";
 import { administrator } from "../../../core/services/service-node.ts";
 import { from, to } from "../protected-fleet.ts";
 import { webhookName } from "./events.ts";
 import type { Step, StepContext, StepMakers } from "./workload.ts";
+import { serviceHandlers } from "../../../support/service-handlers.ts";
 
 function step(text: string, run: Step["run"], needs?: "healthy"): () => Step {
   return () => ({ text, changes: [], run, ...(needs && { needs }) });
@@ -41,7 +41,7 @@ async function recordSignIn({ region: { parts, service } }: StepContext): Promis
   const signIn = { at: parts.clock.now(), principal: "role/sso", groups: [] };
   const people = [JSON.stringify(sightingOf(person, "signOn", signIn))];
   const node = service.caller({ deadlineMs: Infinity });
-  await new Dispatcher(parts, nodeHandlers).call("NotePeople", node, { people });
+  await new Dispatcher(parts, serviceHandlers).call("NotePeople", node, { people });
 }
 
 /** What a node does every few seconds. It rewrites the secrets that were read. */
@@ -49,7 +49,7 @@ async function reportUsage({ region, client }: StepContext): Promise<void> {
   const { parts, service } = region;
   await client.batchGetSecretValue({ filters: [{ key: "name", values: ["app/"] }] });
   const node = service.caller({ deadlineMs: Infinity });
-  const dispatcher = new Dispatcher(parts, nodeHandlers);
+  const dispatcher = new Dispatcher(parts, serviceHandlers);
   parts.callCounts.closeBatch();
   const [reads, calls] = [parts.accessNotes.batch(100), parts.callCounts.batch()];
   if (reads !== undefined) await dispatcher.call("NoteAccesses", node, reads);

@@ -14,7 +14,6 @@ import {
 import { checkHandlers } from "../../../../../src/features/rotation/check-rotation.ts";
 import { functionAt } from "../../../../../src/features/rotation/function-at.ts";
 import { Dispatcher } from "../../../../../src/core/services/dispatch/dispatcher.ts";
-import { serviceHandlers } from "../../../../../src/core/services/dispatch/handlers.ts";
 import { webhookHandlers } from "../../../../../src/features/webhooks/handlers.ts";
 import { policyText } from "../../../access/example-policy.ts";
 import { someKeys } from "../../access/known-identity.ts";
@@ -22,7 +21,8 @@ import { administrator, callerOf, serviceNode, token } from "../../service-node.
 import type { ServiceNode } from "../../service-node.ts";
 import { account, allowAll, iam } from "./random-policies.ts";
 import { rotationHandlers } from "../../../../../src/features/rotation/operations/handlers.ts";
-import { incidentHandlers } from "../../../../../src/features/incidents/handlers.ts";
+import { serviceHandlers } from "../../../../support/service-handlers.ts";
+import { incidentHandlers } from "../../../../../src/features/incidents/feature.ts";
 
 export type Fields = Readonly<Record<string, unknown>>;
 

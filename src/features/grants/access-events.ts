@@ -3,19 +3,13 @@
 import { prefixText } from "../../core/access/grant-scope.ts";
 import { durationOf } from "../../base/time-text.ts";
 import type { AccessRequest, AccessRequestStep } from "../../generated/record-types.ts";
-import type { QueryView } from "../../core/machine/state-view.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { allTables, idAt } from "../../core/services/access/request-records.ts";
-import type { EventType, WebhookEvent } from "./events.ts";
+import type { EventType } from "../../contract/webhook-events.ts";
+import type { WebhookEvent, Scan } from "../../core/services/conditions.ts";
 
-export interface AccessScan {
-  readonly view: QueryView;
-  readonly now: number;
-  readonly region: string;
-  /** The origin of the web console; undefined if it is switched off. */
-  readonly consoleUrl: string | undefined;
-}
+type AccessScan = Pick<Scan, "view" | "now" | "region" | "consoleUrl">;
 
 /** A request is pending for a day and in force for a week at most. An event is sent for a day. */
 const lookBackMs = 9 * dayMs;

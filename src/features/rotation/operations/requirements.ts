@@ -1,10 +1,10 @@
 // What each operation on rotations requires. A managed secret rotates as its service, so it is the
 // service that needs the permissions on the function and the keys.
-import { unqualified } from "../../core/access/secret-actions.ts";
-import type { OperationOf } from "../../contract/operations.ts";
-import { unfinishedVersion } from "../../core/secrets/rotation.ts";
-import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
-import { toDecrypt, toEncrypt } from "../../core/services/keys/key-use.ts";
+import { unqualified } from "../../../core/access/secret-actions.ts";
+import type { OperationOf } from "../../../contract/operations.ts";
+import { unfinishedVersion } from "../../../core/secrets/rotation.ts";
+import { currentLabel, type SecretRecord } from "../../../core/secrets/secret.ts";
+import { toDecrypt, toEncrypt } from "../../../core/services/keys/key-use.ts";
 import {
   onRegion,
   own,
@@ -14,9 +14,14 @@ import {
   type Scope,
   type Requirement,
   onListing,
-} from "../../core/services/requirements.ts";
-import { requireOwner, rotatorOf } from "../../core/services/managed/ownership.ts";
-import { onSecret, secretResource, toChange, toRotate } from "../../core/services/secrets/requirements.ts";
+} from "../../../core/services/requirements.ts";
+import { requireOwner, rotatorOf } from "../../../core/services/managed/ownership.ts";
+import {
+  onSecret,
+  secretResource,
+  toChange,
+  toRotate,
+} from "../../../core/services/secrets/requirements.ts";
 import { functionToCall, resolveFunctionName } from "./rotation-functions.ts";
 
 /** The qualifier of an ARN selects nothing here, so only a Deny can depend on it. */

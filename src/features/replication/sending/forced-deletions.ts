@@ -1,26 +1,27 @@
 // Carries out the deletions of services/secrets/defer-deletion.ts in the region that has returned,
 // with the rights of their callers.
-import { arnIn } from "../../base/arn.ts";
-import { describeRefusal, RefusedError } from "../../contract/errors/errors.ts";
-import type { KnownRegion } from "../../generated/record-types.ts";
-import { isTransient } from "../../core/services/transient.ts";
-import { isReplica } from "../../core/secrets/placement.ts";
-import { changeRecords } from "../../core/services/change-records.ts";
-import { putFollowUp } from "../../core/services/cluster/follow-ups.ts";
-import { requireKeyring } from "../../core/services/deps.ts";
-import type { ProposingCall } from "../../core/services/operation-call.ts";
-import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
-import { perform } from "../../core/services/requirements.ts";
-import { deleteSecret } from "../../core/services/secrets/change-secret.ts";
-import { resourceNamed } from "../../core/services/secrets/find-secret.ts";
-import { secretRequirements } from "../../core/services/secrets/requirements.ts";
-import { counterOf, type Fields } from "../../core/storage/codecs/internal-codec.ts";
-import { bytesOr, textOr } from "../../core/storage/codecs/message-fields.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
-import { isParticipant, isRebuilt } from "./peer-gaps.ts";
-import { outcomes, type ItemAnswer } from "./region-wire.ts";
-import { deliverAlone } from "./sending/deliver-batch.ts";
-import type { PushDeps } from "./sending/push-documents.ts";
+import { arnIn } from "../../../base/arn.ts";
+import { describeRefusal, RefusedError } from "../../../contract/errors/errors.ts";
+import type { KnownRegion } from "../../../generated/record-types.ts";
+import { isTransient } from "../../../core/services/transient.ts";
+import { isReplica } from "../../../core/secrets/placement.ts";
+import { changeRecords } from "../../../core/services/change-records.ts";
+import { putFollowUp } from "../../../core/services/follow-ups.ts";
+import { requireKeyring } from "../../../core/services/deps.ts";
+import type { ProposingCall } from "../../../core/services/operation-call.ts";
+import { decodeOrigin, decodePrincipal } from "../../../core/services/principal-codec.ts";
+import { perform } from "../../../core/services/requirements.ts";
+import { deleteSecret } from "../../../core/services/secrets/change-secret.ts";
+import { resourceNamed } from "../../../core/services/secrets/find-secret.ts";
+import { secretRequirements } from "../../../core/services/secrets/requirements.ts";
+import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
+import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { isParticipant, isRebuilt } from "../peer-gaps.ts";
+import { outcomes, type ItemAnswer } from "../region-wire.ts";
+import { deliverAlone } from "./deliver-batch.ts";
+import type { PushDeps } from "./push-documents.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 const { takeover: table } = recordTables;
 

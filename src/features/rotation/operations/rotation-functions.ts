@@ -1,14 +1,15 @@
 // Resolves an ARN to a rotation function, registered or built in. Both kinds have the ARNs of AWS
 // Lambda functions, because that is what callers pass.
-import type { RegionIdentity } from "../../base/arn.ts";
-import type { RotationFunction } from "../../generated/record-types.ts";
-import type { StateView } from "../../core/machine/state-view.ts";
-import { recordTables, readRecord } from "../../core/storage/codecs/record-table.ts";
-import type { FunctionRules } from "../../core/services/outbound-hosts.ts";
-import type { ServiceDeps } from "../../core/services/deps.ts";
-import type { CallerInState } from "../../core/services/requirements.ts";
-import type { SecretRecord } from "../../core/secrets/secret.ts";
-import { rotatorOf } from "../../core/services/managed/ownership.ts";
+import type { RegionIdentity } from "../../../base/arn.ts";
+import type { RotationFunction } from "../../../generated/record-types.ts";
+import type { StateView } from "../../../core/machine/state-view.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import type { FunctionRules } from "../../../core/services/outbound-hosts.ts";
+import type { ServiceDeps } from "../../../core/services/deps.ts";
+import type { CallerInState } from "../../../core/services/requirements.ts";
+import type { SecretRecord } from "../../../core/secrets/secret.ts";
+import { rotatorOf } from "../../../core/services/managed/ownership.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 export function rotationFunctionArn({ region, account }: RegionIdentity, name: string): string {
   return `arn:aws:lambda:${region}:${account}:function:${name}`;

@@ -1,14 +1,15 @@
 // What a disaster has left to do. Each is a finding of `doctor` until the product sees that it is
 // done, or an operator dismisses it.
-import { shellWord } from "../../../base/env-file.ts";
-import type { FollowUp } from "../../../generated/record-types.ts";
-import type { StateView } from "../../machine/state-view.ts";
-import { currentLabel, type SecretRecord } from "../../secrets/secret.ts";
-import { readRecord, recordTables } from "../../storage/codecs/record-table.ts";
-import { relinkPlace } from "../../storage/new-cluster.ts";
-import { recordsOf } from "../all-records.ts";
-import { changeRecords, type PlannedRecords } from "../change-records.ts";
-import type { Handler, ProposingCall } from "../operation-call.ts";
+import { shellWord } from "../../base/env-file.ts";
+import type { FollowUp } from "../../generated/record-types.ts";
+import type { StateView } from "../machine/state-view.ts";
+import { currentLabel, type SecretRecord } from "../secrets/secret.ts";
+import { readRecord } from "../storage/codecs/record-table.ts";
+import { relinkPlace } from "../storage/new-cluster.ts";
+import { recordsOf } from "./all-records.ts";
+import { changeRecords, type PlannedRecords } from "./change-records.ts";
+import type { Handler, ProposingCall } from "./operation-call.ts";
+import { recordTables } from "../storage/codecs/record-tables.ts";
 
 const { followUp: table } = recordTables;
 /** In one Raft entry. */

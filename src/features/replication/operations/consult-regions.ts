@@ -2,25 +2,25 @@
 // Otherwise a region that lags would roll back one that is current. The progress is in the leader's
 // memory: a new leader starts again, and finds less to do.
 import { setTimeout as pause } from "node:timers/promises";
-import { hasSameBytes } from "../../base/bytes.ts";
-import { RefusedError } from "../../contract/errors/errors.ts";
-import type { ConsultedRegion } from "../../generated/public-contract.ts";
-import type { IdentityHome, KnownRegion } from "../../generated/record-types.ts";
-import { compareMarks, homeRegionOf } from "../../core/secrets/placement.ts";
-import type { SecretRecord } from "../../core/secrets/secret.ts";
-import type { OperationCall } from "../../core/services/operation-call.ts";
-import { decidingRegion } from "../../core/services/regions/identity-home.ts";
-import { counterOf, type Fields } from "../../core/storage/codecs/internal-codec.ts";
-import { textOr } from "../../core/storage/codecs/message-fields.ts";
-import { markFrom } from "../../core/storage/codecs/placement-row.ts";
-import { readRecord, recordTables } from "../../core/storage/codecs/record-table.ts";
-import { identityHome, isLater, isSameTerm } from "./identity-source.ts";
-import { knownRegions, type RegionServiceDeps } from "./known-regions.ts";
-import { isInScope, workEnd, type MoveOptions } from "./move-primaries.ts";
-import { offerOf } from "./offered-secret.ts";
-import { takeOverIdentities } from "./operations/identity-handlers.ts";
-import { isRebuilt } from "./peer-gaps.ts";
-import { cursorOf, takeBatch } from "./receiving/take-batch.ts";
+import { hasSameBytes } from "../../../base/bytes.ts";
+import { RefusedError } from "../../../contract/errors/errors.ts";
+import type { ConsultedRegion } from "../../../generated/public-contract.ts";
+import type { IdentityHome, KnownRegion } from "../../../generated/record-types.ts";
+import { compareMarks, homeRegionOf } from "../../../core/secrets/placement.ts";
+import type { SecretRecord } from "../../../core/secrets/secret.ts";
+import type { OperationCall } from "../../../core/services/operation-call.ts";
+import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
+import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
+import { textOr } from "../../../core/storage/codecs/message-fields.ts";
+import { markFrom } from "../../../core/storage/codecs/placement-row.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { identityHome, isLater, isSameTerm } from "../identity-source.ts";
+import { knownRegions, type RegionServiceDeps } from "../known-regions.ts";
+import { isInScope, workEnd, type MoveOptions } from "../move-primaries.ts";
+import { offerOf } from "../offered-secret.ts";
+import { takeOverIdentities } from "./identity-handlers.ts";
+import { isRebuilt } from "../peer-gaps.ts";
+import { cursorOf, takeBatch } from "../receiving/take-batch.ts";
 import {
   isLinkError,
   outcomes,
@@ -28,18 +28,20 @@ import {
   type LinkRequest,
   type LinkResponse,
   type RegionWire,
-} from "./region-wire.ts";
-import { followLater } from "./sending/send-identities.ts";
+} from "../region-wire.ts";
+import { followLater } from "../sending/send-identities.ts";
 import {
   applyDeletion,
   deletionDigest,
   isDeletedBy,
   knownDeletions,
   type Deletion,
-} from "./passed-deletions.ts";
-import { sharedSecrets } from "../../core/services/walk-secrets.ts";
-import { maxFetched } from "./sending/serve-survey.ts";
-import { historyCursor } from "./shared-history.ts";
+} from "../passed-deletions.ts";
+import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
+import { maxFetched } from "../sending/serve-survey.ts";
+import { historyCursor } from "../shared-history.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { replicationTables } from "../tables.ts";
 
 export interface ConsultDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -165,7 +167,7 @@ export class Consultation {
   #question({ deps }: OperationCall): LinkRequest<"survey"> {
     const rules = readRecord(deps.group.view, recordTables.protectionCopy, this.#lost)?.rules ?? [];
     const { name, prefix } = this.#options;
-    const encoded = recordTables.protectionRules.encode({ rules });
+    const encoded = replicationTables.protectionRules.encode({ rules });
     return { lost: this.#lost, prefix: name ?? prefix, rules: encoded };
   }
 

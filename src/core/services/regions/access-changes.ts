@@ -5,22 +5,27 @@ import { prefixText } from "../../access/grant-scope.ts";
 import { isReadyMade } from "../../access/ready-made-policies.ts";
 import { shellWord } from "../../../base/env-file.ts";
 import { digestOf } from "../../crypto/digest.ts";
-import type { Group, IncludedChanges, PrincipalRecord } from "../../../generated/record-types.ts";
+import type {
+  Group,
+  IncludedChanges,
+  PrincipalRecord,
+  ApprovalRule,
+  GrantHolder,
+} from "../../../generated/record-types.ts";
 import { supports } from "../../machine/feature-level.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import {
   recordsIn,
-  recordTables,
   type RecordReader,
   type RecordTable,
 } from "../../storage/codecs/record-table.ts";
-import { rulesFor } from "../authorization/grant-holders.ts";
+import { rulesFor, holderText } from "../authorization/grant-holders.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
-import { putFollowUp } from "../cluster/follow-ups.ts";
-import { commandWithout } from "../../../features/grants/remaining-rules.ts";
+import { putFollowUp } from "../follow-ups.ts";
 import type { ProposingCall } from "../operation-call.ts";
-import { identityHomeId } from "../regions/identity-home.ts";
-import { inlinePolicy, isAsStrict, isNarrower, lacking, onlyDenies } from "./narrowings.ts";
+import { identityHomeId } from "./identity-home.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { inlinePolicy, isAsStrict, isNarrower, lacking, onlyDenies } from "./access-comparison.ts";
 
 const { accessChange: table } = recordTables;
 /** Older changes have reached the followers long ago. */
@@ -272,4 +277,26 @@ export async function undoneChanges(view: QueryView): Promise<readonly string[]>
   const range = { table: recordTables.followUp.name, prefix: "undone:", after: undefined };
   const found = await view.records({ ...range, limit: maxKept });
   return found.map(({ content }) => recordTables.followUp.decode(content).remedy);
+}
+
+/** The command replaces the rule, so it repeats every other term. */
+export function commandWithout(
+  records: RecordReader,
+  folder: string,
+  { level, required, maxSeconds, ...parties }: ApprovalRule,
+  ids: ReadonlySet<string>,
+): string {
+  const words = (holders: readonly GrantHolder[]): string =>
+    holders.map((each) => shellWord(holderText(records, each))).join(" ");
+  const others = (holders: readonly GrantHolder[]) => holders.filter(({ id }) => !ids.has(id));
+  const [approvers, breakGlass] = [others(parties.approvers), words(others(parties.breakGlass))];
+  // The operator names a replacement, because fewer approvals would weaken the rule.
+  const isShort = approvers.length < Math.min(required, parties.approvers.length || 1);
+  return [
+    `holdfast access approval set ${shellWord(folder)} --level ${level}`,
+    `--required ${required} --max ${maxSeconds}s`,
+    ["--approvers", words(approvers), isShort && "WHO"].filter(Boolean).join(" "),
+    `--requesters ${words(parties.requesters) || "WHO"}`,
+    ...(breakGlass === "" ? [] : [`--break-glass ${breakGlass}`]),
+  ].join(" ");
 }

@@ -1,0 +1,182 @@
+// The actions of each grant level and of each ready-made policy. A name that no operation has does
+// not compile. The order is visible in the policies' text.
+import type { CallName } from "./operations.ts";
+import { furtherActions } from "./operation-table.ts";
+
+type Service = "secretsmanager" | "holdfast" | "kms";
+type Name = CallName | "ListPermittedSecrets" | "*" | "List*" | "Describe*";
+type Action = `${Service}:${Name}` | (typeof furtherActions)[number];
+
+function of(service: Service, ...names: readonly Name[]): readonly Action[] {
+  return names.map((name) => `${service}:${name}` as const);
+}
+
+export const grantLevels = ["list", "read", "write", "manage"] as const;
+
+export type GrantLevel = (typeof grantLevels)[number];
+
+export interface LevelActions {
+  /** On the secrets in the folder. */
+  readonly secrets: readonly Action[];
+  /** On `*`. */
+  readonly region: readonly Action[];
+  /** On any key, only to use it for those secrets. Its key policy must allow that too. */
+  readonly keys: readonly Action[];
+}
+
+/**
+ * What each level adds to the one before. None can change a resource policy, which would give
+ * access that outlasts the grant.
+ */
+export const actionsAddedBy: Readonly<Record<GrantLevel, LevelActions>> = {
+  list: {
+    secrets: [
+      ...of("secretsmanager", "DescribeSecret", "ListSecretVersionIds"),
+      "holdfast:DescribeRotation",
+    ],
+    region: ["holdfast:ListPermittedSecrets"],
+    keys: [],
+  },
+  read: {
+    secrets: of("secretsmanager", "GetSecretValue", "GetResourcePolicy"),
+    region: ["secretsmanager:BatchGetSecretValue"],
+    keys: ["kms:Decrypt"],
+  },
+  write: {
+    secrets: [
+      ...of(
+        "secretsmanager",
+        "CreateSecret",
+        "PutSecretValue",
+        "UpdateSecret",
+        "UpdateSecretVersionStage",
+      ),
+      ...of("secretsmanager", "TagResource", "UntagResource", "RestoreSecret"),
+    ],
+    region: ["secretsmanager:GetRandomPassword"],
+    keys: ["kms:GenerateDataKey"],
+  },
+  manage: {
+    secrets: [
+      ...of("secretsmanager", "DeleteSecret", "RotateSecret", "CancelRotateSecret"),
+      ...of("secretsmanager", "ReplicateSecretToRegions", "RemoveRegionsFromReplication"),
+      ...of(
+        "holdfast",
+        "CheckRotation",
+        "RetryRotation",
+        "AbandonRotation",
+        "PutGrant",
+        "DeleteGrant",
+        "ListGrants",
+      ),
+      ...of("holdfast", "CreateLeasedSecret", "UpdateLeasedSecret", "ListLeases", "RevokeLeases"),
+      ...of(
+        "holdfast",
+        "PutApprovalRule",
+        "DeleteApprovalRule",
+        "ListApprovalRules",
+        "ListAccessRequests",
+      ),
+      "holdfast:ListSecretAccess",
+    ],
+    region: of("holdfast", "ListRotationFunctions", "ListPeople"),
+    keys: ["kms:Encrypt"],
+  },
+};
+
+const metadata = [
+  ...of("secretsmanager", "ListSecrets", "DescribeSecret", "ListSecretVersionIds"),
+  ...of("kms", "ListKeys", "ListAliases", "DescribeKey"),
+];
+
+interface ReadyMade {
+  /** In place of an account in its ARN. */
+  readonly owner: "aws" | "holdfast";
+  readonly description: string;
+  readonly actions: readonly Action[];
+  /** Allowed only when Secrets Manager uses a key for the caller. */
+  readonly keyActions?: readonly Action[];
+}
+
+export const readyMade: Readonly<Record<string, ReadyMade>> = {
+  auditor: {
+    owner: "holdfast",
+    description: "Reads the audit log and all metadata, policies and grants, but no value.",
+    actions: [
+      ...metadata,
+      "secretsmanager:GetResourcePolicy",
+      "kms:GetKeyPolicy",
+      ...of(
+        "holdfast",
+        "List*",
+        "Describe*",
+        "SearchAudit",
+        "GetUsage",
+        "TestAccess",
+        "ExplainDecision",
+      ),
+      "holdfast:CheckReadiness",
+    ],
+  },
+  operator: {
+    owner: "holdfast",
+    description: "Runs nodes, backups and failovers. Reads no value and changes no permission.",
+    actions: [
+      ...metadata,
+      ...of(
+        "holdfast",
+        "ListMembers",
+        "PromoteMember",
+        "ReplaceMember",
+        "RemoveMember",
+        "TransferLeadership",
+      ),
+      ...of(
+        "holdfast",
+        "ListJoinTokens",
+        "RevokeJoinToken",
+        "CreateBackup",
+        "ResumeCluster",
+        "GetUsage",
+      ),
+      "holdfast:DismissFollowUp",
+      ...of("holdfast", "RotateCa", "DescribeCa", "ListLeases"),
+      ...of(
+        "holdfast",
+        "ListRegions",
+        "ListProtection",
+        "CheckReadiness",
+        "CompareRegion",
+        "ListOrphans",
+      ),
+      ...of(
+        "holdfast",
+        "SwitchOver",
+        "FailOver",
+        "FailBack",
+        "ListWebhooks",
+        "DescribeWebhook",
+        "TestWebhook",
+      ),
+      ...of(
+        "holdfast",
+        "ListRotations",
+        "DescribeRotation",
+        "ListRotationFunctions",
+        "ListExposures",
+      ),
+    ],
+  },
+  // Of AWS's two, only the permissions on services that Holdfast has.
+  SecretsManagerReadWrite: {
+    owner: "aws",
+    description: "Allows every operation of Secrets Manager on every secret.",
+    actions: ["secretsmanager:*", ...of("kms", "ListKeys", "ListAliases", "DescribeKey")],
+  },
+  AWSSecretsManagerClientReadOnlyAccess: {
+    owner: "aws",
+    description: "Reads and describes every secret.",
+    actions: of("secretsmanager", "GetSecretValue", "BatchGetSecretValue", "DescribeSecret"),
+    keyActions: ["kms:Decrypt"],
+  },
+};

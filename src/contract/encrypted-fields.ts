@@ -1,0 +1,13 @@
+// The fields of records that are stored encrypted, with the label that binds each to its purpose.
+// A label is part of the stored format: never change or reuse one.
+
+export const encryptedFields = {
+  /** The URL and the signing key of one webhook. */
+  webhook: "webhook",
+  /** The login of one lease. */
+  lease: "lease",
+  /** The OAuth client secret for one identity provider. */
+  signOn: "sign-on",
+} as const;
+
+export type EncryptedField = keyof typeof encryptedFields;

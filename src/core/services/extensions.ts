@@ -1,0 +1,70 @@
+// What the features of a node add to the core, as the services see it. The core reads it at the
+// time of a call, and names no feature. core/feature/feature.ts is the features' side.
+import type { CallName, OperationName, ResponseOf } from "../../contract/operations.ts";
+import type { RequirementTable, PendingRequirements } from "./requirements.ts";
+import type { FindConditions } from "./conditions.ts";
+import type { OperationCall } from "./operation-call.ts";
+import type { SecretRecord } from "../secrets/secret.ts";
+import type { VersionChoice } from "../secrets/queries/get-secret-value.ts";
+import type { ServiceDeps } from "./deps.ts";
+import { owningServiceOf } from "../secrets/owning-service.ts";
+import type { NamedPerson } from "./authorization/persons.ts";
+import type { NodeReport, Verdict } from "../../contract/health/finding.ts";
+
+/** Every operation and stream, including those between nodes. */
+export type Served = CallName | OperationName;
+
+export interface Extensions {
+  /** An operation that no feature serves throws `operation_unimplemented`. */
+  readonly requirements: RequirementTable<Served, PendingRequirements>;
+  readonly conditions: readonly FindConditions[];
+  /** By owning service. */
+  readonly secretKinds: Map<string, SecretKind>;
+  readonly holdings: Holdings[];
+  readonly checks: Checks[];
+}
+
+/** A kind of secret whose value is produced for each reader: contract/secret-kinds.ts lists them. */
+export interface SecretKind {
+  read(
+    call: OperationCall,
+    secret: SecretRecord,
+    choice: VersionChoice,
+  ): Promise<ResponseOf<"GetSecretValue">>;
+  /** Whether something outside the region still depends on the secret, so that a purge must wait. */
+  isInUse(secret: SecretRecord): boolean;
+  /** Ends that use, for a secret that is scheduled for deletion. Throws if it cannot. */
+  release(call: OperationCall, secret: SecretRecord): Promise<void>;
+  /** The encoded principal that its superuser secret is read as. */
+  superuserReader(secret: SecretRecord): Uint8Array;
+  /** The kind that `cluster exposed` lists it as, while stolen keys reveal what it has produced. */
+  exposureOf(secret: SecretRecord): string | undefined;
+}
+
+export function kindOf({ extensions }: ServiceDeps, secret: SecretRecord): SecretKind | undefined {
+  return extensions.secretKinds.get(owningServiceOf(secret) ?? "");
+}
+
+/** Credentials that a feature has issued to a caller, and that work outside the region. */
+export interface Holdings {
+  /** On the leader: revokes those of a leaver. The result is added to the response of Offboard. */
+  offboard(
+    call: OperationCall,
+    who: { readonly holder: string; readonly person?: NamedPerson | undefined },
+    options: { readonly dryRun: boolean },
+  ): Promise<Partial<ResponseOf<"Offboard">>>;
+  /** A message for each that may outlast the revocation of a grant on `prefix`. */
+  outlasting(prefix: string, shown: (secretName: string) => string): Promise<readonly string[]>;
+}
+
+/** What one evaluation of the health checks reads. */
+export interface Evidence {
+  readonly deps: ServiceDeps;
+  /** By node ID. Undefined for a member that sent no report. */
+  readonly reports: ReadonlyMap<string, NodeReport | undefined>;
+}
+
+/** Runs on the leader, and reads a bounded number of rows. Several features may add to a check. */
+export type Checks<Name extends string = never> = (
+  evidence: Evidence,
+) => Promise<Readonly<Record<Name, Verdict>>>;

@@ -1,0 +1,65 @@
+// Whether one version of a policy, a grant or an approval rule allows less than another.
+import type { RecordReader } from "../../storage/codecs/record-table.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { readyMadePolicy } from "../../access/ready-made-policies.ts";
+import { isWithin } from "../../access/policy-overlap.ts";
+import type {
+  Group,
+  PrincipalRecord,
+  Grant,
+  GrantHolder,
+  ApprovalRule,
+} from "../../../generated/record-types.ts";
+import { rankOf } from "../../access/grant-policy.ts";
+import { everyPerson } from "../authorization/grant-holders.ts";
+
+export function lacking<Item>(
+  items: readonly Item[] = [],
+  others: readonly Item[] = [],
+): readonly Item[] {
+  return items.filter((each) => !others.includes(each));
+}
+
+export function documentOf(records: RecordReader, name: string): string | undefined {
+  return (records.get(recordTables.policy, name) ?? readyMadePolicy(name))?.document;
+}
+
+export function onlyDenies(records: RecordReader, name: string): boolean {
+  const document = documentOf(records, name);
+  return document !== undefined && isWithin(document, undefined);
+}
+
+export type Holder = Group | PrincipalRecord;
+
+export function inlinePolicy({ policies }: Holder, name: string): string | undefined {
+  return policies.find((each) => each.name === name)?.document;
+}
+
+export function isNarrower(grant: Grant, than: Grant): boolean {
+  const isShorter = (grant.expiresAt ?? Infinity) <= (than.expiresAt ?? Infinity);
+  return grant.prefix === than.prefix && isShorter && rankOf(grant.level) <= rankOf(than.level);
+}
+
+function inBoth(
+  one: readonly GrantHolder[],
+  other: readonly GrantHolder[],
+): readonly GrantHolder[] {
+  if (other.some(({ id }) => id === everyPerson.id)) return one;
+  if (one.some(({ id }) => id === everyPerson.id)) return other;
+  return one.filter(({ id }) => other.some((each) => each.id === id));
+}
+
+export function stricterOf(rule: ApprovalRule, other: ApprovalRule): ApprovalRule {
+  return {
+    ...rule,
+    required: Math.max(rule.required, other.required),
+    maxSeconds: Math.min(rule.maxSeconds, other.maxSeconds),
+    approvers: inBoth(rule.approvers, other.approvers),
+    requesters: inBoth(rule.requesters, other.requesters),
+    breakGlass: inBoth(rule.breakGlass, other.breakGlass),
+  };
+}
+
+export function isAsStrict(rule: ApprovalRule, as: ApprovalRule): boolean {
+  return JSON.stringify(stricterOf(rule, as)) === JSON.stringify(rule);
+}

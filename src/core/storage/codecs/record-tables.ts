@@ -1,0 +1,160 @@
+// The tables that the core reads or writes. A feature declares its own in the same way.
+import { recordTable, type Conversion } from "./record-table.ts";
+import { isBootstrapToken } from "../../access/principal.ts";
+import { closedKeyVersions } from "../../machine/data-keys.ts";
+import { storedState, type StateKind } from "../../../contract/stored-state.ts";
+import type { RowKind } from "./keys.ts";
+import type { Orphan } from "../../../generated/record-types.ts";
+import { storedSecretArn } from "../../../base/arn.ts";
+import { decodeSecret, encodeSecret } from "./row-codec.ts";
+
+/** Keyed by the name of their records. Replicated tables are sent in this order. */
+export const recordTables = {
+  policy: recordTable("policy", "SharedPolicy", "identities", "keep"),
+  group: recordTable("group", "Group", "identities", "keep"),
+  principal: recordTable("principal", "PrincipalRecord", "identities", "keep"),
+  identityProvider: recordTable("identity-provider", "IdentityProvider", "identities", "keep"),
+  identityIssuer: recordTable("identity-issuer", "IdentityIssuer", "identities", "keep"),
+  accessToken: recordTable("access-token", "AccessTokenRecord", "identities", (token) =>
+    isBootstrapToken(token) ? { ...token, active: false } : token,
+  ),
+  accessKey: recordTable("access-key", "AccessKeyRecord", "identities", (key, { keys }) => {
+    using secret = keys.from.openAccessKey(key, key.sealedSecret);
+    return { ...key, active: false, sealedSecret: keys.to.sealAccessKey(key, secret) };
+  }),
+  firstStart: recordTable("first-start", "FirstStart", "identities", "keep"),
+  key: recordTable("key", "Key", "keys", (key, { keys }) => keys.key(key)),
+  keyAlias: recordTable("key-alias", "KeyAlias", "keys", "keep"),
+  rotationFunction: recordTable("rotation-function", "RotationFunction", "services", "keep"),
+  managingService: recordTable("managing-service", "ManagingService", "services", "keep"),
+  revocation: recordTable("revocation", "Revocation", "sessions", "keep"),
+  // The region generates it again when it first needs it.
+  sessionKey: recordTable("session-key", "SessionKey", "sessions", "drop"),
+  grants: recordTable("grants", "HolderGrants", "grants", "keep"),
+  approvalRules: recordTable("approval-rules", "ApprovalRules", "grants", "keep"),
+  accessRequest: recordTable("access-request", "AccessRequest", "grants", "keep"),
+  signOn: recordTable("sign-on", "SignOnClients", "grants", ({ clients }, { keys }) => ({
+    clients: clients.map((client) => {
+      using secret =
+        client.sealedSecret && keys.from.openField("signOn", client.provider, client.sealedSecret);
+      return {
+        ...client,
+        sealedSecret: secret && keys.to.sealField("signOn", client.provider, secret),
+      };
+    }),
+  })),
+  person: recordTable("person", "Person", "people", "keep"),
+  protectionCopy: recordTable("region-protection-copy", "ProtectionCopy", "rules", "keep"),
+  standIn: recordTable("region-stand-in", "StandIn", "rules", "keep"),
+  orphan: recordTable("orphan", "Orphan", "orphans", convertOrphan),
+  breakGlassGrants: recordTable("break-glass-grants", "HolderGrants", "breakGlass", "keep"),
+  breakGlassRequest: recordTable("break-glass-request", "AccessRequest", "breakGlass", "keep"),
+  webhook: recordTable("webhook", "Webhook", "webhooks", (webhook, { keys }) => {
+    using credentials = keys.from.openField("webhook", webhook.id, webhook.credentials);
+    return { ...webhook, credentials: keys.to.sealField("webhook", webhook.id, credentials) };
+  }),
+  webhookNames: recordTable("webhook-names", "WebhookNames", "webhooks", "keep"),
+  consoleRevocations: recordTable("console-revocations", "ConsoleRevocations", "signIns", "keep"),
+  personName: recordTable("person-name", "PersonName", "signIns", "keep"),
+  personUnsent: recordTable("person-unsent", "UnsentPerson", "signIns", "keep"),
+  auditHead: recordTable(
+    "audit-head",
+    "AuditHead",
+    "usage",
+    (head, { auditHeads }) => void auditHeads.push(head),
+  ),
+  closedKeyVersion: recordTable(closedKeyVersions, "ClosedKeyVersion", "keyMaterial", "keep"),
+  keyReplacement: recordTable(
+    "key-replacement",
+    "KeyReplacement",
+    "keyMaterial",
+    (earlier, { formerAuditKeys }) => void formerAuditKeys.push(...earlier.formerAuditKeys),
+  ),
+  keyRewrap: recordTable("key-rewrap", "KeyRewrap", "keyMaterial", "keep"),
+  exposedValue: recordTable("exposed-value", "ExposedValue", "keyMaterial", "drop"),
+  followUp: recordTable("follow-up", "FollowUp", "followUps", "keep"),
+  accessChange: recordTable("access-change", "AccessChange", "followUps", "keep"),
+  // The region generates it again when it first needs it.
+  authority: recordTable("authority", "RegionAuthority", "cluster", "drop"),
+  enrollment: recordTable("enrollment", "Enrollment", "cluster", "drop"),
+  identityHome: recordTable("identity-home", "IdentityHome", "cluster", "drop"),
+  recoveryHold: recordTable("recovery-hold", "RecoveryHold", "cluster", "keep"),
+  region: recordTable(
+    "region",
+    "KnownRegion",
+    "cluster",
+    ({ region }, { linkedRegions }) => void linkedRegions.add(region),
+  ),
+  // It outlives `region forget`, so it also names a region that was unlinked before the backup.
+  "region-cursor": recordTable(
+    "region-cursor",
+    "RegionCursor",
+    "cluster",
+    (cursor, { linkedRegions }, region) => {
+      linkedRegions.add(region);
+      return cursor;
+    },
+  ),
+  "region-listener": recordTable("region-listener", "RegionListener", "cluster", "drop"),
+  "region-ticket": recordTable("region-ticket", "RegionTicket", "cluster", "drop"),
+  takeover: recordTable("region-takeover", "Takeover", "cluster", "keep"),
+  timeGaps: recordTable("time-gaps", "TimeGaps", "cluster", "keep"),
+  tokenCreator: recordTable("token-creator", "TokenCreator", "cluster", "drop"),
+};
+
+type Tables = typeof recordTables;
+
+/** The tables of the kinds whose scope is `identities`. */
+export type SharedTableName = {
+  [Name in keyof Tables]: (typeof storedState)[Tables[Name]["kind"]]["scope"] extends "identities"
+    ? Name
+    : never;
+}[keyof Tables];
+
+export const sharedTableNames = (Object.keys(recordTables) as (keyof Tables)[]).filter(
+  (name): name is SharedTableName => storedState[recordTables[name].kind].scope === "identities",
+);
+
+/** The only record of its table. */
+export const identityHomePlace = { table: recordTables.identityHome.name, id: "own" } as const;
+
+/** The rows that are not records. */
+export const kindOfRow: Readonly<Record<Exclude<RowKind, "record">, StateKind>> = {
+  secret: "secrets",
+  value: "secrets",
+  policy: "secrets",
+  order: "secrets",
+  keyring: "keyMaterial",
+  counters: "cluster",
+  member: "cluster",
+  removed: "cluster",
+  joinTokens: "cluster",
+  lineage: "cluster",
+};
+
+/** The tables without a codec in `recordTables`, by stored name. A queue also has `NAME-order`. */
+export const kindOfJournal = {
+  "journal-batch": "batches",
+  "journal-history": "history",
+  "journal-purged": "history",
+  "journal-last-policy": "history",
+} as const satisfies Readonly<Record<string, StateKind>>;
+
+function convertOrphan(orphan: Orphan, { keys }: Conversion): Orphan {
+  const { name, versionId = "", sealedValue, sealedDataKey, settings } = orphan;
+  if (sealedValue === undefined || sealedDataKey === undefined) {
+    return { ...orphan, settings: settings && withoutFingerprints(settings) };
+  }
+  const home = { name, arn: storedSecretArn(orphan.arn), versionId };
+  const kind = orphan.binary ? "binary" : "string";
+  const { value } = keys.value(home, { kind, sealedValue, sealedDataKey });
+  return { ...orphan, sealedValue: value.sealedValue, sealedDataKey: value.sealedDataKey };
+}
+
+function withoutFingerprints(settings: Uint8Array): Uint8Array {
+  const secret = decodeSecret(settings);
+  const versions = [...secret.versions].map(
+    ([id, version]) => [id, { ...version, fingerprint: new Uint8Array() }] as const,
+  );
+  return encodeSecret({ ...secret, versions: new Map(versions) });
+}

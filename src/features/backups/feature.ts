@@ -1,0 +1,57 @@
+// Backups of the region: on request, and on a schedule.
+import { type NodeParts, defineFeature } from "../../core/feature/feature.ts";
+import type { BackupSettings } from "./settings.ts";
+import type { RequirementTable } from "../../core/services/requirements.ts";
+import { toBackUp, BackupService } from "./create-backup.ts";
+import { backupTables } from "./tables.ts";
+import {
+  failedBackup,
+  ScheduledBackups,
+  backupMetrics,
+  backupStatusOf,
+} from "./scheduled-backups.ts";
+import { openStore } from "./open-store.ts";
+import type { Caller } from "../../core/services/authorization/caller.ts";
+
+interface Node extends NodeParts<{ readonly backup?: BackupSettings | undefined }> {
+  /** The settings that a restore applies, for the backup's header. */
+  readonly regionSettings: string;
+}
+
+const requirements: RequirementTable<"CreateBackup"> = { CreateBackup: () => [toBackUp] };
+
+export const backups = defineFeature({
+  name: "backups",
+  requirements,
+  tables: backupTables,
+  conditions: failedBackup,
+  start(node: Node) {
+    const { configuration, raft, clock } = node;
+    const { clusterId, region, nodeId, backup: settings } = configuration;
+    const identity = { clusterId, region, nodeId };
+    const shared = {
+      group: raft,
+      identity,
+      settings: node.regionSettings,
+      openSnapshot: () => raft.openSnapshot(),
+      clock,
+      onCorruption: node.onFatal,
+    };
+    const onRequest = new BackupService({ ...shared, authorize: node.services.authorize });
+    // Its own service, so that a caller who reads a backup slowly cannot delay the schedule.
+    const own = new BackupService({ ...shared, authorize: () => undefined });
+    const schedule =
+      settings && new ScheduledBackups({ ...node, identity, backups: own, openStore, settings });
+    const reported = { configuration, node: raft, clock };
+    return {
+      streams: { CreateBackup: (caller: Caller) => onRequest.create(caller) },
+      metrics: backupMetrics(reported),
+      status() {
+        const backup = backupStatusOf(reported);
+        return backup ? { backup } : {};
+      },
+      poll: () => schedule?.poll(),
+      close: async () => schedule?.close(),
+    };
+  },
+});

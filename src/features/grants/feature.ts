@@ -1,0 +1,21 @@
+// Grants on folders, approval rules and access requests. The core evaluates what they store.
+import * as accessRequests from "./access-requests.ts";
+import * as approvalRules from "./approval-rules.ts";
+import * as manageGrants from "./manage-grants.ts";
+import { handlersIn } from "../../core/services/handlers-in.ts";
+import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
+import { grantRequirements } from "./requirements.ts";
+import { accessEvents } from "./access-events.ts";
+import { startGrantSweep } from "./sweep.ts";
+
+export const grantHandlers = handlersIn(accessRequests, approvalRules, manageGrants);
+
+export const grants = defineFeature({
+  name: "grants",
+  requirements: grantRequirements,
+  conditions: accessEvents,
+  start(node: NodeParts) {
+    const sweep = startGrantSweep(node);
+    return { handlers: grantHandlers, close: () => sweep.close() };
+  },
+});

@@ -1,0 +1,28 @@
+// Who can read a secret and who did, offboarding, and what stolen keys reveal.
+import * as compareVersions from "./compare-versions.ts";
+import * as exposures from "./exposures.ts";
+import * as offboard from "./offboard.ts";
+import * as secretAccess from "./secret-access.ts";
+import * as summarizeAudit from "./summarize-audit.ts";
+import * as tracePermissions from "./trace-permissions.ts";
+import { handlersIn } from "../../core/services/handlers-in.ts";
+import { defineFeature } from "../../core/feature/feature.ts";
+import { grants } from "../grants/feature.ts";
+import { incidentRequirements } from "./requirements.ts";
+import { exposureChecks } from "./exposure-check.ts";
+
+export const incidentHandlers = handlersIn(
+  compareVersions,
+  exposures,
+  offboard,
+  secretAccess,
+  summarizeAudit,
+  tracePermissions,
+);
+
+export const incidents = defineFeature({
+  name: "incidents",
+  needs: [grants],
+  requirements: incidentRequirements,
+  start: () => ({ handlers: incidentHandlers, checks: exposureChecks }),
+});

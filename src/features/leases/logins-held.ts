@@ -1,0 +1,48 @@
+// What an offboarding, and the revocation of a grant, say about leased logins.
+import { Leases } from "./leases.ts";
+import type { Holdings } from "../../core/services/extensions.ts";
+import { nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
+import { shellWord } from "../../base/env-file.ts";
+import { allOf } from "../../core/services/all-records.ts";
+import { leaseTables } from "./tables.ts";
+import { includesSecret } from "../../core/access/grant-scope.ts";
+
+const hidden = "a leased secret that you may not see";
+
+export function loginsHeld(leases: Leases): Holdings {
+  return {
+    async offboard(call, who, options) {
+      const all = await leases.offboard(call.caller, who, options);
+      const isVisible = nameVisibleTo(call);
+      const held = all.filter((each) => options.dryRun && each.leases.length > 0);
+      const command = `holdfast lease revoke --principal ${shellWord(who.holder)}`;
+      return {
+        revoked: all.flatMap((each) => each.leases.map((name) => ({ kind: "lease", name }))),
+        hasStuckLeases: all.some(({ isStuck }) => isStuck),
+        leasedSecrets: held.map(({ name }) => ({ name: isVisible(name) ? name : hidden, command })),
+        remaining: all.flatMap(({ name, warnings }) =>
+          warnings.map((warning) => ({
+            kind: "in a database",
+            name: isVisible(name) ? `${name}: ${warning}` : `Sessions or objects, from ${hidden}`,
+            command: "",
+          })),
+        ),
+      };
+    },
+
+    // The leader revokes the logins by itself. These are the secrets where that is not enough.
+    async outlasting(prefix, shown) {
+      const statuses = await allOf(leases.deps.services.group.view, leaseTables.leaseStatus);
+      return statuses.flatMap(([{ name, problem, replicas = 0 }]) => {
+        if (!includesSecret(prefix, name)) return [];
+        const login = `A leased login from ${shown(name)}`;
+        if (problem !== undefined) {
+          return `${login} may work until its database responds. See "holdfast lease list".`;
+        }
+        return replicas > 0
+          ? `${login} ends, but not its open sessions on the database's replicas.`
+          : [];
+      });
+    },
+  };
+}

@@ -1,0 +1,29 @@
+// The people who have signed in, and which of them an address names.
+import * as managePeople from "./manage-people.ts";
+import { handlersIn } from "../../core/services/handlers-in.ts";
+import { notePeople } from "./note-people.ts";
+import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
+import { grants } from "../grants/feature.ts";
+import { peopleRequirements } from "./requirements.ts";
+import { startReport } from "../../core/services/jobs/node-jobs.ts";
+import { supports } from "../../core/machine/feature-level.ts";
+import { addressChecks } from "./address-check.ts";
+
+export const peopleHandlers = { ...handlersIn(managePeople), NotePeople: notePeople };
+
+export const people = defineFeature({
+  name: "people",
+  needs: [grants],
+  requirements: peopleRequirements,
+  start(node: NodeParts) {
+    const {
+      group,
+      access: { sightings },
+    } = node.services;
+    const report = startReport(node, "sign-ins", "NotePeople", {
+      batch: () => (supports(group.view, "people") ? sightings.batch() : undefined),
+      settle: sightings.settle.bind(sightings),
+    });
+    return { handlers: peopleHandlers, checks: addressChecks, close: () => report.close() };
+  },
+});

@@ -1,0 +1,153 @@
+// Other regions: replicas, shared identities, readiness, failover and failback.
+import { type NodeParts, defineFeature } from "../../core/feature/feature.ts";
+import type { PeerCertificates } from "../../core/consensus/peers/peer-identity.ts";
+import { type LinkCallReceived, serveLinkCall } from "./receiving/serve-link-call.ts";
+import { people } from "../people/feature.ts";
+import { rotation } from "../rotation/feature.ts";
+import { regionRequirements } from "./operations/requirements.ts";
+import { orphanRequirements } from "./operations/orphan-requirements.ts";
+import { replicationTables } from "./tables.ts";
+import { laggingRegions, replicationChecks } from "./monitoring/health.ts";
+import { RegionCaller } from "./transport/region-caller.ts";
+import { RegionProtection } from "./protection/region-protection.ts";
+import { RegionLinks } from "./sending/region-links.ts";
+import { regionHandlers, listRegions } from "./operations/region-handlers.ts";
+import { protectionHandlers } from "./operations/protection-handlers.ts";
+import { callRegion } from "./relayed-calls.ts";
+import { identityHandlers } from "./operations/identity-handlers.ts";
+import { listenerHandlers, startAnnouncing } from "./receiving/announce-listener.ts";
+import { regionMetrics } from "./monitoring/link-metrics.ts";
+import { parseAddress } from "../../base/host-and-port.ts";
+import { listenForRegions } from "./transport/listen-regions.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
+import { requireNotOnHold } from "../../core/storage/recovery-hold.ts";
+import type { RegionServiceDeps } from "./known-regions.ts";
+import { healthSource } from "./protection/health-source.ts";
+
+interface Settings {
+  readonly listen: { readonly region?: string | undefined };
+  readonly advertise?: { readonly region?: string | undefined } | undefined;
+}
+
+interface Node extends NodeParts<Settings> {
+  readonly certificates: { readonly peer: PeerCertificates };
+}
+
+/** Serves a call on the region port that is not one between linked regions, or returns undefined. */
+export type PortRoute = (received: LinkCallReceived) => Promise<Uint8Array> | undefined;
+
+export const replication = defineFeature({
+  name: "replication",
+  needs: [people, rotation],
+  requirements: { ...regionRequirements, ...orphanRequirements },
+  tables: replicationTables,
+  conditions: laggingRegions,
+  start(node: Node) {
+    const { services, clock, later, onFatal, jobs } = node;
+    const regionCaller = new RegionCaller(node.certificates.peer);
+    const wire = unlessOnHold(regionCaller, services);
+    const service = regionService(node);
+    const linkDeps = { service, wire, clock, later, onFatal };
+    const troubleWith = (region: string): string | undefined => links.errorOf(region);
+    const protection = new RegionProtection({ ...linkDeps, troubleWith, jobs });
+    const links = new RegionLinks({ ...linkDeps, onRound: protection.poll.bind(protection) });
+    const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
+      wire.ask(ticket, "join", request);
+    const routes: PortRoute[] = [];
+    const opened: Record<"close", () => Promise<void>>[] = [];
+    return {
+      handlers: {
+        ...regionHandlers({ service, links, wire, join }),
+        ...protectionHandlers(protection),
+        CallRegion: callRegion(wire),
+        ...identityHandlers,
+        ...listenerHandlers,
+      },
+      checks: replicationChecks({ list: listRegions({ service, links }), protection }),
+      metrics: regionMetrics({ services, links, protection, clock }),
+      provides: { wire, routes },
+      async listen() {
+        const served = {
+          ...service,
+          onContact: links.onContact.bind(links),
+          dispatcher: node.dispatcher,
+        };
+        const serve = (received: LinkCallReceived): Promise<Uint8Array> =>
+          routes.reduce<ReturnType<PortRoute>>(
+            (found, route) => found ?? route(received),
+            undefined,
+          ) ?? serveLinkCall(served, received);
+        opened.push(...(await openRegionPort(node, serve)));
+      },
+      poll: links.poll.bind(links),
+      async close() {
+        const [port, ...rest] = opened;
+        await port?.close();
+        const ended = Promise.all([...rest, links, protection].map((each) => each.close()));
+        // Another region may be slow to respond, so calls in flight are aborted.
+        regionCaller[Symbol.dispose]();
+        await ended;
+      },
+    };
+  },
+});
+
+const announceMs = 5_000;
+
+/** Returns the listener, and the job that announces it. Does nothing without `listen.region`. */
+async function openRegionPort(
+  node: Node,
+  answer: (received: LinkCallReceived) => Promise<Uint8Array>,
+) {
+  const { nodeId, listen, advertise } = node.configuration;
+  const address = listen.region === undefined ? undefined : parseAddress(listen.region);
+  if (listen.region === undefined || address === undefined) return [];
+  const listener = await listenForRegions({
+    ...address,
+    certificates: node.certificates.peer,
+    answer,
+    onInternalError: (error) => {
+      node.log.error("A request from another region failed with an internal error", { error });
+    },
+    onLimit: node.metrics.countLimit,
+  });
+  const announcing = startAnnouncing({
+    ...node,
+    node: nodeId,
+    address: advertise?.region ?? listen.region,
+    send: (announcement) => {
+      const deadlineMs = node.services.clock.monotonicMs() + announceMs;
+      return node.dispatcher.call("AnnounceListener", node.caller({ deadlineMs }), announcement);
+    },
+  });
+  return [listener, announcing];
+}
+
+/** Every outgoing call passes here, so none can escape the hold. */
+function unlessOnHold(caller: RegionCaller, { group }: ServiceDeps): Pick<RegionCaller, "ask"> {
+  return {
+    ask: async (region, call, request) => {
+      requireNotOnHold(group.view);
+      return caller.ask(region, call, request);
+    },
+  };
+}
+
+function regionService({
+  configuration,
+  certificates,
+  services,
+  health,
+  caller,
+}: Node): Omit<RegionServiceDeps, "onContact"> {
+  return {
+    services,
+    health: healthSource(health),
+    clusterId: configuration.clusterId,
+    caller,
+    // A new region's CA replaces a temporary one while the node runs.
+    get authority() {
+      return certificates.peer.ca;
+    },
+  };
+}

@@ -1,0 +1,147 @@
+// The health checks of the links to other regions, and the events that webhooks announce.
+import type { ResponseOf } from "../../../contract/operations.ts";
+import { listRegions } from "../operations/region-handlers.ts";
+import { RegionProtection } from "../protection/region-protection.ts";
+import type { ServiceDeps } from "../../../core/services/deps.ts";
+import type { Checks } from "../../../core/services/extensions.ts";
+import { noFollowUps } from "../../../core/health/leader-checks.ts";
+import {
+  type Problem,
+  withoutPeriod,
+  errorOf,
+  warningOf,
+  notChecked,
+} from "../../../contract/health/finding.ts";
+import { durationOf } from "../../../base/time-text.ts";
+import { defaultMaxLagSeconds } from "../../../contract/limits.ts";
+import { type Explanation, isBlocking, explanationOf } from "../protection/findings.ts";
+import type { QueryView } from "../../../core/machine/state-view.ts";
+import { identityHome } from "../identity-source.ts";
+import { knownRegions } from "../known-regions.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { type Scan, type Condition, isoTime } from "../../../core/services/conditions.ts";
+import { lagOf } from "../sending/failed-replicas.ts";
+
+type Links = ResponseOf<"ListRegions">;
+
+interface LinkedRegions {
+  readonly list: ReturnType<typeof listRegions>;
+  readonly protection: Pick<RegionProtection, "recentAssessment">;
+}
+
+interface LinkEvidence extends Pick<LinkedRegions, "protection"> {
+  readonly deps: ServiceDeps;
+  readonly links: Links;
+}
+
+export function replicationChecks({
+  list,
+  protection,
+}: LinkedRegions): Checks<"follow-ups" | "replication" | "orphans" | "failover" | "standby"> {
+  return async ({ deps }) => {
+    const links = await list({ deps }, {});
+    return {
+      "follow-ups": [await unfinishedTakeovers(deps.group.view, deps.identity.region), noFollowUps],
+      replication: [(links.regions ?? []).map(linkProblem), noLinks],
+      orphans: [retainedOrphans(links), "No region retains an unreplicated write."],
+      failover: [readinessProblems({ deps, links, protection }, "blocking"), noLinks],
+      standby: [readinessProblems({ deps, links, protection }, "warnings"), noLinks],
+    };
+  };
+}
+
+type Link = NonNullable<Links["regions"]>[number];
+
+const noLinks = "No other region is linked.";
+
+function linkProblem({ region = "", trouble, heardAt, behindSeconds = 0 }: Link): Problem {
+  const lag = `Replication to ${region} is ${durationOf(behindSeconds)} behind.`;
+  if (trouble !== undefined) {
+    const message = `Replication to ${region} fails. ${withoutPeriod(trouble)}.`;
+    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports.`;
+    return { region, ...errorOf(message, remedy) };
+  }
+  if (behindSeconds > defaultMaxLagSeconds) {
+    const remedy = `If "holdfast region status" shows no progress, check the load and the disks of both leaders.`;
+    return { region, ...warningOf(lag, remedy) };
+  }
+  if (heardAt === undefined) return notChecked(`there has been no contact with ${region} yet`);
+  return { status: "ok", region, message: `Replication to ${region} is up to date.` };
+}
+
+function retainedOrphans({ region: own, orphans = 0, regions = [] }: Links): Problem[] {
+  const others = regions.filter(({ hasOrphans }) => hasOrphans === true);
+  return [...(orphans > 0 ? [own] : []), ...others.map(({ region }) => region)].map(
+    (region = "") => ({
+      region,
+      ...warningOf(
+        `${region} retains unreplicated writes that a failover or a restore replaced.`,
+        `In ${region}, run "holdfast region orphans list", then "holdfast region orphans adopt ID" or "holdfast region orphans discard ID" for each.`,
+      ),
+    }),
+  );
+}
+
+function stepOf({ region, command }: Explanation["fixes"][number]): string {
+  return `In ${region}, ${command.startsWith("holdfast ") ? `run "${command}"` : command}.`;
+}
+
+/** Uses the background assessment, because a fresh one would read every secret. */
+function readinessProblems(
+  { deps, links: { regions = [] }, protection }: LinkEvidence,
+  which: "blocking" | "warnings",
+): Problem[] {
+  const isWanted = which === "blocking";
+  return regions.flatMap(({ region = "" }): Problem[] => {
+    const all = protection.recentAssessment(region)?.findings;
+    if (all === undefined) return [notChecked(`the leader has not assessed ${region} yet`)];
+    const found = all.filter((each) => isBlocking(each) === isWanted);
+    if (found.length === 0) {
+      const state = isWanted ? "is ready to take over" : "has no warnings from readiness";
+      return [{ status: "ok", region, message: `${region} ${state}.` }];
+    }
+    const verdict = isWanted ? `${region} is not ready to take over. ` : "";
+    return found.map(({ kind, count }) => {
+      const { summary, fixes } = explanationOf(kind, { from: deps.identity.region, to: region });
+      const steps = fixes.map(stepOf).join(" ");
+      const remedy = `${steps} For details, run "holdfast region readiness --to ${region}".`;
+      return { region, ...warningOf(`${verdict}${summary}: ${count}.`, remedy) };
+    });
+  });
+}
+
+/** A later failover has moved on, and only this region knows what was created here meanwhile. */
+async function unfinishedTakeovers(view: QueryView, here: string): Promise<Problem[]> {
+  const home = identityHome(view);
+  return (await knownRegions(view))
+    .filter(
+      ({ region }) =>
+        home?.region === region && readRecord(view, recordTables.takeover, region) !== undefined,
+    )
+    .map(({ region }) =>
+      warningOf(
+        `${here} had taken over from ${region}, and has not finished its failback.`,
+        `Run "holdfast region failback" in ${here}.`,
+      ),
+    );
+}
+
+const maxLagMs = 300_000;
+
+export async function laggingRegions({ view, now }: Scan): Promise<readonly Condition[]> {
+  const found: Condition[] = [];
+  for (const { region } of await knownRegions(view)) {
+    const { behindSince } = await lagOf(region, view);
+    if (behindSince === undefined || now - behindSince < maxLagMs) continue;
+    found.push({
+      type: "region.lagging",
+      key: `${region} ${behindSince}`,
+      episode: region,
+      at: now,
+      summary: `Replication to ${region} has been behind since ${isoTime(behindSince)}. "holdfast region status" has the cause.`,
+      detail: { targetRegion: region, behindSince: isoTime(behindSince) },
+    });
+  }
+  return found;
+}

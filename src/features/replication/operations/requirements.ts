@@ -1,0 +1,55 @@
+// The permissions for operations on other regions.
+import type { OperationOf } from "../../../contract/operations.ts";
+import { orphanRequirements } from "./orphan-requirements.ts";
+import {
+  type RequirementTable,
+  onRegion,
+  own,
+  listing,
+  unlessDenied,
+} from "../../../core/services/requirements.ts";
+import { unlimited } from "../../../core/services/access/requirements.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { identityHomeId } from "../../../core/services/regions/identity-home.ts";
+import { ownedByNode } from "../../../core/services/node-caller.ts";
+import { invitations } from "../../../core/services/cluster/requirements.ts";
+
+type Name =
+  | Exclude<OperationOf<"Regions">, keyof typeof orphanRequirements>
+  | "CallRegion"
+  | "AnnounceListener";
+
+export const regionRequirements: RequirementTable<Name> = {
+  ListRegions: onRegion,
+  // A peer receives the values that are replicated to it, without GetSecretValue.
+  InviteRegion: invitations.InviteRegion,
+  JoinRegion: unlimited,
+  ForgetRegion: (scope, { stolen }) => (stolen === true ? unlimited(scope) : onRegion(scope)),
+  *CompareRegion(scope, { decide }) {
+    yield own(scope);
+    if (decide === true) yield own({ operation: "FailOver", context: {} });
+  },
+  ShareIdentities: unlimited,
+  FollowIdentities: unlimited,
+  // Sends values and credentials to another region, and starts sharing identities if necessary.
+  *ProtectRegion(scope, { to = "" }) {
+    yield* unlimited(scope);
+    const home = scope.records.get(recordTables.identityHome, identityHomeId);
+    if (home?.regions.includes(to) !== true) {
+      yield own({ operation: "ShareIdentities", context: {} });
+    }
+  },
+  UnprotectRegion: onRegion,
+  ListProtection: onRegion,
+  // The findings name secrets.
+  CheckReadiness: (scope) => [own(scope), listing],
+  // Standing in for a region changes the effect here of every policy that names that region.
+  SetStandIn: (scope, { enabled }) => (enabled === false ? onRegion(scope) : unlimited(scope)),
+  SwitchOver: onRegion,
+  FailOver: onRegion,
+  FailBack: onRegion,
+  ListOrphans: onRegion,
+  AnnounceListener: (scope, { nodeId }) => ownedByNode(scope, nodeId, nodeId),
+  // The other region authorizes the call itself.
+  CallRegion: (scope) => [unlessDenied(own(scope))],
+};

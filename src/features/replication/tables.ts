@@ -1,0 +1,15 @@
+// The tables that only this feature reads and writes.
+import { recordTable } from "../../core/storage/codecs/record-table.ts";
+
+export const replicationTables = {
+  protectionRules: recordTable("region-protection", "ProtectionRules", "rules", "keep"),
+  readinessReport: recordTable("region-readiness", "ReadinessReport", "cluster", "drop"),
+  "region-announcement": recordTable(
+    "region-announcement",
+    "RegionAnnouncement",
+    "cluster",
+    "keep",
+  ),
+  // The region generates it again when it first needs it.
+  "region-identity": recordTable("region-identity", "RegionIdentity", "cluster", "drop"),
+};

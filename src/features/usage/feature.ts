@@ -1,0 +1,48 @@
+// Counts of calls and of secrets, and the secrets that nobody reads.
+import * as handlers from "./handlers.ts";
+import { handlersIn } from "../../core/services/handlers-in.ts";
+import { type RequirementTable, onRegion } from "../../core/services/requirements.ts";
+import { ownedByNode } from "../../core/services/node-caller.ts";
+import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
+import { search } from "../search/feature.ts";
+import { usageTables } from "./tables.ts";
+import { loadPendingUsage, savePendingUsage } from "./pending-usage.ts";
+import { startReport } from "../../core/services/jobs/node-jobs.ts";
+import { supports } from "../../core/machine/feature-level.ts";
+import { startCensus } from "./count-secrets.ts";
+
+export const usageHandlers = { ...handlersIn(handlers), NoteUsage: handlers.noteUsage };
+
+const requirements: RequirementTable<keyof typeof usageHandlers> = {
+  GetUsage: onRegion,
+  ListUnusedSecrets: onRegion,
+  // The ID of a batch starts with the ID of the node that owns it.
+  NoteUsage: (scope, { id }) => ownedByNode(scope, id?.split("/")[0], id),
+};
+
+export const usage = defineFeature({
+  name: "usage",
+  needs: [search],
+  requirements,
+  tables: usageTables,
+  start(node: NodeParts<{ readonly dataDir: string }>) {
+    const { group, callCounts } = node.services;
+    loadPendingUsage(node, callCounts);
+    const report = startReport(node, "usage", "NoteUsage", {
+      batch: () => {
+        const batch = callCounts.batch();
+        return batch && supports(group.view, "usage") ? batch : undefined;
+      },
+      settle: callCounts.settle.bind(callCounts),
+    });
+    const census = startCensus(node);
+    return {
+      handlers: usageHandlers,
+      async close() {
+        callCounts.closeBatch();
+        await Promise.all([report.close(), census.close()]);
+        savePendingUsage(node, callCounts);
+      },
+    };
+  },
+});

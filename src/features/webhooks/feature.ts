@@ -1,0 +1,44 @@
+// Webhooks: the leader sends the changes of secrets, and every feature's conditions.
+import { type NodeParts, defineFeature } from "../../core/feature/feature.ts";
+import type { ExpiringCertificates } from "../../generated/record-types.ts";
+import { grants } from "../grants/feature.ts";
+import { rotation } from "../rotation/feature.ts";
+import { replication } from "../replication/feature.ts";
+import { webhookRequirements } from "./requirements.ts";
+import { webhookTables } from "./tables.ts";
+import { expiries } from "./expiries.ts";
+import { WebhookDelivery, webhookMetrics } from "./delivery.ts";
+import { webhookHandlers, webhookChecks } from "./handlers.ts";
+
+interface Node extends NodeParts {
+  readonly certificates: { expiring(): ExpiringCertificates };
+  readonly consoleSettings: { readonly enabled: boolean; readonly url: string };
+}
+
+export const webhooks = defineFeature({
+  name: "webhooks",
+  needs: [grants, rotation, replication],
+  requirements: webhookRequirements,
+  tables: webhookTables,
+  conditions: expiries,
+  start(node: Node) {
+    const {
+      configuration: { nodeId, clusterId },
+      consoleSettings,
+    } = node;
+    const delivery = new WebhookDelivery({
+      ...node,
+      nodeId,
+      clusterId,
+      consoleUrl: consoleSettings.enabled ? consoleSettings.url : undefined,
+      wire: node.providedBy(replication).wire,
+      expiringCertificates: () => node.certificates.expiring(),
+    });
+    return {
+      handlers: webhookHandlers,
+      checks: webhookChecks,
+      metrics: webhookMetrics(delivery),
+      beforeStop: () => delivery.close(),
+    };
+  },
+});

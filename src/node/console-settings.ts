@@ -1,0 +1,29 @@
+// The settings of the web console, derived from the node's configuration.
+import { loadAdministrator, type Configuration } from "./config/config.ts";
+import { parseAddress } from "../base/host-and-port.ts";
+import type { ConsoleSettings } from "../features/sign-in/console-credentials.ts";
+
+export function consoleSettingsOf(configuration: Configuration): ConsoleSettings {
+  const { enabled, url, idleMinutes, sessionHours } = configuration.console;
+  const { administratorFile: file } = configuration;
+  const administrator = file === undefined ? undefined : loadAdministrator(file);
+  return {
+    enabled,
+    url: new URL(url ?? ownUrl(configuration)).origin,
+    idleMs: idleMinutes * 60_000,
+    lifetimeMs: sessionHours * 3_600_000,
+    administrator:
+      administrator && `${administrator.tokenSha256} ${administrator.accessKeyId ?? ""}`,
+  };
+}
+
+/** The advertised address may be a wildcard, or missing from the certificate. */
+function ownUrl({ listen, advertise = listen, hostNames }: Configuration): string {
+  const { host = "", port = 443 } = parseAddress(advertise.https) ?? {};
+  const candidates = [...(hostNames.includes(host) ? [host] : []), ...hostNames];
+  const urls = candidates.flatMap((name) => [
+    `https://${name}:${port}`,
+    `https://[${name}]:${port}`,
+  ]);
+  return urls.find((url) => URL.canParse(url)) ?? `https://localhost:${port}`;
+}

@@ -1,0 +1,22 @@
+// The handlers that need nothing but the services, for tests that run a dispatcher without a node.
+import * as exposures from "../../src/features/incidents/exposures.ts";
+import type { Handlers } from "../../src/core/services/operation-call.ts";
+import { coreHandlers } from "../../src/core/services/dispatch/handlers.ts";
+import { nodeHandlers } from "../../src/core/services/jobs/node-handlers.ts";
+import { searchHandlers } from "../../src/features/search/feature.ts";
+import { undoHandlers } from "../../src/features/undo/feature.ts";
+import { usageHandlers } from "../../src/features/usage/feature.ts";
+import { grantHandlers } from "../../src/features/grants/feature.ts";
+import { peopleHandlers } from "../../src/features/people/feature.ts";
+import { handlersIn } from "../../src/core/services/handlers-in.ts";
+
+export const serviceHandlers: Handlers = {
+  ...coreHandlers,
+  ...nodeHandlers,
+  ...searchHandlers,
+  ...undoHandlers,
+  ...usageHandlers,
+  ...grantHandlers,
+  ...peopleHandlers,
+  ...handlersIn(exposures),
+};
