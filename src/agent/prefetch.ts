@@ -6,6 +6,7 @@ import { HoldfastError, isOutage } from "../client/call-errors.ts";
 import { leaseService } from "../contract/leases.ts";
 import type { ServiceConfig } from "./config.ts";
 import { TooManyRoles, type Identities, type Identity } from "./identities.ts";
+import { pagesOf } from "../contract/pages.ts";
 
 interface PrefetchDeps {
   readonly config: ServiceConfig;
@@ -75,15 +76,15 @@ async function addTagged(
   limit: number,
 ): Promise<void> {
   const filters = [{ key: "tag-key", values: [key] }];
-  let nextToken: string | undefined;
-  do {
-    const page = await client.listSecrets({ filters, nextToken, maxResults: 100 });
+  for await (const page of pagesOf((nextToken) =>
+    client.listSecrets({ filters, nextToken, maxResults: 100 }),
+  )) {
     for (const { name = "", owningService } of page.secretList) {
       // Reading a leased secret creates a database user, so it has to be named.
       if (owningService !== leaseService) ids.add(name);
     }
-    nextToken = page.nextToken;
-  } while (nextToken !== undefined && ids.size <= limit);
+    if (ids.size > limit) break;
+  }
 }
 
 async function skipIfRejected(work: Promise<void>, what: object, log: Logger): Promise<void> {

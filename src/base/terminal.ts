@@ -1,10 +1,12 @@
 // The one way in which the command line prints. Text that users wrote can neither steer a terminal
 // nor reorder a line, and a reader that closes the pipe early causes no error.
+import { tokenForms } from "./token-forms.ts";
 
 /** Control characters but the line feed; line separators; bidirectional controls. */
 const unsafe = /[^\P{Cc}\n]|[\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
-/** Tokens of users, sessions, nodes and regions, and JWTs. */
-const credential = /\b(hf[tsjrcl]_|eyJ)[\w.-]{20,}/g;
+const prefixes = tokenForms.map(({ prefix }) => prefix).join("|");
+/** Holdfast's own credentials, and JWTs. */
+const credential = new RegExp(`\\b(${prefixes}|eyJ)[\\w.-]{20,}`, "g");
 
 /** With unsafe characters shown as escapes. JSON stays valid and means the same. */
 export function printable(text: string): string {

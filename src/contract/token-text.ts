@@ -1,16 +1,8 @@
 // Handles a token that was given in place of an ID or a name.
+import { tokenForms } from "../base/token-forms.ts";
 
-/**
- * Each matches the secret part of a token. None fits in the name of a principal or a version, which
- * could otherwise hide from the audit log: a form has a colon, or more than 64 characters.
- */
-const secretParts = [
-  /(?<=hft_[\dA-Za-z]{22}_)\w{38,}/,
-  /(?<=hfs_ASIA[A-Z2-7]{16}_)[\w-]{40,}/,
-  /(?<=hf[clr]_|hfshare-)[\w-]{61,}/,
-  /(?<=hfj_)[\w-]{43}(?=@[\w.[-]*:)/,
-  /(?<=(?<![\w-])eyJ)[\w-]{10,}\.eyJ[\w-]{10,}\.[\w-]{43,}/,
-];
+const jwt = /(?<=(?<![\w-])eyJ)[\w-]{10,}\.eyJ[\w-]{10,}\.[\w-]{43,}/;
+const secretParts = [...tokenForms.map((form) => form.secretPart), jwt];
 const secretPart = new RegExp(secretParts.map(({ source }) => source).join("|"), "g");
 
 /** Keeps each token's prefix and public ID. */

@@ -230,15 +230,15 @@ export function warnOfDrops(
   name: string,
   { log, clock }: { readonly log: Pick<Log, "warn">; readonly clock: Pick<Clock, "monotonicMs"> },
 ): AuditSink {
-  let fields = 0;
+  let reported = 0;
   let reportedAtMs = -Infinity;
   const check = (): void => {
     const now = clock.monotonicMs();
-    if (sink.dropped === fields || now - reportedAtMs < restMs) return;
-    fields = sink.dropped;
+    if (sink.dropped === reported || now - reportedAtMs < restMs) return;
+    reported = sink.dropped;
     reportedAtMs = now;
     log.warn("An audit sink dropped records; they are still in the audit files", {
-      reason: `${name}: ${fields} since the start`,
+      reason: `${name}: ${reported} since the start`,
     });
   };
   return {

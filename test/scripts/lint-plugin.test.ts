@@ -66,6 +66,25 @@ describe("the linter", () => {
     assert.deepEqual(await reported("secret-comparison", "base/same-secret.ts", owner), []);
   });
 
+  it("rejects an import of a feature from the core", async () => {
+    const upward = ['import "../../features/leases/leases.ts";', 'import "../api/pipeline.ts";'];
+    const lines = [...upward, 'import "../storage/node-store.ts";'];
+
+    assert.deepEqual(await reported("layers", "core/services/deps.ts", lines), upward);
+  });
+
+  it("lets a feature import the core, and only the features that it needs", async () => {
+    const undeclared = ['import "../webhooks/events.ts";', 'import "../../node/features.ts";'];
+    const lines = [
+      ...undeclared,
+      'import "../../core/services/deps.ts";',
+      'import "../audit-shipping/shipper.ts";',
+      "export const own = defineFeature({ needs: [auditShipping] });",
+    ];
+
+    assert.deepEqual(await reported("layers", "features/own/feature.ts", lines), undeclared);
+  });
+
   it("reports a second HTTP client, but not a server", async () => {
     const clients = [
       'import { request } from "node:https";',

@@ -15,6 +15,8 @@ import { readText } from "../core/input.ts";
 import { holdNotices, printWarning, reply, showProgress, type Output } from "../core/output.ts";
 import { time, timeExamples } from "../core/time.ts";
 import { runOffline } from "../local/subprocess.ts";
+import { pagesOf } from "../../contract/pages.ts";
+import type { SearchAuditResponse } from "../../generated/public-contract.ts";
 
 const logs = "/var/lib/holdfast/audit";
 const pathsArgument = ["<path...>", "audit directories or files, of one or more nodes"] as const;
@@ -107,19 +109,22 @@ async function searchRegion({ limit, ...filter }: SearchOptions, self: Command):
     text === undefined ? undefined : Math.max(0, Date.parse(text)),
   );
   const records: SearchedEvent[] = [];
-  let page: Awaited<ReturnType<typeof client.searchAudit>> | undefined;
-  do {
+  const pages = pagesOf((nextToken) => {
     const maxResults = Math.max(1, Math.min(1_000, limit - records.length));
-    const nextToken = page?.nextToken;
-    page = await client.searchAudit({ ...filter, since, until, maxResults, nextToken });
+    return client.searchAudit({ ...filter, since, until, maxResults, nextToken });
+  });
+  let last: Pick<SearchAuditResponse, "missingNodes" | "nextToken"> = { missingNodes: [] };
+  for await (const page of pages) {
+    last = page;
     records.push(...page.records.map(({ json = "" }) => JSON.parse(json) as SearchedEvent));
     progress.update(records.length);
-  } while (page.nextToken !== undefined && records.length < limit);
+    if (records.length >= limit) break;
+  }
 
-  const { missingNodes } = page;
+  const { missingNodes } = last;
   for (const { message } of missingNodes) printWarning(`Incomplete result. ${message}`, self);
   const latest = records.slice(0, limit).reverse();
-  const more = page.nextToken !== undefined;
+  const more = last.nextToken !== undefined;
   const count = latest.length.toLocaleString("en-US");
   const head = `Found  ${count}${more ? " (the limit; older records may match)" : ""}\n`;
   return {

@@ -21,6 +21,7 @@ import {
 } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
 import { isoDate, printLine, reply, showProgress } from "../core/output.ts";
+import { pagesOf } from "../../contract/pages.ts";
 
 interface ListOptions {
   readonly filter?: readonly Filter[];
@@ -157,15 +158,16 @@ async function allSecrets(
   { limit, pageSize }: { readonly limit: number; readonly pageSize: number },
 ): Promise<readonly SecretListEntry[]> {
   const secrets: SecretListEntry[] = [];
-  let { nextToken } = request;
   using progress = showProgress("Listing secrets");
-  do {
+  const pages = pagesOf((nextToken = request.nextToken) => {
     const maxResults = Math.max(Math.min(limit - secrets.length, pageSize), 1);
-    const page = await client.listSecrets({ ...request, maxResults, nextToken });
+    return client.listSecrets({ ...request, maxResults, nextToken });
+  });
+  for await (const page of pages) {
     secrets.push(...page.secretList);
     progress.update(secrets.length);
-    nextToken = page.nextToken;
-  } while (nextToken !== undefined && secrets.length < limit);
+    if (secrets.length >= limit) break;
+  }
   return secrets.slice(0, limit);
 }
 
@@ -205,14 +207,13 @@ async function readAll(
   const errors: BatchError[] = [];
   using progress = showProgress("Reading secrets");
   for (const request of requests) {
-    let nextToken: string | undefined;
-    do {
-      const page = await client.batchGetSecretValue({ ...request, nextToken });
+    for await (const page of pagesOf((nextToken) =>
+      client.batchGetSecretValue({ ...request, nextToken }),
+    )) {
       secretValues.push(...page.secretValues);
       errors.push(...page.errors);
       progress.update(secretValues.length + errors.length);
-      nextToken = page.nextToken;
-    } while (nextToken !== undefined);
+    }
   }
   return { secretValues, errors };
 }

@@ -8,6 +8,7 @@ import { optionsFromEnvironment, readSetting, SettingsError } from "../../client
 import { isSettingsError } from "./errors.ts";
 import { holdNotices, printWarning, showProgress } from "./output.ts";
 import { namedProfile, noProfile, readProfiles, requireProfile, type Profile } from "./profiles.ts";
+import { pagesOf } from "../../contract/pages.ts";
 
 /** Connection settings by the names of their variables. */
 export type Settings = Readonly<Record<string, string | undefined>>;
@@ -215,11 +216,10 @@ export async function allPages<Items extends string, Response extends Page<Items
 ): Promise<Response> {
   const all: unknown[] = [];
   using progress = showProgress("Listing");
-  for (let token: string | undefined; ;) {
-    const page = await fetchPage(token);
-    all.push(...page[items]);
+  let last: Response | undefined;
+  for await (last of pagesOf(fetchPage, next)) {
+    all.push(...last[items]);
     progress.update(all.length);
-    token = page[next];
-    if (token === undefined) return { ...page, [items]: all };
   }
+  return { ...last, [items]: all } as Response;
 }

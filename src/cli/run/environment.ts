@@ -16,6 +16,7 @@ import type { Resolver } from "../../client/resolver.ts";
 import { leaseService } from "../../contract/leases.ts";
 import type { KeyValue } from "../core/command.ts";
 import { partialListWarning } from "../core/partial-list.ts";
+import { pagesOf } from "../../contract/pages.ts";
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -346,9 +347,9 @@ async function listedNames(
 ): Promise<string[]> {
   const names: string[] = [];
   const filters = [{ key: "name", values: [prefix] }];
-  let nextToken: string | undefined;
-  do {
-    const page = await client.listSecrets({ filters, nextToken, maxResults: 100 });
+  for await (const page of pagesOf((nextToken) =>
+    client.listSecrets({ filters, nextToken, maxResults: 100 }),
+  )) {
     for (const { name = "", secretVersionsToStages, owningService } of page.secretList) {
       const hasValue = Object.values(secretVersionsToStages).flat().includes("AWSCURRENT");
       if (!hasValue || !name.startsWith(prefix)) continue;
@@ -360,7 +361,6 @@ async function listedNames(
     if (names.length > maxListed) {
       throw new ResolveError(`More than ${maxListed} secrets have the prefix "${prefix}"`);
     }
-    nextToken = page.nextToken;
-  } while (nextToken !== undefined);
+  }
   return names;
 }

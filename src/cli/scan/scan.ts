@@ -56,7 +56,7 @@ export async function scan(
   const accepted: Gap["kind"][] = options.readableOnly ? ["skipped", "denied"] : ["skipped"];
   const missed: Gap["kind"][] = options.readableOnly ? ["failed"] : ["denied", "failed"];
   const missing = describeGaps(gaps, missed);
-  const isScoped = [options.prefix, options.secret].some(Boolean);
+  const isScoped = Boolean(options.prefix) || Boolean(options.secret);
   if (!isScoped && coverage.gaps.some(({ kind }) => missed.includes(kind))) missing.push(scopeHint);
   const count = findings.length + reused.length;
   const lines = [

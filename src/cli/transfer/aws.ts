@@ -33,6 +33,7 @@ import { identify } from "./aws-identity.ts";
 import type { Entry } from "../../base/import-plan.ts";
 import type { End } from "../core/ends.ts";
 import { OutboundAgent } from "../../base/outbound-http.ts";
+import { pagesOf } from "../../contract/pages.ts";
 
 interface SdkError extends Error {
   readonly code?: string;
@@ -153,14 +154,14 @@ export class Aws implements Destination, Disposable {
   async #list(filter: string): Promise<SecretListEntry[]> {
     const Filters = /^[^!]/.test(filter) ? [{ Key: "name" as const, Values: [filter] }] : undefined;
     const listed = new Map<string | undefined, SecretListEntry>();
-    let NextToken: string | undefined;
-    do {
+    const fetchPage = (NextToken: string | undefined) => {
       const request = { Filters, NextToken, MaxResults: 100, IncludePlannedDeletion: true };
-      const page = await this.#call("ListSecrets", (sdk) => sdk.listSecrets(request));
+      return this.#call("ListSecrets", (sdk) => sdk.listSecrets(request));
+    };
+    for await (const page of pagesOf(fetchPage, "NextToken")) {
       for (const entry of page.SecretList ?? []) listed.set(entry.ARN, entry);
       requireWithinLimits(listed.size);
-      ({ NextToken } = page);
-    } while (NextToken !== undefined);
+    }
     return [...listed.values()].filter(({ Name = "" }) => Name.startsWith(filter));
   }
 
@@ -200,16 +201,14 @@ export class Aws implements Destination, Disposable {
   /** Labelled versions first, then the newest. */
   async #listVersions(SecretId: string | undefined): Promise<SecretVersionsListEntry[]> {
     const listed: SecretVersionsListEntry[] = [];
-    let NextToken: string | undefined;
-    do {
+    const fetchPage = (NextToken: string | undefined) => {
       const request = { SecretId, NextToken, MaxResults: 100, IncludeDeprecated: true };
-      const page = await this.#call("ListSecretVersionIds", (sdk) =>
-        sdk.listSecretVersionIds(request),
-      );
+      return this.#call("ListSecretVersionIds", (sdk) => sdk.listSecretVersionIds(request));
+    };
+    for await (const page of pagesOf(fetchPage, "NextToken")) {
       listed.push(...(page.Versions ?? []));
       requireWithinLimits(listed.length);
-      ({ NextToken } = page);
-    } while (NextToken !== undefined);
+    }
     const rank = ({ VersionStages = [], CreatedDate }: SecretVersionsListEntry): number =>
       VersionStages.length > 0 ? Number.MAX_SAFE_INTEGER : (CreatedDate?.getTime() ?? 0);
     return listed.sort((one, other) => rank(other) - rank(one));

@@ -1,4 +1,5 @@
 // What undoing a batch, or restoring a folder, would do. The planner is that of `holdfast restore`.
+import { pagesOf } from "../../contract/pages.ts";
 import { byName } from "../../base/objects.ts";
 import {
   joined,
@@ -55,28 +56,25 @@ async function secretsOf({ folder, batch, at }: Undo): Promise<SecretListEntry[]
   const isCandidate = ({ name, lastChangedDate = 0 }: SecretListEntry): boolean =>
     batch === undefined || lastChangedDate > at || shown.has(name);
   const secrets: SecretListEntry[] = [];
-  let nextToken: string | undefined;
-  do {
-    const page = await call("ListSecrets", { ...request, nextToken });
+  for await (const page of pagesOf((nextToken) => call("ListSecrets", { ...request, nextToken }))) {
     secrets.push(...page.secretList.filter(isCandidate));
-    nextToken = page.secretList.every(isCandidate) ? page.nextToken : undefined;
     if (secrets.length > maxSecrets) {
       throw new Error(
         `This concerns over ${maxSecrets} secrets. Choose a folder further down, or use "holdfast restore".`,
       );
     }
-  } while (nextToken !== undefined);
+    if (!page.secretList.every(isCandidate)) break;
+  }
   return secrets;
 }
 
 async function purgedOf({ folder: prefix, batch }: Undo): Promise<PurgedSecret[]> {
   const purged: PurgedSecret[] = [];
-  let nextToken: string | undefined;
-  do {
-    const page = await call("ListPurgedSecrets", { prefix, nextToken });
+  for await (const page of pagesOf((nextToken) =>
+    call("ListPurgedSecrets", { prefix, nextToken }),
+  )) {
     purged.push(...page.purgedSecrets);
-    ({ nextToken } = page);
-  } while (nextToken !== undefined);
+  }
   return purged.filter(({ deletedDate }) => batch === undefined || deletedDate === batch.date);
 }
 

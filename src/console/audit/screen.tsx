@@ -1,4 +1,5 @@
 // The audit screen: the records of all nodes of the region, newest first.
+import { pagesOf } from "../../contract/pages.ts";
 import Alert from "@cloudscape-design/components/alert";
 import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
@@ -232,13 +233,18 @@ const maxCsvPages = 20;
 
 async function auditCsv(request: RequestOf<"SearchAudit">): Promise<string> {
   const records: AuditRecord[] = [];
-  let page: ResponseOf<"SearchAudit"> | undefined;
+  let page: Pick<ResponseOf<"SearchAudit">, "records" | "missingNodes" | "nextToken"> = {
+    records: [],
+    missingNodes: [],
+  };
   let count = 0;
-  do {
-    page = await read("SearchAudit", { ...request, maxResults: 1000, nextToken: page?.nextToken });
+  for await (page of pagesOf((nextToken) =>
+    read("SearchAudit", { ...request, maxResults: 1000, nextToken }),
+  )) {
     records.push(...page.records);
     count += 1;
-  } while (page.nextToken !== undefined && count < maxCsvPages);
+    if (count === maxCsvPages) break;
+  }
   const gaps = page.missingNodes.map(({ message = "" }) => message);
   if (page.nextToken !== undefined) {
     gaps.push(

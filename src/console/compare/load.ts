@@ -1,4 +1,5 @@
 // Loads what a comparison shows: the names immediately, and the values on request.
+import { pagesOf } from "../../contract/pages.ts";
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
 import { codeOf, read } from "../ui/calls.ts";
@@ -15,18 +16,17 @@ async function columnOf(prefix: string, signal: AbortSignal): Promise<Column> {
   const filters = [{ key: "name", values: [`${prefix}/`] }];
   const own = (await can("DescribeSecret", prefix)) ? await describeIfFound(prefix) : undefined;
   const found: Listed[] = own === undefined || own.deletedDate !== undefined ? [] : [own];
-  let nextToken: string | undefined;
-  do {
-    const page = await read("ListSecrets", { filters, sortBy: "name", nextToken }, signal);
+  for await (const page of pagesOf((nextToken) =>
+    read("ListSecrets", { filters, sortBy: "name", nextToken }, signal),
+  )) {
     found.push(...page.secretList);
-    ({ nextToken } = page);
     // Part of a list would show secrets as missing that are not.
     if (found.length > maxSecrets) {
       throw new Error(
         `${prefix} has over ${maxSecrets} secrets. Compare its folders, or use "holdfast diff".`,
       );
     }
-  } while (nextToken !== undefined);
+  }
   const named = found.map((secret) => [secret.name ?? "", secret] as const);
   const { isPartial } = await read("ListFolder", { prefix: `${prefix}/`, maxResults: 0 }, signal);
   return { prefix, isPartial, secrets: new Map(named.filter(([name]) => isUnder(prefix, name))) };

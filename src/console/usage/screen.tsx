@@ -1,4 +1,5 @@
 // The usage screen: stored secrets and calls per month, and the secrets that are no longer read.
+import { pagesOf } from "../../contract/pages.ts";
 import Alert from "@cloudscape-design/components/alert";
 import Container from "@cloudscape-design/components/container";
 import Header from "@cloudscape-design/components/header";
@@ -222,11 +223,10 @@ function Unused(): ReactNode {
 
 async function allUnused(days: number): Promise<UnusedSecret[]> {
   const secrets: UnusedSecret[] = [];
-  let nextToken: string | undefined;
-  do {
-    const page = await read("ListUnusedSecrets", { days, maxResults: 1000, nextToken });
+  for await (const page of pagesOf((nextToken) =>
+    read("ListUnusedSecrets", { days, maxResults: 1000, nextToken }),
+  )) {
     secrets.push(...page.secretList);
-    ({ nextToken } = page);
-  } while (nextToken !== undefined);
+  }
   return secrets;
 }

@@ -12,6 +12,7 @@ import {
   type ArchiveQuery,
 } from "./activity.ts";
 import { Coverage } from "./coverage.ts";
+import { pagesOf } from "../pages.ts";
 
 type Method<Name extends PublicOperationName> = OperationMethods[Uncapitalize<Name>];
 type Request<Name extends PublicOperationName> = NonNullable<Parameters<Method<Name>>[0]>;
@@ -112,17 +113,19 @@ export class Inquiry {
     const query = { filter: "", counted: {} as Record<string, number> };
     this.#coverage.since = request.since ?? 0;
     await this.inEachRegion(async (named) => {
-      let nextToken: string | undefined;
-      do {
-        const page = await this.call(named, "SummarizeAudit", { ...request, nextToken });
+      const pages = pagesOf((nextToken) =>
+        this.call(named, "SummarizeAudit", { ...request, nextToken }),
+      );
+      for await (const page of pages) {
         const region = named || this.nearest;
         for (const each of page.activities) merge(rows, region, each);
         this.#notePage(region, page);
         for (const { chainId = "", seq = 0 } of page.reached) query.counted[chainId] = seq;
-        ({ nextToken, filter: query.filter = "" } = page);
-      } while (nextToken !== undefined && rows.size < maxActivities);
-      if (nextToken === undefined) return;
-      this.problems.add(`Stopped at ${maxActivities} distinct calls. Choose a shorter period.`);
+        query.filter = page.filter ?? "";
+        if (page.nextToken === undefined || rows.size < maxActivities) continue;
+        this.problems.add(`Stopped at ${maxActivities} distinct calls. Choose a shorter period.`);
+        break;
+      }
     });
     await this.#addArchived(rows, query);
     return [...rows.values()].sort((one, other) => one.lastDate - other.lastDate);

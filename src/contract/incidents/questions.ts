@@ -1,17 +1,18 @@
 // Who can read a secret, who has read it, and which permissions a principal really uses.
 import { batchesOf, type Inquiry, type RegionActivity, type Report, type Row } from "./inquiry.ts";
 import { isoTime } from "./coverage.ts";
+import { pagesOf } from "../pages.ts";
 
 export async function whoCan(inquiry: Inquiry, secretId: string, action?: string): Promise<Report> {
   const rows = new Map<string, Row & { readonly Regions: string[] }>();
   // An ARN is valid in one region only.
   let named = secretId;
   await inquiry.inEachRegion(async (region) => {
-    let nextToken: string | undefined;
-    do {
-      const request = { secretId: named, action, nextToken };
-      const page = await inquiry.call(region, "ListSecretAccess", request);
-      ({ nextToken, name: named = secretId } = page);
+    const pages = pagesOf((nextToken) =>
+      inquiry.call(region, "ListSecretAccess", { secretId: named, action, nextToken }),
+    );
+    for await (const page of pages) {
+      named = page.name ?? secretId;
       if (page.isPartial === true) {
         inquiry.problems.add(
           "Some principals are left out. Seeing all needs holdfast:TestAccess, ListIdentityProviders, ListGrants and ListApprovalRules.",
@@ -28,7 +29,7 @@ export async function whoCan(inquiry: Inquiry, secretId: string, action?: string
         const Regions = [...(rows.get(key)?.Regions ?? []), region || inquiry.nearest];
         rows.set(key, { ...fields, Regions });
       }
-    } while (nextToken !== undefined);
+    }
   });
   const title = `May call ${action ?? "GetSecretValue"} on ${named}`;
   const sorted = [...rows].sort().map(([, row]) => row);

@@ -10,6 +10,7 @@ import {
   type KnownValues,
   type Origin,
 } from "./values.ts";
+import { pagesOf } from "../pages.ts";
 
 export interface LoadDeps {
   readonly client: Pick<
@@ -98,10 +99,10 @@ export class ValueLoader {
     const { client } = this.#deps;
     const filters = prefix === "" ? undefined : [{ key: "name", values: [prefix] }];
     const request = { filters, includePlannedDeletion: true, maxResults: 100, sortBy: "name" };
-    let nextToken: string | undefined;
     let count = 0;
-    do {
-      const page = await client.listSecrets({ ...request, nextToken });
+    for await (const page of pagesOf((nextToken) =>
+      client.listSecrets({ ...request, nextToken }),
+    )) {
       const listed = page.secretList.filter(({ name = "" }) => name.startsWith(prefix));
       const origins = listed.flatMap(
         ({ name: secret = "", deletedDate, owningService, secretVersionsToStages, tags }) => {
@@ -122,8 +123,8 @@ export class ValueLoader {
       );
       await this.#readAll(await this.#permitted(origins));
       count += listed.length;
-      ({ nextToken } = page);
-    } while (nextToken !== undefined && !this.#values.isFull);
+      if (this.#values.isFull) break;
+    }
     const { isPartial } = await client.listFolder({ prefix, maxResults: 0 });
     if (isPartial === true) {
       this.#gap("denied", `${prefix}*`, "you may not see all of these secrets");

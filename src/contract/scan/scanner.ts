@@ -7,6 +7,7 @@ import { Layer } from "./layers.ts";
 import { Patterns } from "./patterns.ts";
 import { inDecodedText, inPlainText, TextWindow, tokenBytes } from "./text-window.ts";
 import type { KnownValues, Origin } from "./values.ts";
+import { tokenForms } from "../../base/token-forms.ts";
 
 /** Never contains a value. */
 export interface Finding extends Partial<Origin> {
@@ -17,16 +18,6 @@ export interface Finding extends Partial<Origin> {
 
 type Findings = Map<string, Finding>;
 
-/** Each is matched from the character before the token. Its group is the token's public ID. */
-const tokenForms = Object.entries({
-  "access token": /^.hft_([\dA-Za-z]{22})_[\dA-Za-z]{43}/,
-  "session token": /^.hfs_(ASIA[A-Z2-7]{16})_[\w-]{40}_/,
-  "sign-in token": /^[^\w-]hfc_[\w-]{60}/,
-  "console link": /^[^\w-]hfl_[\w-]{60}/,
-  "join token": /^[^\w-]hfj_[\w-]{43}[^\w-]/,
-  "peering token": /^.hfr_eyJ[\w-]{60}/,
-  "key share": /^.hfshare-[\w-]{64}/,
-});
 /** Beyond this many, only the first finding of each value is kept. */
 export const maxFindings = 10_000;
 /** An inner layer knows a line only roughly. A finding this close is the same one. */
@@ -105,7 +96,7 @@ export class Scanner {
   }
 
   #recordToken(findings: Findings, excerpt: string, line: number): void {
-    for (const [kind, form] of tokenForms) {
+    for (const { kind, found: form } of tokenForms) {
       const [match, id = ""] = form.exec(excerpt) ?? [];
       if (match !== undefined) {
         this.#record(findings, kind, line, [{ token: `${kind} ${id}`.trim() }]);

@@ -320,7 +320,7 @@ interface WaitingEvent {
 type Fate = "written" | "not_written";
 
 /** The capacity of the queue, in characters. */
-const limit = 16 * 1024 * 1024;
+const maxBytes = 16 * 1024 * 1024;
 
 class WaitingEvents {
   #events: WaitingEvent[] = [];
@@ -331,7 +331,7 @@ class WaitingEvents {
   }
 
   get isFull(): boolean {
-    return this.#length >= limit;
+    return this.#length >= maxBytes;
   }
 
   add(event: WaitingEvent): void {

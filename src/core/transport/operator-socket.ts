@@ -84,21 +84,21 @@ function preparePlace(path: string): void {
 
 function serve(socket: Socket, deps: OperatorSocketDeps): void {
   let line = "";
-  const timeouts = setTimeout(() => {
+  const idleTimer = setTimeout(() => {
     socket.destroy();
   }, deps.patienceMs ?? defaultTimeoutMs);
   socket.setEncoding("utf8");
   // If the client disconnects before the response, its command still runs.
   socket.on("error", () => socket.destroy());
   socket.on("close", () => {
-    clearTimeout(timeouts);
+    clearTimeout(idleTimer);
   });
   socket.on("data", (piece: string) => {
     line += piece;
     if (line.length > longestOrder) socket.destroy();
   });
   socket.on("end", () => {
-    clearTimeout(timeouts);
+    clearTimeout(idleTimer);
     void responseLine(line, deps).then((response) => socket.end(`${JSON.stringify(response)}\n`));
   });
 }

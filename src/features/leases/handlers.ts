@@ -160,7 +160,7 @@ export function leaseMetrics(leases: Leases): readonly Metric[] {
     read: () => {
       const isShown =
         kind === "counter" || leases.deps.services.group.leadership().kind === "leader";
-      const counts = (isShown ? leases.tended : []).map(({ issuer, revoker }) =>
+      const counts = (isShown ? leases.workers : []).map(({ issuer, revoker }) =>
         field === "issued" ? issuer.issued : revoker.counts[field],
       );
       return [[{}, counts.reduce((sum, each) => sum + each, 0)]];

@@ -1,5 +1,6 @@
 // Whose a login is, and whether its holder has left. Only positive knowledge revokes: a restored
 // region must not drop the login of a principal that it has never heard of.
+import { isInForce } from "../../core/services/access/revocations.ts";
 import { foldedAddress, type Principal } from "../../core/access/principal.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
 import type { Lease, LeasePerson, LeasePrincipal } from "../../generated/record-types.ts";
@@ -28,7 +29,7 @@ export function hasLeft(
 export async function leaverTest(deps: ServiceDeps): Promise<(lease: Lease) => boolean> {
   const all = await allOf(deps.group.view, recordTables.revocation, "person-disabled ");
   const disabled = new Set(
-    all.filter(([{ count }]) => count % 2 === 1).map(([{ subject }]) => shortDigest(subject)),
+    all.filter(([{ count }]) => isInForce(count)).map(([{ subject }]) => shortDigest(subject)),
   );
   return (lease) =>
     lease.state === "exposed" ||

@@ -1,5 +1,5 @@
 // The leader's side of all leased secrets. Periods and revocations are separate jobs, and each
-// secret is tended on its own, so that a database that hangs delays neither.
+// secret has its own workers, so that a database that hangs delays neither.
 import { RefusedError } from "../../contract/errors/errors.ts";
 import { leaseService, parseLeaseVersion } from "../../contract/leases.ts";
 import type { RequestOf } from "../../contract/operations.ts";
@@ -37,12 +37,12 @@ interface Deps extends LeaseDeps {
   readonly send: (caller: Caller, request: RequestOf<"IssueLease">) => Promise<unknown>;
 }
 
-interface Tended {
+interface SecretWorkers {
   readonly store: LeaseStore;
   readonly issuer: Issuer;
   readonly revoker: Revoker;
   readonly sessions: readonly SuperuserSession[];
-  tending?: Promise<void> | undefined;
+  inProgress?: Promise<void> | undefined;
 }
 
 export interface Selection {
@@ -75,7 +75,7 @@ export class Leases {
   readonly deps: Deps;
   readonly issuing = new Slots(maxSessions);
   readonly #revoking = new Slots(maxSessions);
-  readonly #secrets = new Map<string, Tended>();
+  readonly #secrets = new Map<string, SecretWorkers>();
   readonly #periods: BackgroundJob;
   readonly #revocations: BackgroundJob;
 
@@ -94,20 +94,20 @@ export class Leases {
     this.#revocations = start("lease-revocations", () => this.#startRevocations());
   }
 
-  get tended(): readonly Tended[] {
+  get workers(): readonly SecretWorkers[] {
     return [...this.#secrets.values()];
   }
 
-  of(target: SecretTarget): Tended {
+  of(target: SecretTarget): SecretWorkers {
     const known = this.#secrets.get(target.arn);
     if (known !== undefined) return known;
     const store = new LeaseStore(this.deps, target);
     const issuing = new SuperuserSession(this.deps, this.issuing);
     const revoking = new SuperuserSession(this.deps, this.#revoking);
     const [issuer, revoker] = [new Issuer(store, issuing), new Revoker(store, revoking)];
-    const tended = { store, issuer, revoker, sessions: [issuing, revoking] };
-    this.#secrets.set(target.arn, tended);
-    return tended;
+    const workers = { store, issuer, revoker, sessions: [issuing, revoking] };
+    this.#secrets.set(target.arn, workers);
+    return workers;
   }
 
   async issue({ deadlineMs }: Caller, request: RequestOf<"IssueLease">): Promise<void> {
@@ -202,7 +202,7 @@ export class Leases {
     };
     const withWarnings = async (done: Progress) => {
       const isConfirmed = done.problem === undefined && revoked.length > 0;
-      const warnings = isConfirmed ? await revoker.leftAfter(revoked) : [];
+      const warnings = isConfirmed ? await revoker.warningsAfter(revoked) : [];
       return warnings.length === 0 ? done : { ...done, warnings };
     };
     const progress = await inTime({ deps, caller }, finish().then(withWarnings));
@@ -261,8 +261,8 @@ export class Leases {
 
   async close(): Promise<void> {
     await Promise.all([this.#periods.close(), this.#revocations.close()]);
-    await Promise.all(this.tended.flatMap(({ sessions }) => sessions.map((each) => each.close())));
-    await Promise.all(this.tended.map(async ({ tending }) => tending));
+    await Promise.all(this.workers.flatMap(({ sessions }) => sessions.map((each) => each.close())));
+    await Promise.all(this.workers.map(async ({ inProgress }) => inProgress));
   }
 
   async #advancePeriods(): Promise<void> {
@@ -281,11 +281,11 @@ export class Leases {
   async #startRevocations(): Promise<void> {
     const { view } = this.deps.services.group;
     for (const secret of await this.#leasedSecrets()) {
-      const tended = this.of(secret);
-      tended.tending ??= tended.revoker
-        .tend()
+      const workers = this.of(secret);
+      workers.inProgress ??= workers.revoker
+        .doWhatIsDue()
         .catch(this.#noteFailure.bind(this, this.#revocations))
-        .finally(() => (tended.tending = undefined));
+        .finally(() => (workers.inProgress = undefined));
     }
     for (const [{ name }, hash] of await allOf(view, leaseTables.leaseStatus)) {
       if (hashOfSecret(view.secret(name)?.arn ?? "") === hash) continue;
@@ -296,7 +296,7 @@ export class Leases {
     }
     for (const {
       store: { target },
-    } of this.tended) {
+    } of this.workers) {
       if (view.secret(target.name)?.arn !== target.arn) this.#secrets.delete(target.arn);
     }
   }

@@ -1,5 +1,11 @@
-// Drops the revoked and expired users of one secret. The backlog stays on disk and is read a batch
-// at a time, so its length costs no memory.
+// Drops the revoked and expired users of one secret, in three steps:
+//
+//   review  revokes the logins whose holders have lost their access (review-holders.ts)
+//   sweep   compares the records with the database's users, and revokes what is left over (sweep.ts)
+//   pass    drops the revoked users that are due, and stores the outcome in the secret's status
+//
+// Passes run one at a time. The backlog stays on disk and is read a batch at a time, so its length
+// costs no memory.
 import { isOnHold } from "../../core/storage/recovery-hold.ts";
 import type { Lease } from "../../generated/record-types.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
@@ -56,12 +62,12 @@ export class Revoker {
   #retryAtMs = 0;
   #failures = 0;
   /** The state of the principals and of the secret at which the holders were last checked. */
-  #checked = "";
+  #reviewedState = "";
   /** When they need another check, in epoch milliseconds. */
   #reviewAt = Infinity;
   #withoutAccess: readonly string[] = [];
   /** What makes the last sweep obsolete when it changes. */
-  #duty = "";
+  #sweptUnder = "";
 
   constructor(store: LeaseStore, session: SuperuserSession) {
     this.#store = store;
@@ -70,32 +76,36 @@ export class Revoker {
 
   /** Whether the records have been compared with the database since this node took charge. */
   get hasSwept(): boolean {
-    this.#noteDuty();
+    this.#noteCircumstances();
     return this.#hasSwept;
   }
 
-  #noteDuty(): string {
+  /** A deletion, a move, new keys or a new term make a sweep due. Returns them for comparison. */
+  #noteCircumstances(): string {
     const { secret, deps } = this.#store;
-    const duty = JSON.stringify([
+    const circumstances = JSON.stringify([
       secret.deletion,
       isReplica(secret),
       keyReplacement(deps.services.group.view)?.at,
       deps.services.group.leadership(),
     ]);
-    if (duty !== this.#duty) [this.#duty, this.#sweepAtMs, this.#hasSwept] = [duty, 0, false];
-    return duty;
+    if (circumstances !== this.#sweptUnder) {
+      this.#sweptUnder = circumstances;
+      this.#sweepAtMs = 0;
+      this.#hasSwept = false;
+    }
+    return circumstances;
   }
 
-  /** Does what is due. */
-  async tend(): Promise<void> {
+  async doWhatIsDue(): Promise<void> {
     const store = this.#store;
     const { group, clock } = store.deps.services;
     const { secret } = store;
-    const duty = this.#noteDuty();
-    const state = `${group.view.counters().recordRevision ?? 0} ${secret.changedAt} ${duty}`;
-    const hasChanged = state !== this.#checked || clock.now() >= this.#reviewAt;
+    const circumstances = this.#noteCircumstances();
+    const state = `${group.view.counters().recordRevision ?? 0} ${secret.changedAt} ${circumstances}`;
+    const hasChanged = state !== this.#reviewedState || clock.now() >= this.#reviewAt;
     if (hasChanged) await this.#review();
-    this.#checked = state;
+    this.#reviewedState = state;
     const isSweep = clock.monotonicMs() >= this.#sweepAtMs;
     if (isSweep || hasChanged || clock.monotonicMs() >= this.#retryAtMs) {
       await this.pass({ isSweep });
@@ -118,7 +128,7 @@ export class Revoker {
   }
 
   /** Warnings for a caller whose revocation of these users the database has confirmed. */
-  async leftAfter(revoked: readonly string[]): Promise<readonly string[]> {
+  async warningsAfter(revoked: readonly string[]): Promise<readonly string[]> {
     const { definition, prefix } = this.#store;
     const survey = await this.#session
       .use(definition, ({ users }) => users.survey(definition.databaseRole, prefix))
@@ -135,7 +145,7 @@ export class Revoker {
     this.#reviewAt = Math.min(this.#reviewAt, clock.now() + reviewAfterIssueMs);
   }
 
-  /** Makes the next `tend` report it. */
+  /** Makes the next `doWhatIsDue` report it. */
   noteIssue(problem: string | undefined): void {
     if (problem !== this.#issueProblem) this.#retryAtMs = 0;
     this.#issueProblem = problem;
@@ -155,31 +165,33 @@ export class Revoker {
     return this.#passes.run(async () => {
       const store = this.#store;
       const { deletion } = store.secret;
-      const unswept = isSweep ? await this.#sweep().catch(this.#failSweep.bind(this)) : undefined;
-      const failure = await this.#drain(unswept, awaited);
+      const sweepProblem = isSweep
+        ? await this.#sweep().catch(this.#failSweep.bind(this))
+        : undefined;
+      const failure = await this.#dropDue(sweepProblem, awaited);
       const { pending, problem: stuck, next } = await this.#backlog(failure);
       const { clock } = store.deps.services;
       this.counts.pending = pending;
       this.#retryAtMs =
-        failure === undefined ? clock.monotonicMs() + next - clock.now() : this.#backOff();
-      const isClear = isSweep === true && unswept === undefined && pending === 0;
+        failure === undefined ? clock.monotonicMs() + next - clock.now() : this.#nextAttemptAtMs();
+      const isClear = isSweep === true && sweepProblem === undefined && pending === 0;
       await this.#report(stuck, isClear ? deletion : undefined);
       if (isClear) await this.#reportNewKeys();
       const own = awaited ? await this.#backlog(failure, awaited) : { pending, problem: stuck };
-      return { pending: own.pending, problem: own.problem ?? unswept };
+      return { pending: own.pending, problem: own.problem ?? sweepProblem };
     });
   }
 
   #failSweep(error: unknown): string {
     // The database of a deleted secret may be gone. It is swept only in case a user comes back.
-    if (!this.#isCleared()) this.#sweepAtMs = this.#backOff();
+    if (!this.#hasNoUsersLeft()) this.#sweepAtMs = this.#nextAttemptAtMs();
     return (this.#sweepProblem = problemOf(error));
   }
 
   /** `cleared`: the deletion after which no user is left. */
   async #report(stuck: string | undefined, cleared: SecretRecord["deletion"]): Promise<void> {
     const { secret } = this.#store;
-    if (stuck === undefined && this.#isCleared()) return;
+    if (stuck === undefined && this.#hasNoUsersLeft()) return;
     const isStuck =
       stuck !== undefined || (this.#sweepProblem !== undefined && (await this.#isOverdue()));
     const problem = [stuck, this.#sweepProblem, this.#creatorProblem(), this.#issueProblem].find(
@@ -210,7 +222,7 @@ export class Revoker {
     return secret.deletion !== undefined || expiryIn(first?.id ?? "") < deps.services.clock.now();
   }
 
-  #isCleared(): boolean {
+  #hasNoUsersLeft(): boolean {
     const {
       secret: { deletion },
       status,
@@ -243,7 +255,9 @@ export class Revoker {
     this.#sweepAtMs = clock.monotonicMs() + intervalMs;
     this.#sweepProblem = undefined;
     if (isReplica(store.secret)) {
-      [this.counts.active, this.#issueProblem, this.#withoutAccess] = [0, undefined, []];
+      this.counts.active = 0;
+      this.#issueProblem = undefined;
+      this.#withoutAccess = [];
       await forgetLogins(store);
       return;
     }
@@ -263,7 +277,10 @@ export class Revoker {
   }
 
   /** `outage`: why the database is known to be unreachable. Returns why it could not go on. */
-  async #drain(outage: string | undefined, awaited: Pass["awaited"]): Promise<string | undefined> {
+  async #dropDue(
+    outage: string | undefined,
+    awaited: Pass["awaited"],
+  ): Promise<string | undefined> {
     const store = this.#store;
     const now = store.deps.services.clock.now();
     const isDue = (each: Revocation): boolean => {
@@ -288,7 +305,8 @@ export class Revoker {
     for await (const each of this.#store.revocations()) {
       if (matches?.(leaseOf(each)) === false) continue;
       const [{ error, nextAttemptAt }, username] = each;
-      [pending, next] = [pending + 1, Math.min(next, nextAttemptAt)];
+      pending += 1;
+      next = Math.min(next, nextAttemptAt);
       problem ??= failure ?? (error && `The user ${username} cannot be dropped: ${error}`);
     }
     return { pending, problem, next };
@@ -325,7 +343,7 @@ export class Revoker {
   }
 
   /** For a database that is down. One attempt covers all users, so it can be frequent. */
-  #backOff(): number {
+  #nextAttemptAtMs(): number {
     this.#failures += 1;
     return (
       this.#store.deps.services.clock.monotonicMs() + Math.min(30_000, 500 * 2 ** this.#failures)

@@ -48,7 +48,8 @@ export async function sweep(store: LeaseStore, session: SuperuserSession): Promi
   const stolenUntil = revealedLoginsUntil(store);
   await store.revoke(({ username }) => {
     if (expiryIn(username) <= Math.max(now, stolenUntil) || missing.has(username)) return true;
-    [active, leftMs] = [active + 1, Math.min(leftMs, expiryIn(username) - now)];
+    active += 1;
+    leftMs = Math.min(leftMs, expiryIn(username) - now);
     return false;
   });
   return { active, leftMs, clocks: [ours, theirs] };

@@ -25,7 +25,7 @@ export function isSameTerm(one: SourceTerm, other: SourceTerm): boolean {
 }
 
 /** The record under a new source, with the replication cursor reset. */
-export function underSource(
+export function withSource(
   { regions, replaced = [], included = [] }: Pick<IdentityHome, "regions"> & Partial<IdentityHome>,
   term: SourceTerm,
 ): IdentityHome {
@@ -43,10 +43,14 @@ export function underSource(
 }
 
 /** Returns the record that region `here` stores once it learns of a later source. */
-export function afterLearningOf(term: SourceTerm, home: IdentityHome, here: string): IdentityHome {
+export function followingLaterSource(
+  term: SourceTerm,
+  home: IdentityHome,
+  here: string,
+): IdentityHome {
   const deposed = term.region !== here && (decidingRegion(home) === here || home.deposed === true);
-  const lent = home.givenTo === term.region && home.returnable === true;
-  return { ...underSource(home, term), deposed, lent };
+  const expectsReturn = home.givenTo === term.region && home.returnable === true;
+  return { ...withSource(home, term), deposed, expectsReturn };
 }
 
 /**
@@ -59,8 +63,9 @@ export function takenOver(
 ): IdentityHome {
   const epoch = home.epoch + (home.givenTo === undefined ? 1 : 2);
   // As for a secret: they are where they began, unless a switchover had moved them.
-  const before = home.before !== region ? (home.before ?? from) : home.lent ? from : undefined;
-  return { ...underSource(home, { region, epoch }), before };
+  const before =
+    home.before !== region ? (home.before ?? from) : home.expectsReturn ? from : undefined;
+  return { ...withSource(home, { region, epoch }), before };
 }
 
 /** The record without `region`; undefined if that region is the source or is about to be. */

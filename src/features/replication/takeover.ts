@@ -50,6 +50,7 @@ export function borrowerOf(
     ? (originOf(placement) ?? placement.home)
     : originOf(placement);
   // A switchover of individual secrets may be permanent, so it does not call for a failback.
-  const isOnLoan = grantedBy === primary || placement.began !== undefined || home?.lent === true;
+  const isOnLoan =
+    grantedBy === primary || placement.began !== undefined || home?.expectsReturn === true;
   return isOnLoan && origin === regionOf(arn) ? primary : undefined;
 }

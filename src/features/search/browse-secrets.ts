@@ -77,7 +77,11 @@ interface WalkScope {
 async function scopeOf(call: OperationCall, lookup: IndexLookup): Promise<WalkScope> {
   return isLimited(call)
     ? { isListable: ownedBy(call), lookups: await narrowed(call, lookup), maxPassed: Infinity }
-    : { isListable: listableBy(call), lookups: [lookup], maxPassed: usualSearchLimits.passed };
+    : {
+        isListable: listableBy(call),
+        lookups: [lookup],
+        maxPassed: usualSearchLimits.maxSecretsVisited,
+      };
 }
 
 /** The parts of a lookup of names that can have a limited caller's secrets, in order. */

@@ -8,7 +8,7 @@ import {
   candidatesFor,
   termsFor,
   type Candidates,
-  type GatherLimits,
+  type CandidateLimits,
   walkTerms,
 } from "./search-terms.ts";
 import {
@@ -32,18 +32,18 @@ import {
 import type { WorkSlices } from "../../core/services/work-slices.ts";
 
 export interface SearchLimits {
-  readonly gathered: GatherLimits;
+  readonly candidates: CandidateLimits;
   /** How many secrets one page visits before it returns what it has found. */
-  readonly passed: number;
+  readonly maxSecretsVisited: number;
   /** How many more it skips by name alone, in creation order. */
-  readonly skimmed: number;
+  readonly maxNamesSkipped: number;
 }
 
 /** A record costs about 20 microseconds, an entry of the index about 5. */
 export const usualSearchLimits: SearchLimits = {
-  gathered: { first: 100, most: 1_500, inAll: 3_000 },
-  passed: 1_000,
-  skimmed: 25_000,
+  candidates: { first: 100, maxPerFilter: 1_500, maxInAll: 3_000 },
+  maxSecretsVisited: 1_000,
+  maxNamesSkipped: 25_000,
 };
 
 /**
@@ -66,7 +66,11 @@ export async function searchSecrets(
   if (search.sortBy === "created-date") {
     const { direction } = search;
     const walk = walkCreation(view, { direction, after: range.after });
-    return pageAlong(state, search, { names: walk, limit: range.limit, passed: limits.passed });
+    return pageAlong(state, search, {
+      names: walk,
+      limit: range.limit,
+      maxSecretsVisited: limits.maxSecretsVisited,
+    });
   }
   return pageOfAll(state, search, { names: namesInOrder(view, "ascending"), range });
 }
@@ -78,15 +82,15 @@ async function searchByIndex(
   limits: SearchLimits,
 ): Promise<SecretPage> {
   const { limit } = range;
-  const candidates = await candidatesFor(state.view, search.filters, limits.gathered);
+  const candidates = await candidatesFor(state.view, search.filters, limits.candidates);
   if (candidates === undefined) {
     const names = await walkOf(state, search, range, limits);
-    return pageAlong(state, search, { names, limit, passed: limits.passed });
+    return pageAlong(state, search, { names, limit, maxSecretsVisited: limits.maxSecretsVisited });
   }
   const { sortBy } = search;
   if (sortBy === "created-date" || sortBy === "name") {
     const names = placedAfter(candidates, search, range.after);
-    return pageAlong(state, search, { names, limit, passed: Infinity });
+    return pageAlong(state, search, { names, limit, maxSecretsVisited: Infinity });
   }
   const names = Array.from(candidates, ([order, name]) => ({ order, name }));
   return pageOfAll(state, search, { names, range });
@@ -142,18 +146,18 @@ async function pageAlong(
   {
     names,
     limit,
-    passed: maxPassed,
+    maxSecretsVisited: maxPassed,
   }: {
     readonly names: AsyncIterable<PlacedName> | Iterable<PlacedName>;
     readonly limit: number;
-    readonly passed: number;
+    readonly maxSecretsVisited: number;
   },
 ): Promise<SecretPage> {
   const finds = secretFinder(search);
   const read = recordReader(view, search);
   // Keyed by creation order, because a secret that moves ahead of the scan is seen again.
   const found = new Map<number, Placed>();
-  let passed = 0;
+  let maxSecretsVisited = 0;
   let last: SecretPosition | undefined;
   for await (const { place, name } of names) {
     if (slices.isOver()) await slices.rest();
@@ -165,8 +169,8 @@ async function pageAlong(
       found.set(place.order, { place, secret });
     }
     last = place;
-    passed += 1;
-    if (passed === maxPassed) return pageOf(found.values(), last);
+    maxSecretsVisited += 1;
+    if (maxSecretsVisited === maxPassed) return pageOf(found.values(), last);
   }
   return pageOf(found.values(), undefined);
 }
@@ -238,19 +242,29 @@ async function* walkPrefixes(
   { view, slices }: SearchedState,
   prefixes: readonly string[],
   start: WalkStart,
-  { skimmed, passed }: { readonly skimmed: number; readonly passed: number },
+  {
+    maxNamesSkipped,
+    maxSecretsVisited,
+  }: { readonly maxNamesSkipped: number; readonly maxSecretsVisited: number },
 ): AsyncGenerator<PlacedName> {
   const byName = walkNames(view, prefixes, { ...start, after: undefined });
   const collected: PlacedName[] = [];
   for await (const met of walkCreation(view, start)) {
-    if (collected.length >= skimmed || prefixes.some((prefix) => met.name.startsWith(prefix))) {
+    if (
+      collected.length >= maxNamesSkipped ||
+      prefixes.some((prefix) => met.name.startsWith(prefix))
+    ) {
       yield met;
       continue;
     }
     if (slices.isOver()) await slices.rest();
     const next = await byName.next();
     if (next.done === true) {
-      yield* await firstAfter(collected, met, { slices, direction: start.direction, passed });
+      yield* await firstAfter(collected, met, {
+        slices,
+        direction: start.direction,
+        maxSecretsVisited,
+      });
       return;
     }
     collected.push(next.value);
@@ -263,13 +277,17 @@ async function firstAfter(
   {
     slices,
     direction,
-    passed,
-  }: { readonly slices: WorkSlices; readonly direction: Direction; readonly passed: number },
+    maxSecretsVisited,
+  }: {
+    readonly slices: WorkSlices;
+    readonly direction: Direction;
+    readonly maxSecretsVisited: number;
+  },
 ): Promise<readonly PlacedName[]> {
   const sign = direction === "ascending" ? 1 : -1;
   const compare = (one: PlacedName, other: PlacedName): number =>
     sign * (one.place.order - other.place.order);
-  const ahead = new FirstFew(passed, compare);
+  const ahead = new FirstFew(maxSecretsVisited, compare);
   for (const each of collected) {
     if (slices.isOver()) await slices.rest();
     if (compare(each, reached) > 0) ahead.offer(each);

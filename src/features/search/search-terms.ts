@@ -127,13 +127,13 @@ async function entriesOf(
 /** Names keyed by creation order, so a secret that matches several terms appears once. */
 export type Candidates = ReadonlyMap<number, string>;
 
-export interface GatherLimits {
+export interface CandidateLimits {
   /** How many entries of each filter a first pass reads, to find a selective filter quickly. */
   readonly first: number;
   /** The most entries that a filter may have for its secrets to be collected as candidates. */
-  readonly most: number;
+  readonly maxPerFilter: number;
   /** The most entries that are read for all filters of a search together. */
-  readonly inAll: number;
+  readonly maxInAll: number;
 }
 
 interface Budget {
@@ -147,15 +147,15 @@ interface Budget {
 export async function candidatesFor(
   view: QueryView,
   filters: readonly SecretFilter[],
-  { first, most, inAll }: GatherLimits,
+  { first, maxPerFilter, maxInAll }: CandidateLimits,
 ): Promise<Candidates | undefined> {
   const usable = usableOf(filters);
-  const budget = { left: inAll };
-  for (const check of [Math.min(first, most), most]) {
+  const budget = { left: maxInAll };
+  for (const check of [Math.min(first, maxPerFilter), maxPerFilter]) {
     let fewest: Candidates | undefined;
     for (const values of usable) {
       const limit = fewest === undefined ? check : Math.min(check, fewest.size);
-      fewest = (await gathered(view, values, { most: limit, budget })) ?? fewest;
+      fewest = (await gathered(view, values, { maxPerFilter: limit, budget })) ?? fewest;
       if (fewest?.size === 0) return fewest;
     }
     if (fewest !== undefined) return fewest;
@@ -174,10 +174,10 @@ function usableOf(filters: readonly SecretFilter[]): readonly (readonly ValueLoo
 async function gathered(
   view: QueryView,
   values: readonly ValueLookups[],
-  { most, budget }: { readonly most: number; readonly budget: Budget },
+  { maxPerFilter, budget }: { readonly maxPerFilter: number; readonly budget: Budget },
 ): Promise<Candidates | undefined> {
   const found = new Map<number, string>();
-  let room = most;
+  let room = maxPerFilter;
   for (const lookups of values) {
     let fewest: Awaited<ReturnType<QueryView["indexed"]>> | undefined;
     for (const lookup of lookups) {

@@ -26,7 +26,10 @@ export async function searchVisible(
     ...(values[0] === "" ? [] : [{ key: "name", values } as const]),
   ];
   const own = { ...search, filters, only: ownedBy(call) };
-  const page = await searchSecrets(state, own, range, { ...usualSearchLimits, passed: Infinity });
+  const page = await searchSecrets(state, own, range, {
+    ...usualSearchLimits,
+    maxSecretsVisited: Infinity,
+  });
   return { ...page, next: page.next && page.places.at(-1) };
 }
 

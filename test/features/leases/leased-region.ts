@@ -84,7 +84,7 @@ export class LeasedRegion {
     this.node.clock.advance(ms);
     await this.#timers.run();
     while (this.#timers.waits.length < 2) await turn();
-    await Promise.all(this.node.leases.tended.map(async ({ tending }) => tending));
+    await Promise.all(this.node.leases.workers.map(async ({ inProgress }) => inProgress));
   }
 
   async user(name: string, Action = ["secretsmanager:GetSecretValue"], scope = "app/*") {

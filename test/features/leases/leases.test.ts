@@ -270,8 +270,8 @@ describe("a leased secret", () => {
 
   it("knows the holder and the expiry of a user without a record", async () => {
     const [, kept] = [await region.read(web), await region.read(batch)];
-    const { deps, tended } = region.node.leases;
-    await forgetLeases(deps, tended[0]?.store.hash ?? "");
+    const { deps, workers } = region.node.leases;
+    await forgetLeases(deps, workers[0]?.store.hash ?? "");
     await region.elect();
     await call("Offboard", { who: "user/web" });
     await region.assertLogins(kept);
@@ -293,7 +293,7 @@ describe("a leased secret", () => {
     const pod = (await presentToken(node, { sub: "pod" }, "cluster")) ?? assert.fail();
     const dana = await signOn(node, verified("00u1", "dana@example.com", "devs"));
     const logins = [await region.read(dana), await region.read(pod)];
-    await forgetLeases(node.leases.deps, node.leases.tended[0]?.store.hash ?? "");
+    await forgetLeases(node.leases.deps, node.leases.workers[0]?.store.hash ?? "");
     await region.pass(300_000);
     await region.assertLogins(...logins);
 

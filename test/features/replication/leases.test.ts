@@ -39,7 +39,7 @@ describe("a leased secret in two regions", () => {
   it("returns no login after a failback that the other region has revoked", async () => {
     await read();
     await failOver();
-    await leasesIn(regions.america).revoker.tend();
+    await leasesIn(regions.america).revoker.doWhatIsDue();
     await regions.europe.call("RevokeLeases", { secretId });
     await regions.failBack();
     await regions.settle();
@@ -61,10 +61,10 @@ describe("a leased secret in two regions", () => {
     const { america, fleet } = regions;
     const username = await read();
     await america.call("DeleteSecret", { secretId });
-    await leasesIn(america).revoker.tend();
+    await leasesIn(america).revoker.doWhatIsDue();
     fleet.databaseUsers.set(username, "newer than the backup");
     america.group.lead(2);
-    await leasesIn(america).revoker.tend();
+    await leasesIn(america).revoker.doWhatIsDue();
     assert.equal(fleet.databaseUsers.size, 0);
   });
 });

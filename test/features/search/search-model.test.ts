@@ -63,13 +63,13 @@ const search: fc.Arbitrary<SortedSearch> = fc.record({
 
 /** Which way a search goes is decided by these: it must make no difference to what is found. */
 const limits: fc.Arbitrary<SearchLimits> = fc.record({
-  gathered: fc.record({
+  candidates: fc.record({
     first: fc.constantFrom(0, 1, 5),
-    most: fc.constantFrom(-1, 0, 4, 12, 1_000),
-    inAll: fc.constantFrom(0, 5, 20, 1_000),
+    maxPerFilter: fc.constantFrom(-1, 0, 4, 12, 1_000),
+    maxInAll: fc.constantFrom(0, 5, 20, 1_000),
   }),
-  skimmed: fc.constantFrom(0, 2, 1_000),
-  passed: fc.constantFrom(1, 3, 10, 1_000),
+  maxNamesSkipped: fc.constantFrom(0, 2, 1_000),
+  maxSecretsVisited: fc.constantFrom(1, 3, 10, 1_000),
 });
 
 const pageSize = fc.integer({ min: 1, max: 9 });

@@ -245,7 +245,10 @@ describe("the cost of a page of searchSecrets", () => {
     const wanted = { ...everything("created-date"), filters };
 
     const { found, records, entries } = await costOf(state, wanted, undefined, tooManyToGather);
-    const bounded = await costOf(state, wanted, undefined, { ...tooManyToGather, skimmed: 10 });
+    const bounded = await costOf(state, wanted, undefined, {
+      ...tooManyToGather,
+      maxNamesSkipped: 10,
+    });
 
     assert.deepEqual([found, records], [20, 21]);
     assert.ok(entries <= 250, `${entries} entries`);

@@ -73,35 +73,38 @@ export class Checkpoints {
 
   #verdictAt(own: Checkpoint, voters: ReadonlySet<NodeId>, nowMs: number): Divergence | undefined {
     const { index } = own;
-    const camps = this.#campsAt(own, voters);
-    const others = [...camps].flatMap(([digest, camp]) => (digest === own.digest ? [] : camp));
-    const limit = [...camps].find(([, camp]) => camp.length >= quorumSize(voters));
-    if (others.length === 0 || limit?.[0] === own.digest) {
+    const nodesByDigest = this.#nodesByDigestAt(own, voters);
+    const others = [...nodesByDigest].flatMap(([digest, nodes]) =>
+      digest === own.digest ? [] : nodes,
+    );
+    const majority = [...nodesByDigest].find(([, nodes]) => nodes.length >= quorumSize(voters));
+    if (others.length === 0 || majority?.[0] === own.digest) {
       this.#undecidedSince.delete(index);
       return undefined;
     }
-    if (limit !== undefined) return { index, kind: "outvoted", others: limit[1] };
+    if (majority !== undefined) return { index, kind: "outvoted", others: majority[1] };
     const since = this.#undecidedSince.get(index) ?? nowMs;
     this.#undecidedSince.set(index, since);
-    const isFullyReceived = others.length + (camps.get(own.digest)?.length ?? 0) === voters.size;
+    const isFullyReceived =
+      others.length + (nodesByDigest.get(own.digest)?.length ?? 0) === voters.size;
     if (!isFullyReceived && nowMs - since < this.#graceMs) return undefined;
     return { index, kind: "undecided", others };
   }
 
   /** Groups the voters that reported at an index by their digest. */
-  #campsAt(
+  #nodesByDigestAt(
     { index, digest }: Checkpoint,
     voters: ReadonlySet<NodeId>,
   ): ReadonlyMap<StateDigest, readonly NodeId[]> {
-    const camps = new Map<StateDigest, NodeId[]>();
+    const nodesByDigest = new Map<StateDigest, NodeId[]>();
     for (const voter of voters) {
       const reported = voter === this.#self ? digest : this.#peers.get(voter)?.get(index);
       if (reported === undefined) continue;
-      const camp = camps.get(reported) ?? [];
-      camps.set(reported, camp);
-      camp.push(voter);
+      const nodes = nodesByDigest.get(reported) ?? [];
+      nodesByDigest.set(reported, nodes);
+      nodes.push(voter);
     }
-    return camps;
+    return nodesByDigest;
   }
 }
 

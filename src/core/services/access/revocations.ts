@@ -113,7 +113,8 @@ function uniqueIdOf({ name, createdAt }: IdentityProvider): string {
   return `${name} ${createdAt}`;
 }
 
-function isInForce(count: number): boolean {
+/** A revocation makes the count odd, and lifting it makes the count even. */
+export function isInForce(count: number): boolean {
   return count % 2 === 1;
 }
 

@@ -5,7 +5,11 @@ import type { Principal, SignIn, FederatedPerson } from "../../access/principal.
 import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { utf8 } from "../../../base/bytes.ts";
 import { epochMs, type EpochMs } from "../../../base/ids.ts";
-import type { AccessTag, BoundIdentity, IdentityProvider } from "../../../generated/record-types.ts";
+import type {
+  AccessTag,
+  BoundIdentity,
+  IdentityProvider,
+} from "../../../generated/record-types.ts";
 import { claimedNames, nameProblem } from "./claimed-names.ts";
 import type { KnownPrincipals } from "./known-principals.ts";
 import { issuerOf } from "./persons.ts";
@@ -98,8 +102,8 @@ export function bestBindings(
     claims.get(key)?.includes(value) === true &&
     (key !== "email" || nameProblem(known, identity) === undefined);
   const matching = provider.identities.filter((bound) => bound.claims.every(isProven));
-  const limit = Math.max(1, ...matching.map((bound) => bound.claims.length));
-  return matching.filter((bound) => bound.claims.length === limit);
+  const mostClaims = Math.max(1, ...matching.map((bound) => bound.claims.length));
+  return matching.filter((bound) => bound.claims.length === mostClaims);
 }
 
 /** A credential ID that encodes everything `holderOfIdentity` rechecks on each decision. */

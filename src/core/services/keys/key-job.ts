@@ -126,9 +126,9 @@ export class KeyJob extends BackgroundJob {
 function withWaiting(key: Key, waitedMs: number, now: number): Key {
   const { deletion } = key;
   if (deletion === undefined || waitedMs === 0) return key;
-  const limit = now - deletion.requestedAt;
+  const elapsedMs = now - deletion.requestedAt;
   return {
     ...key,
-    deletion: { ...deletion, waitedMs: Math.min(deletion.waitedMs + waitedMs, limit) },
+    deletion: { ...deletion, waitedMs: Math.min(deletion.waitedMs + waitedMs, elapsedMs) },
   };
 }

@@ -39,7 +39,7 @@ export interface KeyringServiceDeps {
 const proposalMs = 10_000;
 
 /** The backoff between attempts after an unseal key was unavailable or wrong. */
-const timeouts = { firstMs: 1_000, mostMs: 60_000 };
+const backoff = { firstMs: 1_000, mostMs: 60_000 };
 
 const lockedBecause: Readonly<Record<KeyringFailure, string>> = {
   wrong_unseal_key: "its unseal key is not the one that the region's keys were sealed with",
@@ -244,7 +244,7 @@ export class KeyringService implements KeyringHolder, Disposable {
     const { later, entropy, onFatal } = this.#deps;
     this.#resting?.stop();
     this.#failures += 1;
-    const ms = backoffMs(timeouts, this.#failures, 1 - entropy.below(500) / 1_000);
+    const ms = backoffMs(backoff, this.#failures, 1 - entropy.below(500) / 1_000);
     const stop = later(ms, () => {
       this.#resting = undefined;
       this.poll().catch(onFatal);

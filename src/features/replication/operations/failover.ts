@@ -79,7 +79,7 @@ function originOf({ deps }: OperationCall, from: string): string {
   if (home?.before === undefined) return from;
   if (decidingRegion(home) === deps.identity.region) return home.before;
   if (decidingRegion(home) !== from) return from;
-  return home.before === deps.identity.region && home.lent === true ? from : home.before;
+  return home.before === deps.identity.region && home.expectsReturn === true ? from : home.before;
 }
 
 function recordTakeover(call: OperationCall, origin: string): Promise<void> {

@@ -13,7 +13,7 @@ import type { Handler, OperationCall, HandlersFor } from "../../../core/services
 import {
   identityHome,
   takenOver,
-  underSource,
+  withSource,
   withoutRegion,
   changeIdentityHome,
 } from "../identity-source.ts";
@@ -29,8 +29,7 @@ export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region
     requireDecidesHere(records, region);
     requireKnown(records, other);
     const home =
-      records.get(table, identityHomeId) ??
-      underSource({ regions: [region] }, { region, epoch: 1 });
+      records.get(table, identityHomeId) ?? withSource({ regions: [region] }, { region, epoch: 1 });
     if (home.regions.includes(other)) return;
     records.put(table, identityHomeId, { ...home, regions: [...home.regions, other] });
   });
@@ -56,7 +55,7 @@ const followIdentities: Handler<"FollowIdentities"> = async (call, { region: oth
       return;
     }
     if (!isForgotten && records.get(table, identityHomeId)?.region === other) return;
-    const followed = underSource({ regions: [other, region] }, { region: other, epoch: 0 });
+    const followed = withSource({ regions: [other, region] }, { region: other, epoch: 0 });
     records.put(table, identityHomeId, followed);
   });
   return {};

@@ -1,5 +1,10 @@
-// The follower's side of shared identities: it reports its cursor, and applies the source's
-// records. Each batch and its cursor commit together.
+// The follower's side of shared identities. One round has three steps:
+//
+//   1. The follower reports its source's term and its cursor. Until it has every record of that
+//      source, the report also has its revocations, which the source may never have seen.
+//   2. The source applies those revocations, and sends the next batch (sending/send-identities.ts).
+//   3. The follower commits the batch together with its cursor. The report's `fence` comes back in
+//      the batch, and a batch is dropped if the follower has revoked something in between.
 import { hasSameBytes } from "../../../base/bytes.ts";
 import type { EpochMs } from "../../../base/ids.ts";
 import type { Keyring } from "../../../core/crypto/keyring.ts";
@@ -12,11 +17,11 @@ import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts"
 import { unsentPeople } from "../unsent-people.ts";
 import { isForgottenTime } from "../forgotten-times.ts";
 import {
-  afterLearningOf,
+  followingLaterSource,
   identityHome,
   isLater,
   isSameTerm,
-  underSource,
+  withSource,
   type SourceTerm,
 } from "../identity-source.ts";
 import {
@@ -26,7 +31,7 @@ import {
   type RecordTarget,
   type LinkedTable,
 } from "../linked-tables.ts";
-import { maxRevocations, placeOf } from "../sending/send-identities.ts";
+import { maxRevocations, recordKeyOf } from "../sending/send-identities.ts";
 import { isParticipant, putGaps } from "../peer-gaps.ts";
 import { noteUndone } from "../../../core/services/regions/access-changes.ts";
 import { narrowablePlace } from "../../../core/services/access/narrowings.ts";
@@ -37,7 +42,7 @@ import { recordsOf } from "../../../core/services/all-records.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 type Sender = Pick<KnownRegion, "region" | "clusterId" | "lacksTables">;
-type Piece = Fields<"IdentityPiece">;
+type Batch = Fields<"IdentityBatch">;
 
 /** The maximum number of records listed as replaced; the most recent are kept. */
 const maxListed = 1_000;
@@ -50,28 +55,28 @@ export async function cursorFor(
   { view, keyring }: Pick<IdentityContext, "view" | "keyring">,
   from: Sender,
   offer: Pick<Fields<"RegionOffer">, "identityFormat" | "identityEpoch">,
-): Promise<Fields<"IdentityStanding"> | undefined> {
+): Promise<Fields<"FollowerReport"> | undefined> {
   const home = identityHome(view);
   if (home === undefined || !isParticipant(view, from.region)) return undefined;
-  const { region, epoch, revision, digest, lent } = home;
+  const { region, epoch, revision, digest, expectsReturn } = home;
   const format = offer.identityFormat ?? 0;
-  const isCurrentSource = home.heardFrom === sourceOf(from, format);
+  const isSameSequence = home.heardFrom === sequenceOf(from, format);
   const cursor = {
     region,
     epoch,
-    lent,
-    takesGone: true,
-    ...(isCurrentSource && { revision, digest }),
+    expectsReturn,
+    acceptsDeletions: true,
+    ...(isSameSequence && { revision, digest }),
   };
   const term = { region: from.region, epoch: counterOf(offer.identityEpoch, "an epoch") };
   if (term.epoch === 0 || isLater(home, term)) return cursor;
-  const standing = { ...cursor, people: await unsentPeople(view, format) };
-  if (!isUnsettled(home, from, format)) return standing;
+  const report = { ...cursor, people: await unsentPeople(view, format) };
+  if (!mayHaveUnsentRevocations(home, from, format)) return report;
   const fence = fenceOf(view);
   const revocations: Uint8Array[] = [];
   for await (const { content } of recordsOf(view, revocation.name)) revocations.push(content);
   const retained = from.lacksTables === true ? await retainedRecords(view, keyring) : [];
-  return { ...standing, fence, retained, revocations: revocations.slice(0, 2 * maxRevocations) };
+  return { ...report, fence, retained, revocations: revocations.slice(0, 2 * maxRevocations) };
 }
 
 /** The response to an offer's `narrowed`. */
@@ -102,13 +107,13 @@ async function retainedRecords(view: QueryView, keyring: Keyring) {
  * Identifies the sequence that a cursor's revision belongs to. A restore of the source invalidates
  * the revision, and after an upgrade of either region the cursor may have skipped a table.
  */
-function sourceOf({ clusterId }: Sender, format: number): string {
+function sequenceOf({ clusterId }: Sender, format: number): string {
   return format === 0 ? clusterId : `${clusterId} ${Math.min(format, identityFormat)}`;
 }
 
 /** Whether this region may know revocations that the sender lacks and can apply. */
-function isUnsettled(home: IdentityHome, from: Sender, format: number): boolean {
-  return format > 0 && (home.heardFrom !== sourceOf(from, format) || home.digest.length === 0);
+function mayHaveUnsentRevocations(home: IdentityHome, from: Sender, format: number): boolean {
+  return format > 0 && (home.heardFrom !== sequenceOf(from, format) || home.digest.length === 0);
 }
 
 function fenceOf(view: QueryView): number {
@@ -131,37 +136,40 @@ export interface IdentityContext {
 export async function takeIdentities(
   context: IdentityContext,
   from: Sender,
-  piece: Piece,
+  batch: Batch,
 ): Promise<PlannedRecords | undefined> {
   const { view, region } = context;
   const records = new PlannedRecords(view);
   const home = records.get(homes, identityHomeId);
-  const term = { region: textOr(piece.region), epoch: counterOf(piece.epoch, "an epoch") };
-  const format = piece.format ?? 0;
+  const term = { region: textOr(batch.region), epoch: counterOf(batch.epoch, "an epoch") };
+  const format = batch.format ?? 0;
   if (home === undefined || !isFollowed(view, home, from.region, term)) return undefined;
-  if (isUnsettled(home, from, format) && counterOf(piece.fence, "a fence") !== fenceOf(view)) {
+  if (
+    mayHaveUnsentRevocations(home, from, format) &&
+    counterOf(batch.fence, "a fence") !== fenceOf(view)
+  ) {
     return undefined;
   }
-  if (isSameTerm(home, term) && isAheadOf(from, home, context.forgotten)) {
-    const own = underSource(home, { region, epoch: home.epoch + 1 });
+  if (isSameTerm(home, term) && hasWhatSenderLost(from, home, context.forgotten)) {
+    const own = withSource(home, { region, epoch: home.epoch + 1 });
     records.put(homes, identityHomeId, { ...own, before: home.before, givenTo: from.region });
     return records;
   }
   // A former source stops accepting changes at the first batch. Otherwise a local change to a
   // record that the cursor has passed would never be overwritten.
-  const isNewReign = term.region === from.region && home.region === region;
-  const before = isNewReign ? afterLearningOf(term, home, region) : home;
-  const replaced = await takePiece({ ...context, records }, { home: before, from }, piece);
-  const after = homeAfter(before, { here: region, from, term }, piece);
-  const included = piece.isWhole === true ? includedIn(piece, from, context) : home.included;
+  const wasSource = term.region === from.region && home.region === region;
+  const before = wasSource ? followingLaterSource(term, home, region) : home;
+  const replaced = await applyBatch({ ...context, records }, { home: before, from }, batch);
+  const after = homeAfter(before, { here: region, from, term }, batch);
+  const included = batch.isLast === true ? includedIn(batch, from, context) : home.included;
   records.put(homes, identityHomeId, {
     ...after,
     included,
     replaced: [...new Set([...home.replaced, ...replaced])].slice(-maxListed),
   });
-  afterLastBatch({ view, records }, { from, here: region }, piece);
+  afterLastBatch({ view, records }, { from, here: region }, batch);
   // While this region follows one cluster, it makes no changes and loses none.
-  if (piece.isWhole === true && isUnsettled(home, from, format)) {
+  if (batch.isLast === true && mayHaveUnsentRevocations(home, from, format)) {
     await noteUndone(
       { view, records },
       {
@@ -177,18 +185,18 @@ export async function takeIdentities(
 
 /** Whose changes the sender's records include, and how far. */
 function includedIn(
-  piece: Piece,
+  batch: Batch,
   { region }: Sender,
   { forgotten }: IdentityContext,
 ): IdentityHome["included"] {
-  const others = (piece.included ?? [])
+  const others = (batch.included ?? [])
     .filter((each) => each.region !== region)
     .map((each) => ({
       region: textOr(each.region),
       restoredAt: counterOf(each.restoredAt, "the time of a restore"),
       revision: counterOf(each.revision, "a revision"),
     }));
-  const revision = counterOf(piece.revision, "a revision");
+  const revision = counterOf(batch.revision, "a revision");
   return [
     ...others.slice(-maxKnownRegions),
     { region, restoredAt: forgotten.at(-1)?.until ?? 0, revision },
@@ -198,20 +206,20 @@ function includedIn(
 function afterLastBatch(
   { view, records }: Pick<RecordTarget, "view" | "records">,
   { from, here }: { readonly from: Sender; readonly here: string },
-  piece: Piece,
+  batch: Batch,
 ): void {
-  if (piece.isWhole !== true) return;
-  const lender = records.get(homes, identityHomeId)?.before;
-  if (piece.region === here && piece.returnable === true) {
-    beginTakeover(records, view, lender ?? from.region);
+  if (batch.isLast !== true) return;
+  const previousSource = records.get(homes, identityHomeId)?.before;
+  if (batch.region === here && batch.returnable === true) {
+    beginTakeover(records, view, previousSource ?? from.region);
   }
-  if (from.lacksTables === true && !lacksTables(from, piece)) {
+  if (from.lacksTables === true && !lacksTables(from, batch)) {
     putGaps(records, from.region, { lacksTables: false });
   }
 }
 
 /** Whether the batch lacks the newer tables. From format 2, a source merges those in first. */
-function lacksTables(from: Sender, { format }: Piece): boolean {
+function lacksTables(from: Sender, { format }: Batch): boolean {
   return from.lacksTables === true && (format ?? 0) < 2;
 }
 
@@ -219,7 +227,11 @@ function lacksTables(from: Sender, { format }: Piece): boolean {
  * Whether the sender was restored from a backup that is older than what it had sent here. This
  * region then returns its records, as in a failback, instead of losing them.
  */
-function isAheadOf(from: Sender, home: IdentityHome, forgotten: readonly ForgottenTime[]): boolean {
+function hasWhatSenderLost(
+  from: Sender,
+  home: IdentityHome,
+  forgotten: readonly ForgottenTime[],
+): boolean {
   const { sentAt } = home;
   return sourceCluster(home) !== from.clusterId && isForgottenTime(sentAt ?? 0, forgotten);
 }
@@ -228,62 +240,65 @@ function isAheadOf(from: Sender, home: IdentityHome, forgotten: readonly Forgott
  * Applies a batch and returns the keys of the records to list as replaced. Returns none for routine
  * updates from the cluster that this region already follows.
  */
-async function takePiece(
+async function applyBatch(
   target: RecordTarget & Pick<IdentityContext, "view">,
   { home, from }: { readonly home: IdentityHome; readonly from: Sender },
-  piece: Piece,
+  batch: Batch,
 ): Promise<readonly string[]> {
-  const { changed, added } = takeRecords(target, piece.records ?? []);
-  if (piece.tellsGone === true) removeGone(target, piece.gone ?? []);
-  else if (piece.isWhole === true) {
-    const format = lacksTables(from, piece) ? 0 : piece.format;
-    changed.push(...(await removeOthers(target, target.view, { ...piece, format })));
+  const { changed, added } = applyRecords(target, batch.records ?? []);
+  if (batch.listsDeletions === true) removeDeleted(target, batch.deleted ?? []);
+  else if (batch.isLast === true) {
+    const format = lacksTables(from, batch) ? 0 : batch.format;
+    changed.push(...(await removeAbsent(target, target.view, { ...batch, format })));
   }
   const wasComplete = home.digest.length > 0;
   if (wasComplete && sourceCluster(home) === from.clusterId) return [];
   const isRestored = wasComplete && home.region === from.region;
   // An added record may be one that was deliberately deleted here.
   const revived = added.filter(
-    (place) => isRestored || (home.deposed === true && !isIn(revocable, place)),
+    (place) => isRestored || (home.deposed === true && !isInTables(revocable, place)),
   );
-  const unlisted = [revocation, recordTables.sessionKey, recordTables.person];
-  return [...changed, ...revived].filter(
-    (place) =>
-      !isIn(
-        unlisted.map(({ name }) => name),
-        place,
-      ),
+  const unlisted = [revocation, recordTables.sessionKey, recordTables.person].map(
+    ({ name }) => name,
   );
+  return [...changed, ...revived].filter((key) => !isInTables(unlisted, key));
 }
 
-function isIn(tables: readonly string[], place: string): boolean {
+function isInTables(tables: readonly string[], place: string): boolean {
   return tables.some((name) => place.startsWith(`${name} `));
 }
 
 function homeAfter(
   home: IdentityHome,
   { here, from, term }: { readonly here: string; readonly from: Sender; readonly term: SourceTerm },
-  piece: Piece,
+  batch: Batch,
 ): IdentityHome {
-  const heardFrom = sourceOf(from, piece.format ?? 0);
-  const cursor = { heardFrom, revision: counterOf(piece.revision, "a revision") };
-  if (piece.isWhole !== true) {
+  const heardFrom = sequenceOf(from, batch.format ?? 0);
+  const cursor = { heardFrom, revision: counterOf(batch.revision, "a revision") };
+  if (batch.isLast !== true) {
     return {
       ...home,
       ...cursor,
       ...(home.heardFrom !== heardFrom && { digest: new Uint8Array() }),
     };
   }
-  const next = underSource({ regions: piece.regions ?? [] }, term);
+  const next = withSource({ regions: batch.regions ?? [] }, term);
   // This region is now the source. Reset the cursor, so that a later source sends every record.
-  const began = piece.before ?? undefined;
+  const began = batch.before ?? undefined;
   if (term.region === here) {
-    const lender = piece.returnable === true ? from.region : undefined;
-    return { ...next, before: began === undefined || began === here ? lender : began };
+    const previousSource = batch.returnable === true ? from.region : undefined;
+    return { ...next, before: began === undefined || began === here ? previousSource : began };
   }
-  const sentAt = counterOf(piece.atMs, "the time of a state");
-  const lent = isSameTerm(home, term) && home.lent === true;
-  return { ...next, ...cursor, digest: bytesOr(piece.digest), sentAt, lent, before: began };
+  const sentAt = counterOf(batch.atMs, "the time of a state");
+  const expectsReturn = isSameTerm(home, term) && home.expectsReturn === true;
+  return {
+    ...next,
+    ...cursor,
+    digest: bytesOr(batch.digest),
+    sentAt,
+    expectsReturn,
+    before: began,
+  };
 }
 
 function isFollowed(view: QueryView, home: IdentityHome, from: string, term: SourceTerm): boolean {
@@ -292,7 +307,7 @@ function isFollowed(view: QueryView, home: IdentityHome, from: string, term: Sou
 }
 
 /** Returns the keys of the records that were replaced, and of those that are new. */
-function takeRecords(target: RecordTarget, received: readonly Fields<"LinkedRecord">[]) {
+function applyRecords(target: RecordTarget, received: readonly Fields<"LinkedRecord">[]) {
   const [changed, added]: [string[], string[]] = [[], []];
   for (const record of received) {
     // A newer release may link more tables than this one has.
@@ -303,7 +318,7 @@ function takeRecords(target: RecordTarget, received: readonly Fields<"LinkedReco
     const isSame = known !== undefined && isPackedAs(target, table, [known.content, content]);
     (isSame ? table.confirm : table.take)?.(target, id, content);
     if (isSame || !target.records.isWritten(table, id)) continue;
-    (known === undefined ? added : changed).push(placeOf({ table, id }));
+    (known === undefined ? added : changed).push(recordKeyOf({ table, id }));
   }
   return { changed, added };
 }
@@ -319,8 +334,8 @@ function isPackedAs(
   return isSame;
 }
 
-function removeGone(target: RecordTarget, gone: readonly string[]): void {
-  for (const place of gone) {
+function removeDeleted(target: RecordTarget, deleted: readonly string[]): void {
+  for (const place of deleted) {
     const table = linkedTables.find(({ name }) => place.startsWith(`${name} `));
     if (table === undefined) continue;
     const id = place.slice(table.name.length + 1);
@@ -331,16 +346,16 @@ function removeGone(target: RecordTarget, gone: readonly string[]): void {
   }
 }
 
-async function removeOthers(
+async function removeAbsent(
   target: RecordTarget,
   view: QueryView,
-  piece: Fields<"IdentityPiece">,
+  batch: Fields<"IdentityBatch">,
 ): Promise<readonly string[]> {
-  const present = new Set(piece.present);
+  const present = new Set(batch.present);
   const removed: string[] = [];
-  for (const table of linkedTables.filter(({ since = 0 }) => since <= (piece.format ?? 0))) {
+  for (const table of linkedTables.filter(({ since = 0 }) => since <= (batch.format ?? 0))) {
     for await (const { id, content } of recordsOf(view, table.name)) {
-      const place = placeOf({ table, id });
+      const place = recordKeyOf({ table, id });
       if (present.has(place)) continue;
       if (table.isRemovable(target, content)) {
         target.records.remove(table, id);

@@ -22,7 +22,12 @@ import {
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";
 import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
-import { counterOf, encodeAs, internal, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
+import {
+  counterOf,
+  encodeAs,
+  internal,
+  type Fields,
+} from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
 import { markFrom } from "../../../core/storage/codecs/placement-row.ts";
 import { repeatDeletions } from "../deleted-secrets.ts";
@@ -45,7 +50,7 @@ export interface Delivery {
   readonly items: readonly PackedItem[];
   readonly batches?: readonly PendingBatch[];
   /** `deliver` wipes these records as soon as it has encrypted them. */
-  readonly identities?: Fields<"IdentityPiece">;
+  readonly identities?: Fields<"IdentityBatch">;
 }
 
 export interface Delivered {

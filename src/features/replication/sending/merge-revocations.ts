@@ -24,10 +24,10 @@ const { revocation: table, identityHome: homes } = recordTables;
 export async function mergeRevocations(
   { call, wire }: PushDeps,
   follower: KnownRegion,
-  standing: Fields<"IdentityStanding">,
+  report: Fields<"FollowerReport">,
 ): Promise<void> {
   const { view } = call.deps.group;
-  const received = (standing.revocations ?? []).map((bytes) => table.decode(bytes));
+  const received = (report.revocations ?? []).map((bytes) => table.decode(bytes));
   const level = featureLevel(view);
   const merge = (batch: readonly Revocation[], first?: (records: PlannedRecords) => void) =>
     changeRecords(call, (records) => {
@@ -48,8 +48,8 @@ export async function mergeRevocations(
     .sort((one, other) => one.at - other.at);
   for (let at = 0; at < narrowings.length; at += narrowingBatch) {
     const batch = narrowings.slice(at, at + narrowingBatch);
-    const asked = { owed: 1, narrowed: batch.map(({ holder }) => holder) };
-    const { narrowed } = await wire.ask(follower, "offer", asked);
+    const offer = { owed: 1, narrowed: batch.map(({ holder }) => holder) };
+    const { narrowed } = await wire.ask(follower, "offer", offer);
     const theirs = new Map(
       narrowed?.map((each) => [`${each.table} ${each.id}`, bytesOr(each.content)]),
     );

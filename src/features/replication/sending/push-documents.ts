@@ -102,7 +102,7 @@ export async function pushRound(
   }
   // Identities go first, because secrets refer to them. A rebuilt region gets no secrets until the
   // next round has confirmed that it has the identities.
-  const isWhole = identities.isWhole === true && !isRebuilt(deps.call.deps.group.view, to.region);
+  const isWhole = identities.isLast === true && !isRebuilt(deps.call.deps.group.view, to.region);
   await deliver(deps, to, { position, items: [], identities });
   // Do not wait for further identity changes: a stream of them would starve the secrets.
   if (isWhole) return deliverSecrets(deps, to, await offerSecrets(deps, to, after));

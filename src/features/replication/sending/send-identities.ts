@@ -11,7 +11,7 @@ import { identityHomeId } from "../../../core/services/regions/identity-home.ts"
 import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
 import {
-  afterLearningOf,
+  followingLaterSource,
   identityHome,
   isLater,
   isSameTerm,
@@ -29,7 +29,7 @@ import { recordsOf } from "../../../core/services/all-records.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** A batch exceeds this by one change at most. */
-const maxPieceBytes = 524_288;
+const maxBatchBytes = 524_288;
 
 /** The most revocation records that are kept, so that they fit into the response to an offer. */
 export const maxRevocations = 10_000;
@@ -42,31 +42,31 @@ const { revocation: revocations } = recordTables;
 export async function identitiesFor(
   deps: PushDeps,
   follower: KnownRegion,
-  standing: Fields<"IdentityStanding"> | null | undefined,
-): Promise<Fields<"IdentityPiece"> | undefined> {
+  report: Fields<"FollowerReport"> | null | undefined,
+): Promise<Fields<"IdentityBatch"> | undefined> {
   const [{ call }, to] = [deps, follower.region];
   const { group, keys } = call.deps;
   const home = identityHome(group.view);
-  if (home?.regions.includes(to) !== true || !standing) return undefined;
-  const theirs = { region: textOr(standing.region), epoch: counterOf(standing.epoch, "an epoch") };
+  if (home?.regions.includes(to) !== true || !report) return undefined;
+  const theirs = { region: textOr(report.region), epoch: counterOf(report.epoch, "an epoch") };
   if (!(await isSourceFor(call, to, { theirs, home }))) return undefined;
   const term = termFor(home, to);
-  await mergeRevocations(deps, follower, standing);
-  await mergePeople(call, standing.people ?? []);
+  await mergeRevocations(deps, follower, report);
+  await mergePeople(call, report.people ?? []);
   await shareSessionKey(deps, follower);
-  await mergeRetained(call, to, standing);
-  const listing = await linkedRows(group.view);
-  const theirDigest = bytesOr(standing.digest);
+  await mergeRetained(call, to, report);
+  const listing = await listShared(group.view);
+  const theirDigest = bytesOr(report.digest);
   if (isSameTerm(theirs, term) && hasSameBytes(listing.digest, theirDigest)) return undefined;
-  const known = counterOf(standing.revision, "a revision");
+  const known = counterOf(report.revision, "a revision");
   // A follower whose revision is ahead of ours followed this region before a restore. Send
   // everything again.
   const since = known > (group.view.counters().recordRevision ?? 0) ? 0 : known;
-  const gone = deletedSince(listing, standing);
-  const changes = changesSince(since, { listing, gone, keyring: requireKeyring(keys) });
+  const deleted = deletedSince(listing, report);
+  const changes = changesSince(since, { listing, deleted, keyring: requireKeyring(keys) });
   const { before, included } = identityHome(group.view) ?? home;
   const lineage = { before, included: [...included] };
-  const state = { format: identityFormat, fence: standing.fence, atMs: listing.at, ...lineage };
+  const state = { format: identityFormat, fence: report.fence, atMs: listing.at, ...lineage };
   await pruneRevocations(call, listing);
   await pruneAccessChanges(call);
   return { ...term, regions: [...home.regions], ...state, ...changes };
@@ -112,14 +112,15 @@ async function mayReceive(
 async function mergeRetained(
   call: PushDeps["call"],
   from: string,
-  { retained, lent }: Fields<"IdentityStanding">,
+  { retained, expectsReturn }: Fields<"FollowerReport">,
 ): Promise<void> {
   const { group, keys, clock } = call.deps;
-  const isLenderUnknown = lent === true && identityHome(group.view)?.before === undefined;
-  if (!retained?.length && !isLenderUnknown) return;
+  const lacksPreviousSource =
+    expectsReturn === true && identityHome(group.view)?.before === undefined;
+  if (!retained?.length && !lacksPreviousSource) return;
   await changeRecords(call, (records) => {
     const home = records.get(recordTables.identityHome, identityHomeId);
-    if (home !== undefined && isLenderUnknown) {
+    if (home !== undefined && lacksPreviousSource) {
       records.put(recordTables.identityHome, identityHomeId, { ...home, before: from });
     }
     const target = { view: group.view, records, keyring: requireKeyring(keys), now: clock.now() };
@@ -161,22 +162,24 @@ function changesSince(
   since: number,
   {
     listing: { rows, digest, revision: listed },
-    gone,
+    deleted,
     keyring,
   }: {
     readonly listing: Listing;
-    readonly gone: readonly string[] | undefined;
+    readonly deleted: readonly string[] | undefined;
     readonly keyring: Keyring;
   },
-): Fields<"IdentityPiece"> {
+): Fields<"IdentityBatch"> {
   const changed = rows.filter(({ revision }) => revision > since);
   const packed = packedRows(changed, since, keyring);
   // A change made during the listing may be only partly included. Cap the revision to resend it.
-  const piece = { ...packed, revision: Math.min(packed.revision, listed) };
-  if (changed.some(({ revision }) => revision > packed.revision)) return piece;
-  const left =
-    gone === undefined ? { present: rows.map(placeOf) } : { tellsGone: true, gone: [...gone] };
-  return { ...piece, digest, isWhole: true, ...left };
+  const batch = { ...packed, revision: Math.min(packed.revision, listed) };
+  if (changed.some(({ revision }) => revision > packed.revision)) return batch;
+  const deletions =
+    deleted === undefined
+      ? { present: rows.map(recordKeyOf) }
+      : { listsDeletions: true, deleted: [...deleted] };
+  return { ...batch, digest, isLast: true, ...deletions };
 }
 
 /** Follows a region that took over as the source. This region then rejects identity changes. */
@@ -188,28 +191,28 @@ export async function followLater(
   await changeRecords(call, (records) => {
     const home = records.get(table, identityHomeId);
     if (home === undefined || !isLater(term, home)) return;
-    records.put(table, identityHomeId, afterLearningOf(term, home, call.deps.identity.region));
+    records.put(table, identityHomeId, followingLaterSource(term, home, call.deps.identity.region));
   });
 }
 
-interface LinkedRow extends FoundRecord {
+interface SharedRow extends FoundRecord {
   readonly table: LinkedTable;
 }
 
-export function placeOf({ table, id }: Pick<LinkedRow, "table" | "id">): string {
+export function recordKeyOf({ table, id }: Pick<SharedRow, "table" | "id">): string {
   return `${table.name} ${id}`;
 }
 
 /** Packs rows in revision order, and never splits the rows of one revision. */
 function packedRows(
-  rows: readonly LinkedRow[],
+  rows: readonly SharedRow[],
   since: number,
   keyring: Keyring,
 ): { readonly records: Fields<"LinkedRecord">[]; readonly revision: number } {
   const records: Fields<"LinkedRecord">[] = [];
   let [bytes, last] = [0, since];
   for (const { table, id, content, revision } of rows) {
-    if (bytes > maxPieceBytes && revision !== last) break;
+    if (bytes > maxBatchBytes && revision !== last) break;
     last = revision;
     const packed = table.pack(content, keyring);
     if (packed === undefined) continue;
@@ -220,9 +223,9 @@ function packedRows(
 }
 
 /** Covers the participants too, because a region that takes over must know where to send. */
-function digestOf(rows: readonly LinkedRow[], regions: readonly string[]): Uint8Array {
+function digestOf(rows: readonly SharedRow[], regions: readonly string[]): Uint8Array {
   const digest = createHash("sha256").update(`${regions.join(" ")}\n`);
-  for (const row of rows) digest.update(`${placeOf(row)} ${row.revision}\n`);
+  for (const row of rows) digest.update(`${recordKeyOf(row)} ${row.revision}\n`);
   return digest.digest();
 }
 
@@ -230,7 +233,7 @@ interface Listing {
   readonly revision: number;
   /** The time of the last entry applied when the listing began. */
   readonly at: number;
-  readonly rows: readonly LinkedRow[];
+  readonly rows: readonly SharedRow[];
   readonly digest: Uint8Array;
   /** The deletions between the earlier listings, oldest first. */
   readonly deletions: readonly Deletions[];
@@ -239,7 +242,7 @@ interface Listing {
 interface Deletions {
   /** The digest of the last listing that contained these records. */
   readonly digest: Uint8Array;
-  readonly places: readonly string[];
+  readonly keys: readonly string[];
 }
 
 /** A follower that is more than this many listings behind gets all records' keys instead. */
@@ -249,13 +252,13 @@ const maxDeletionSets = 100;
 const listings = new WeakMap<QueryView, Listing>();
 
 /** Lists all shared records. Tables are read one by one, so a concurrent change causes a retry. */
-async function linkedRows(view: QueryView, retries = 2): Promise<Listing> {
+async function listShared(view: QueryView, retries = 2): Promise<Listing> {
   const { recordRevision: revision = 0, lastAt: at } = view.counters();
   const known = listings.get(view);
   if (known?.revision === revision) return known;
   const rows = await readRows(view);
   if (retries > 0 && rows.some((row) => row.revision > revision)) {
-    return linkedRows(view, retries - 1);
+    return listShared(view, retries - 1);
   }
   const deletions = known === undefined ? [] : [...known.deletions, deletionsFrom(known, rows)];
   const digest = digestOf(rows, identityHome(view)?.regions ?? []);
@@ -264,17 +267,17 @@ async function linkedRows(view: QueryView, retries = 2): Promise<Listing> {
   return listing;
 }
 
-async function readRows(view: QueryView): Promise<readonly LinkedRow[]> {
-  const rows: LinkedRow[] = [];
+async function readRows(view: QueryView): Promise<readonly SharedRow[]> {
+  const rows: SharedRow[] = [];
   for (const table of linkedTables) {
     for await (const found of recordsOf(view, table.name)) rows.push({ ...found, table });
   }
   return rows.sort((one, other) => one.revision - other.revision);
 }
 
-function deletionsFrom({ rows, digest }: Listing, now: readonly LinkedRow[]): Deletions {
-  const present = new Set(now.map(placeOf));
-  return { digest, places: rows.map(placeOf).filter((place) => !present.has(place)) };
+function deletionsFrom({ rows, digest }: Listing, now: readonly SharedRow[]): Deletions {
+  const present = new Set(now.map(recordKeyOf));
+  return { digest, keys: rows.map(recordKeyOf).filter((place) => !present.has(place)) };
 }
 
 /**
@@ -282,16 +285,16 @@ function deletionsFrom({ rows, digest }: Listing, now: readonly LinkedRow[]): De
  */
 function deletedSince(
   { rows, deletions }: Listing,
-  { takesGone, digest: reported }: Fields<"IdentityStanding">,
+  { acceptsDeletions, digest: reported }: Fields<"FollowerReport">,
 ): readonly string[] | undefined {
   // An earlier release accepts only the keys of all records.
-  if (takesGone !== true) return undefined;
+  if (acceptsDeletions !== true) return undefined;
   const theirDigest = bytesOr(reported);
   const first = deletions.findIndex(({ digest }) => hasSameBytes(digest, theirDigest));
   if (first < 0) return undefined;
-  const gone = deletions.slice(first).flatMap(({ places }) => places);
-  if (gone.length === 0) return [];
+  const deleted = deletions.slice(first).flatMap(({ keys }) => keys);
+  if (deleted.length === 0) return [];
   // Some may have been created again.
-  const present = new Set(rows.map(placeOf));
-  return gone.filter((place) => !present.has(place));
+  const present = new Set(rows.map(recordKeyOf));
+  return deleted.filter((place) => !present.has(place));
 }

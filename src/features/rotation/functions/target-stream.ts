@@ -77,9 +77,9 @@ export class TargetStream extends Duplex {
 
   /** Waits up to a second for the graceful shutdown `goodbye`, then destroys the stream. */
   async close(goodbye: Promise<unknown>): Promise<void> {
-    const timeouts = setTimeout(() => this.destroy(), goodbyeLimitMs);
+    const closeTimer = setTimeout(() => this.destroy(), goodbyeLimitMs);
     await goodbye.finally(() => {
-      clearTimeout(timeouts);
+      clearTimeout(closeTimer);
       this.destroy();
     });
   }

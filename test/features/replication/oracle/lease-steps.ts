@@ -26,7 +26,7 @@ export async function checkLogins({
     region.group.view.secret(leasedName) ?? assert.fail("the leased secret is lost"),
   );
   if (store.isOutdated()) await store.advance();
-  await revoker.tend();
+  await revoker.doWhatIsDue();
   for (const [username, { expiresAt }] of logins) {
     if (Date.parse(expiresAt) <= region.parts.clock.now()) logins.delete(username);
   }
