@@ -18,6 +18,7 @@ import { quietHost } from "../support/node-host.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { runHoldfast } from "./run-holdfast.ts";
 import { hangMs } from "../support/waiting.ts";
+import type { RestoreOrder } from "../../src/contract/local/launch-order.ts";
 
 export interface DevNode extends AsyncDisposable {
   /** For the test's own files too. */
@@ -30,25 +31,43 @@ export interface DevNode extends AsyncDisposable {
   user(name: string): Promise<HoldfastClient>;
 }
 
+interface Choices {
+  readonly clock?: MovableClock;
+  readonly region?: string;
+  readonly settings?: object;
+  readonly features?: Parameters<typeof startNode>[2];
+  /** Starts as `holdfast server restore` does. */
+  readonly restore?: Pick<RestoreOrder, "file" | "unsealFile" | "newKeys">;
+}
+
 export async function startDevNode({
   clock,
   region,
   settings,
-}: { clock?: MovableClock; region?: string; settings?: object } = {}): Promise<DevNode> {
+  features,
+  restore,
+}: Choices = {}): Promise<DevNode> {
   const folder = await temporaryFolder();
   const dataDir = join(folder.path, "node");
   const advertise = { host: "127.0.0.1", port: await fourFreePorts() };
-  const order = { kind: "dev", dataDir, region, advertise, isUnsealedManually: false } as const;
+  const flags = { dataDir, region, advertise, isUnsealedManually: false };
+  const order = restore
+    ? ({ kind: "restore", ...flags, ...restore } as const)
+    : ({ kind: "dev", ...flags } as const);
   const directory = nodeDirectory(dataDir);
   const report = () => undefined;
   await prepareDirectory(order, directory, report);
   const written = JSON.parse(readFileSync(directory.config, "utf8")) as object;
   writeFileSync(directory.config, JSON.stringify({ ...written, ...settings }));
   const configuration = loadConfiguration(directory.config);
-  const node = await startNode(configuration, {
-    ...quietHost,
-    ...(clock && { clock, later: clock.later }),
-  });
+  const node = await startNode(
+    configuration,
+    {
+      ...quietHost,
+      ...(clock && { clock, later: clock.later }),
+    },
+    features,
+  );
   await bringUp({ order, directory, configuration, node, report });
   const environment = variablesIn(readFileSync(join(dataDir, "admin.env"), "utf8"));
   const options = { ...optionsFromEnvironment(environment), deadlineMs: hangMs };

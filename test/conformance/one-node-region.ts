@@ -41,6 +41,7 @@ export async function startWholeNode(
   tickMs = 10,
   limits?: ConfigurationFile["limits"],
   rotation?: ConfigurationFile["rotation"],
+  features?: Parameters<typeof startNode>[2],
 ): Promise<WholeNode> {
   const folder = await folderInMemory();
   const [grpc, https, peer] = await findFreePorts(3);
@@ -65,7 +66,7 @@ export async function startWholeNode(
       onFatal: (error) => {
         fatal.error = error;
       },
-    });
+    }, features);
   let node = await start();
   return {
     get node() {
