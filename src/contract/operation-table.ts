@@ -323,7 +323,7 @@ export const publicRows: {
   RotateCa: { kind: "write", on: "*", audit: ["step", "skipRegions"], since: 14 },
   DescribeCa: { kind: "lead", on: "*", audit: [], since: 14 },
   ListAuditHeads: { kind: "read", on: "*", audit: [] },
-  ListExposures: { kind: "read", on: "*", audit: [], isPage: true, since: 14 },
+  ListExposures: { isRelayed: true, kind: "read", on: "*", audit: [], isPage: true, since: 14 },
   ResumeCluster: { kind: "write", on: "*", audit: ["dryRun"] },
   DismissFollowUp: { kind: "write", on: "*", audit: ["id"] },
 

@@ -65,3 +65,22 @@ export function describeConsulted(
       `Secrets of ${from} that only ${region} can take over: ${others}. Run "holdfast region failover --to ${region} --from ${from}" after this one.`,
   ].filter((line) => typeof line === "string");
 }
+
+interface Links {
+  readonly region?: string | undefined;
+  readonly identityHome?: string | undefined;
+  readonly identityRegions?: readonly string[] | undefined;
+  readonly regions?: readonly { readonly region?: string | undefined }[] | undefined;
+}
+
+/** The regions that share the identities of their source, `region`, without a link to it. */
+export function unlinkedFollowers({
+  region,
+  identityHome,
+  identityRegions = [],
+  regions = [],
+}: Links): readonly string[] {
+  if (identityHome !== region) return [];
+  const linked = new Set([region, ...regions.map((each) => each.region)]);
+  return identityRegions.filter((each) => !linked.has(each));
+}

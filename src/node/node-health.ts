@@ -12,6 +12,7 @@ export function nodeHealth(node: OpenedNode): RegionHealth {
       ...settingsOf(node),
       unsealing: await node.keys.restartProblem(),
       isAuditWritable: node.audit.health()?.isWritable ?? true,
+      auditFileLostAt: node.audit.health()?.lostFileAt,
       ...node.features.fields("report"),
     }),
   });

@@ -104,7 +104,7 @@ describe("a feature that is only added to the list", () => {
     await until("the job has run", async () => (await listed(node)).length === 2);
     assert.equal((await node.client.searchAudit({ action: "CreateWebhook" })).records.length, 2);
     assert.match(await node.holdfast("doctor"), /noticeboard\W+by-caller is unread/);
-    assert.ok((await node.client.clusterStatus()).jobs.some(({ name }) => name === "noticeboard"));
+    assert.ok((await node.client.clusterStatus()).jobs?.some(({ name }) => name === "noticeboard"));
 
     const file = join(node.folder, "backup.hfb");
     await node.holdfast(`backup create ${file}`);

@@ -46,8 +46,9 @@ export function stateFrom(
   { rows, forgotten, keptAt }: KeptState,
   founders: Configuration,
   restoredAt: EpochMs,
+  lost = [{ after: keptAt, until: restoredAt }],
 ): MemoryState {
-  const state = new MemoryState(founders, [...forgotten, { after: keptAt, until: restoredAt }]);
+  const state = new MemoryState(founders, [...forgotten, ...lost]);
   state.absorb(rows);
   return state;
 }

@@ -4,9 +4,9 @@ import type { BackedUpSecret, UnsealChoice } from "../../contract/local/offline-
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { command, secretArgument } from "../core/command.ts";
-import { UsageError } from "../core/errors.ts";
+import { UsageError, isCallError } from "../core/errors.ts";
 import { confirmPlan, planOptions, type PlanOptions } from "../core/input.ts";
-import { isoDate, print, reply, type Output } from "../core/output.ts";
+import { isoDate, print, reply, type Output, printWarning } from "../core/output.ts";
 import { isStandardOutput, saveBackup } from "../local/backup-download.ts";
 import { callOffline, runOffline } from "../local/subprocess.ts";
 import { planRestore, valueOf, type RestoreChoices } from "./backup-restore-plan.ts";
@@ -142,6 +142,7 @@ async function restoreSecret(
   const secret = await callOffline(self, { kind: "extract_secret", ...order });
   const { arn, steps, notes } = await planRestore(client, secret, options);
   const { name, backup } = secret;
+  await warnIfExposed(client, backup.createdAt, self);
   const descriptions = steps.map(({ description }) => description);
   const json = { ARN: arn, Name: name, Steps: descriptions, Notes: notes, Restored: false };
   if (steps.length === 0) {
@@ -165,4 +166,26 @@ async function restoreSecret(
     });
   }
   return { text: `Restored ${arn}.`, json: { ...json, Restored: true } };
+}
+
+/** `cluster exposed` knows only the values that the region had when its keys were replaced. */
+async function warnIfExposed(
+  client: HoldfastClient,
+  takenAt: number,
+  self: Command,
+): Promise<void> {
+  // A denial would be audited as an attempt.
+  const { allowed } = await client.checkPermissions({
+    checks: [{ action: "holdfast:ListExposures" }],
+  });
+  if (allowed[0] !== true) return;
+  const { keysReplacedAt = -1 } = await client.listExposures({}).catch((error: unknown) => {
+    if (!isCallError(error)) throw error;
+    return { keysReplacedAt: undefined };
+  });
+  if (takenAt > keysReplacedAt) return;
+  printWarning(
+    "This backup is older than the region's keys. Whoever has the former keys can read this value: change it once it is restored.",
+    self,
+  );
 }

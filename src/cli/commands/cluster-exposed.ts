@@ -4,6 +4,9 @@ import { leftOutNote } from "../../contract/sensitive.ts";
 import type { Exposure, ListExposuresResponse } from "../../generated/public-contract.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import { printWarning, reply, showProgress } from "../core/output.ts";
+import { pagesOf } from "../../contract/pages.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { isCallError } from "../core/errors.ts";
 
 interface Options {
   readonly limit: number;
@@ -26,15 +29,27 @@ export const exposedCommand = command(
     using progress = showProgress("Finding what is exposed");
     const exposures: Exposure[] = [];
     let [count, plain] = [0, 0];
-    let page: ListExposuresResponse | undefined;
-    do {
-      page = await client.listExposures({ nextToken: page?.nextToken, includePlain: true });
-      const listed = page.exposures.filter(({ kind }) => includePlain ?? kind !== "plain");
+    const isListed = ({ kind }: Exposure): boolean => includePlain ?? kind !== "plain";
+    const known = new Set<string>();
+    let page: ListExposuresResponse = { exposures: [] };
+    for await (page of pagesOf((nextToken) =>
+      client.listExposures({ nextToken, includePlain: true }),
+    )) {
+      const listed = page.exposures.filter(isListed);
       exposures.push(...listed.slice(0, limit - exposures.length));
+      for (const each of listed) known.add(keyOf(each));
       count += listed.length;
       plain += page.exposures.length - listed.length;
       progress.update(count);
-    } while (page.nextToken !== undefined);
+    }
+    const { others, gaps } =
+      page.keysReplacedAt === undefined
+        ? { others: [], gaps: [neverReplaced] }
+        : await inOtherRegions(client, (each) => isListed(each) && !known.has(keyOf(each)));
+    for (const { Region, Count } of others) {
+      printWarning(`${Region} has ${Count} more. Run this command there to list them.`, self);
+    }
+    const findings = others.reduce((sum, { Count }) => sum + Count, count);
     if (plain > 0) printWarning(leftOutNote(plain), self);
     if (count > limit) {
       printWarning(`Showing ${limit} of ${count}. Raise --limit for more.`, self);
@@ -46,8 +61,42 @@ export const exposedCommand = command(
     );
     return {
       ...output,
-      json: { Count: count, Plain: plain, ...output.json },
-      verdict: { findings: count, gaps: page.keysReplacedAt === undefined ? [neverReplaced] : [] },
-      isFailure: failIfAny === true && count > 0,
+      json: { Count: count, Plain: plain, OtherRegions: others, ...output.json },
+      verdict: { findings, gaps },
+      isFailure: failIfAny === true && findings > 0,
     };
   });
+
+function keyOf({ kind, name }: Exposure): string {
+  return `${kind} ${name}`;
+}
+
+/** A stolen region may have had secrets that this one never got. */
+async function inOtherRegions(client: HoldfastClient, isCounted: (each: Exposure) => boolean) {
+  const others: { Region: string; Count: number }[] = [];
+  const gaps: string[] = [];
+  const asGap = (subject: string) => (error: unknown) => {
+    if (!isCallError(error)) throw error;
+    gaps.push(`${subject} could not be asked: ${error.message}`);
+  };
+  const countIn = async (region: string): Promise<void> => {
+    let count = 0;
+    const pages = pagesOf(async (nextToken) => {
+      const request = JSON.stringify({ nextToken, includePlain: true });
+      const { response = "{}" } = await client.callRegion({
+        region,
+        operation: "ListExposures",
+        request,
+      });
+      return JSON.parse(response) as Partial<ListExposuresResponse>;
+    });
+    for await (const { exposures = [] } of pages) count += exposures.filter(isCounted).length;
+    if (count > 0) others.push({ Region: region, Count: count });
+  };
+  const links = await client.listRegions({}).catch(asGap("The other regions"));
+  for (const { region = "", clusterId } of links?.regions ?? []) {
+    if (clusterId && links?.identityRegions.includes(region))
+      await countIn(region).catch(asGap(region));
+  }
+  return { others, gaps };
+}

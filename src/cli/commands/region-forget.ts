@@ -10,6 +10,7 @@ import { CommandFailure } from "../core/errors.ts";
 import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { failOverAll, regionTimeout } from "./region-failover.ts";
+import { unlinkedFollowers } from "../../contract/region-moves.ts";
 
 export const forgetCommand = command(
   "region forget",
@@ -54,6 +55,7 @@ async function forgetStolen(
   self: Command,
 ): Promise<Output> {
   const failover = await failOverAll(client, region);
+  const untold = unlinkedFollowers(await client.listRegions({}));
   const { credential = "", arn = "" } = await client.whoAmI({});
   const description = `replaces admin.env after the theft of ${region}`;
   const { token } = plan.disabled.includes(credential)
@@ -74,10 +76,14 @@ async function forgetStolen(
     throw error;
   });
   const output = outputOf(region, message, { stolen: true });
+  const problems = untold.map(
+    (each) =>
+      `Problem: ${each} is not linked to this region, so it still trusts ${region} and the disabled credentials. Link the two now: run "holdfast region invite" here, and "holdfast region join" there.\n`,
+  );
   return {
-    json: { ...output.json, Token: token },
-    text: `${failover?.text ?? ""}${output.text ?? ""}\n${notice}`,
-    isFailure: failover?.isFailure === true,
+    json: { ...output.json, Token: token, NotTold: untold },
+    text: `${failover?.text ?? ""}${output.text ?? ""}\n${problems.join("")}${notice}`,
+    isFailure: failover?.isFailure === true || untold.length > 0,
   };
 }
 

@@ -1,4 +1,5 @@
 // `holdfast rotation`: the state of rotations, recovery of failed ones, and rotation functions.
+import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { DescribeRotationResponse, RotationMoment } from "../../generated/public-contract.ts";
 import { command, group, secretArgument, wholeNumber, type CliCommand } from "../core/command.ts";
@@ -6,6 +7,7 @@ import { allPages } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { readText } from "../core/input.ts";
 import { reply } from "../core/output.ts";
+import { warnIfPartial } from "../core/partial-list.ts";
 
 interface ListOptions {
   readonly failed?: true;
@@ -23,11 +25,12 @@ export const commands = [
     .option("--overdue", "only rotations past their deadline, the longest overdue first")
     .option("--limit <count>", "print one page of 1 to 100; all by default", wholeNumber)
     .option("--next-token <token>", "continue from a NextToken")
-    .call(async (client, options: ListOptions) => {
+    .call(async (client, options: ListOptions, self: Command) => {
       const { failed, overdue, limit, nextToken } = options;
       const page = (token = nextToken) =>
         client.listRotations({ failed, overdue, maxResults: limit, nextToken: token });
       const message = await (limit === undefined ? allPages("rotations", page) : page());
+      await warnIfPartial(client, "", self);
       const fields = ["Name", "Enabled", "State", "Step", "DueDate", "NextRotationDate", "Problem"];
       return reply("ListRotationsResponse", message, { columns: ["Rotations", ...fields] });
     }),

@@ -45,6 +45,7 @@ export interface NodeReport extends NodeSettings {
   /** Why its configured key would not unseal it after a restart. */
   readonly unsealing?: Problem | undefined;
   readonly isAuditWritable: boolean;
+  readonly auditFileLostAt?: number | undefined;
   /** Absent from the report of an older release. */
   readonly auditShipping?: readonly ShippingStatus[];
 }

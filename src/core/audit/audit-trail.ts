@@ -46,6 +46,8 @@ export interface TrailHealth {
   readonly missed: number;
   /** Records that did not reach another sink; the files have them. */
   readonly dropped: number;
+  /** When another process last removed or changed the open file, since the node started. */
+  readonly lostFileAt?: number;
 }
 
 /** The longest delay before writing an event that no caller waits for. */
@@ -73,6 +75,7 @@ export class AuditTrail {
   /** Files to remove once their `RemoveAuditFiles` record is durable. */
   #surplus: readonly string[] = [];
   #isClosed = false;
+  #lostFileAt: number | undefined;
 
   private constructor(deps: AuditTrailDeps, end: TrailEnd) {
     this.#deps = deps;
@@ -83,6 +86,7 @@ export class AuditTrail {
         ...deps,
         onChanged: (change, writtenBytes) => {
           this.#waiting.add(this.#own("LoseAuditFile", { file: change.file, writtenBytes }));
+          this.#lostFileAt = deps.clock.now();
           deps.onFileChanged?.(change);
         },
       },
@@ -124,6 +128,7 @@ export class AuditTrail {
     return {
       isWritable: this.isWritable,
       missed: this.#missedInAll,
+      ...(this.#lostFileAt !== undefined && { lostFileAt: this.#lostFileAt }),
       dropped: sinks.reduce((sum, { dropped }) => sum + dropped, 0),
     };
   }

@@ -4,9 +4,11 @@ import {
   notChecked,
   type NodeReport,
   type Problem,
+  warningOf,
 } from "../../contract/health/finding.ts";
 import { followUpProblems } from "./follow-up-check.ts";
 import type { Checks, Evidence } from "../services/extensions.ts";
+import { dayMs } from "../secrets/limits.ts";
 
 export const coreChecks: Checks<"unsealing" | "audit" | "follow-ups"> = async ({
   deps,
@@ -17,7 +19,10 @@ export const coreChecks: Checks<"unsealing" | "audit" | "follow-ups"> = async ({
     "No member has a configured key that is out of date.",
   ],
   audit: [
-    ofMembers(reports, ({ isAuditWritable }) => (isAuditWritable ? undefined : auditUnwritable)),
+    ofMembers(reports, ({ isAuditWritable, auditFileLostAt = -Infinity }) => {
+      if (!isAuditWritable) return auditUnwritable;
+      return auditFileLostAt > deps.clock.now() - dayMs ? auditFileLost : undefined;
+    }),
     "No member fails to write its audit log.",
   ],
   "follow-ups": [await followUpProblems(deps.group.view), noFollowUps],
@@ -28,6 +33,11 @@ export const noFollowUps = "No recovery has left anything to do.";
 const auditUnwritable = errorOf(
   "The node cannot write its audit log, so it returns no values.",
   "Free space in its audit directory, or repair its permissions. Its log has the cause.",
+);
+
+const auditFileLost = warningOf(
+  "Another process removed or changed its open audit file within the last day, so a search may miss records.",
+  'Keep log rotation and clean-up tools out of the audit directory. "holdfast audit verify" names the gap.',
 );
 
 export function ofMembers(

@@ -49,7 +49,8 @@ export const replication = defineFeature({
     const service = regionService(node);
     const linkDeps = { service, wire, clock, later, onFatal };
     const troubleWith = (region: string): string | undefined => links.errorOf(region);
-    const protection = new RegionProtection({ ...linkDeps, troubleWith, jobs });
+    const strandedIn = (region: string): readonly string[] => links.strandedIn(region);
+    const protection = new RegionProtection({ ...linkDeps, troubleWith, strandedIn, jobs });
     const links = new RegionLinks({ ...linkDeps, onRound: protection.poll.bind(protection) });
     const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
       wire.ask(ticket, "join", request);

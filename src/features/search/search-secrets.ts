@@ -139,7 +139,7 @@ interface Placed {
   readonly secret: SecretRecord;
 }
 
-/** Scans `names` in order until the page is full or `passed` names have been visited. */
+/** Scans `names` in order until the page is full or `maxSecretsVisited` are visited. */
 async function pageAlong(
   { view, slices }: SearchedState,
   search: SortedSearch,
@@ -234,7 +234,7 @@ function pageOf(found: Iterable<Placed>, next: SecretPosition | undefined): Secr
 // neither reads a record.
 
 /**
- * For a reader that takes at most `passed` names. After skipping `skimmed` names it skips no more,
+ * For a reader that takes a limited number of names. After `maxNamesSkipped` it skips no more,
  * so that the reader reaches its bound and has a cursor. The index must be complete. Throws
  * `timed_out` when the deadline passes.
  */

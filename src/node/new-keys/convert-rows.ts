@@ -3,10 +3,9 @@ import { hex } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
 import { OpenError } from "../../core/crypto/open-error.ts";
 import type { KeyringRecord } from "../../core/keys/keyring-record.ts";
-import { keyReplacementId } from "../../core/services/exposure/key-replacement.ts";
 import { labelledVersions } from "../../core/secrets/labels.ts";
 import { exposedValueIds, valueDigests } from "../../core/services/exposure/exposed-values.ts";
-import { revocationId } from "../../core/services/regions/revocation-records.ts";
+import { revocationId, keyReplacementId } from "../../core/services/regions/revocation-records.ts";
 import { BackupError } from "../../core/storage/backups/backup-format.ts";
 import {
   keyBytes,

@@ -164,7 +164,13 @@ export class RegionInProcess {
     const job = { later, onFatal };
     this.links = new QuietLinks({ service, wire: this.#wire, ...job });
     const troubleWith = () => undefined;
-    this.protection = new RegionProtection({ service, wire: this.#wire, ...job, troubleWith });
+    this.protection = new RegionProtection({
+      service,
+      wire: this.#wire,
+      ...job,
+      troubleWith,
+      strandedIn: this.links.strandedIn.bind(this.links),
+    });
     this.service = { ...service, onContact: this.links.onContact.bind(this.links) };
     const join = (ticket: { readonly region: string }, request: LinkRequest<"join">) =>
       fleet.ask(name, ticket.region, { call: "join", request });
@@ -339,8 +345,8 @@ export class FleetInProcess {
   }
 
   /** Another node leads the region: with its state, and nothing that the one before remembered. */
-  lead({ name, life, group }: RegionInProcess): Promise<RegionInProcess> {
-    return this.#replace(new RegionInProcess(this, name, life, group.view));
+  lead({ name, life, group }: RegionInProcess, state = group.view): Promise<RegionInProcess> {
+    return this.#replace(new RegionInProcess(this, name, life, state));
   }
 
   /**

@@ -6,6 +6,7 @@ import { policyText } from "../../core/access/example-policy.ts";
 import type { RegionInProcess } from "./fleet-in-process.ts";
 import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
 import { allow, deny, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
+import { stateFrom } from "../../support/kept-state.ts";
 
 const read = "secretsmanager:GetSecretValue";
 const named = (name: string): string => `arn:aws:secretsmanager:*:*:secret:${name}*`;
@@ -90,6 +91,18 @@ describe("a change of access that a failover has not received", () => {
       [shared("stop", policyText(deny("*"))), ["AttachPolicy", { holder, policyName: "stop" }]],
       [],
     ],
+    "joining a group that only denies": [
+      [
+        ...viaGroup,
+        ["CreateGroup", { group: "group/frozen" }],
+        [
+          "PutPolicy",
+          { holder: "group/frozen", policyName: "stop", policyDocument: policyText(deny("*")) },
+        ],
+      ],
+      [["AddToGroup", { principal: holder, group: "group/frozen" }]],
+      [],
+    ],
     "a narrower grant": [
       [["PutGrant", { holder, level: "write", prefix: "app/" }]],
       [["PutGrant", { holder, level: "read", prefix: "app/" }]],
@@ -143,6 +156,19 @@ describe("a change of access that a failover has not received", () => {
 
     assert.deepEqual(readable, ["app/a"]);
     assert.match(await followUps(pair.europe), /"policy all" was changed in two regions/);
+  });
+
+  it("is not named to a caller who may not list principals", async () => {
+    await protectedPair();
+    const onCall = await pair.user("on-call", allow("holdfast:ListRegions"));
+    await pair.settle();
+    await pair.america.call("CreatePrincipal", { principal: holder });
+    await pair.europe.call("FailOver", { from });
+    await pair.settle();
+    await pair.settle();
+
+    const { undoneChanges } = await pair.america.call("ListRegions", {}, onCall);
+    assert.deepEqual(undoneChanges, ["(a change that you may not see)"]);
   });
 
   it("is a finding with its command until it is dismissed, unlike the survivor's own", async () => {
@@ -275,6 +301,27 @@ describe("a restored region", () => {
     const { exposures = [] } = await pair.america.call("ListExposures", {});
     const names = exposures.filter(({ kind }) => kind === "secret").map(({ name }) => name);
     assert.deepEqual(names, ["app/a", "app/b", "copy"]);
+  });
+});
+
+describe("an older copy of a disk that was put back", () => {
+  it("does not bring back a principal whose deletion the other region has", async () => {
+    await protectedPair();
+    await pair.user("dan", allow(read));
+    await pair.settle();
+    const { view } = pair.america.group;
+    const copy = pair.america.keep();
+    await pair.america.call("DeletePrincipal", { principal: "user/dan" });
+    await pair.settle();
+    const state = stateFrom(copy, view.configuration(), copy.keptAt, []);
+    await pair.fleet.lead(pair.america, state);
+    await pair.settle();
+    await pair.settle();
+
+    for (const region of pair.fleet.regions) {
+      const described = region.call("DescribePrincipal", { principal: "user/dan" });
+      assert.equal(await outcomeOf(described), "entity_not_found");
+    }
   });
 });
 

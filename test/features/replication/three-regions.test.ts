@@ -4,6 +4,7 @@ import { RegionUnreachable } from "../../../src/features/replication/region-wire
 import { refuseCall } from "../../../src/contract/errors/errors.ts";
 import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
 import { outcomeOf } from "./protected-fleet.ts";
+import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
 
 const [us, eu, ap] = ["us-east-1", "eu-west-1", "ap-south-1"] as const;
 const secretId = "app/db";
@@ -47,6 +48,43 @@ describe("three regions", () => {
       await at(us).call("CreateSecret", { name, ...written("old") });
     }
     await fleet.settle();
+  });
+
+  describe("of which one was stolen", () => {
+    const exposedIn = async (region: string) =>
+      (await at(region).call("ListExposures", {})).exposures?.map(({ name }) => name);
+
+    it("lists what is exposed in the third region too, and lets it follow the new cluster", async () => {
+      const backup = at(us).keep();
+      await at(us).call("CreateSecret", {
+        name: "only-asia",
+        addReplicaRegions: [{ region: ap }],
+        ...written("theirs"),
+      });
+      await fleet.settle();
+      await without(us);
+      await fleet.failOver(eu, { from: us });
+      await at(eu).call("ForgetRegion", { region: us, stolen: true });
+      await without(us);
+      assert.deepEqual(await exposedIn(ap), [secretId, "app/gone", "only-asia"]);
+
+      await underNewKeys(fleet, at(us), backup);
+      fleet.network = (sent, deliver) => deliver(sent.body);
+      await fleet.introduce(at(eu), at(us));
+      await at(us).call("FollowIdentities", { region: eu });
+      await fleet.settle();
+      await failBack(eu);
+      assert.match(
+        JSON.stringify(await at(us).call("CheckHealth", {})),
+        /ap-south-1 shares these identities but is not linked/,
+      );
+      await fleet.introduce(at(ap), at(us));
+      await at(us).call("CreatePrincipal", { principal: "user/later" });
+      await fleet.settle();
+      await fleet.settle();
+
+      await at(ap).call("DescribePrincipal", { principal: "user/later" });
+    });
   });
 
   describe("of which the one that takes over lags", () => {

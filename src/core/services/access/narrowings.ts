@@ -23,7 +23,14 @@ import type { RecordReader, RecordTable } from "../../storage/codecs/record-tabl
 import { rulesFor } from "../authorization/grant-holders.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { putFollowUp } from "../follow-ups.ts";
-import { countUse, withBoundary, withDetached, withoutGroup } from "./plan-entities.ts";
+import {
+  countUse,
+  withBoundary,
+  withDetached,
+  withoutGroup,
+  maxPolicies,
+  withGroup,
+} from "./plan-entities.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 import {
   lacking,
@@ -34,6 +41,7 @@ import {
   isAsStrict,
   stricterOf,
   type Holder,
+  isDenyingGroup,
 } from "../regions/access-comparison.ts";
 
 export const narrowedKind = "narrowed";
@@ -107,6 +115,9 @@ const principals: Narrowable<PrincipalRecord> = {
     return [
       ...holderParts(before, after, records),
       ...lacking(before.groups, after.groups).map((name): Part => [`group ${name}`]),
+      ...lacking(after.groups, before.groups)
+        .filter((name) => isDenyingGroup(records, name))
+        .map((name): Part => [`joined ${name}`]),
       ...(isBounded ? [["boundary"] as const] : []),
       ...(isWithin(before.trustPolicy, after.trustPolicy)
         ? []
@@ -118,6 +129,10 @@ const principals: Narrowable<PrincipalRecord> = {
     if (own === undefined || own.uniqueId !== theirs?.uniqueId) return own;
     if (kind === "group") {
       return theirs.groups.includes(name) ? own : withoutGroup(records, own, name);
+    }
+    if (kind === "joined") {
+      const isMember = theirs.groups.includes(name) && isDenyingGroup(records, name);
+      return isMember && own.groups.length < maxPolicies ? withGroup(records, own, name) : own;
     }
     if (kind === "trust") {
       return { ...own, trustPolicy: overlap(own.trustPolicy, theirs.trustPolicy) };

@@ -41,7 +41,7 @@ export interface ChangeSetting {
  * The limit on inline policies and on attached policies per principal or group, and on groups per
  * principal (AWS: IAM quotas).
  */
-const maxPolicies = 10;
+export const maxPolicies = 10;
 const uniqueIdKinds = { user: "AIDA", role: "AROA" } as const;
 
 export interface NewPrincipal {

@@ -3,12 +3,10 @@ import type { KeyReplacement } from "../../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { readRecord } from "../../storage/codecs/record-table.ts";
 import type { ServiceDeps } from "../deps.ts";
-import { revocationId } from "../regions/revocation-records.ts";
+import { revocationId, keyReplacementId } from "../regions/revocation-records.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { isHolder } from "../../secrets/placement.ts";
-
-export const keyReplacementId = "latest";
 
 /** Undefined if the region still has its first keys, and knows of no theft. */
 export function keyReplacement(view: Pick<StateView, "record">): KeyReplacement | undefined {

@@ -25,7 +25,14 @@ import { putFollowUp } from "../follow-ups.ts";
 import type { ProposingCall } from "../operation-call.ts";
 import { identityHomeId } from "./identity-home.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
-import { inlinePolicy, isAsStrict, isNarrower, lacking, onlyDenies } from "./access-comparison.ts";
+import {
+  inlinePolicy,
+  isAsStrict,
+  isNarrower,
+  lacking,
+  onlyDenies,
+  isDenyingGroup,
+} from "./access-comparison.ts";
 
 const { accessChange: table } = recordTables;
 /** Older changes have reached the followers long ago. */
@@ -87,7 +94,10 @@ function ofPrincipal(change: Change<PrincipalRecord>): Commands {
     isChanged(change, "boundary") &&
       `access ${kind} update ${name} --boundary ${shellWord(boundary)}`,
     !isWithin(trustPolicy, before?.trustPolicy) && `access role trust ${name} --file FILE`,
-    ...lacking(after.groups, before?.groups).map((group) => `access group add ${group} ${id}`),
+    ...lacking(after.groups, before?.groups).map(
+      (group) =>
+        !(before && isDenyingGroup(change.records, group)) && `access group add ${group} ${id}`,
+    ),
     ...ofHolder(id, change),
   ];
 }

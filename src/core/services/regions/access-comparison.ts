@@ -11,7 +11,7 @@ import type {
   ApprovalRule,
 } from "../../../generated/record-types.ts";
 import { rankOf } from "../../access/grant-policy.ts";
-import { everyPerson } from "../authorization/grant-holders.ts";
+import { everyPerson, holderNamed } from "../authorization/grant-holders.ts";
 
 export function lacking<Item>(
   items: readonly Item[] = [],
@@ -62,4 +62,17 @@ export function stricterOf(rule: ApprovalRule, other: ApprovalRule): ApprovalRul
 
 export function isAsStrict(rule: ApprovalRule, as: ApprovalRule): boolean {
   return JSON.stringify(stricterOf(rule, as)) === JSON.stringify(rule);
+}
+
+/** Whether joining the group can only take access away. */
+export function isDenyingGroup(records: RecordReader, name: string): boolean {
+  const group = records.get(recordTables.group, name);
+  if (group === undefined || group.policies.length + group.attachedPolicies.length === 0)
+    return false;
+  const holder = holderNamed(records, `group/${name}`)?.id ?? "";
+  return (
+    group.policies.every(({ document }) => isWithin(document, undefined)) &&
+    group.attachedPolicies.every((each) => onlyDenies(records, each)) &&
+    !records.get(recordTables.grants, holder)?.grants.length
+  );
 }

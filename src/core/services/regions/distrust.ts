@@ -4,6 +4,7 @@ import type { Revocation } from "../../../generated/record-types.ts";
 import { sessionKeyId } from "../authorization/session-key.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { keyReplacementId } from "./revocation-records.ts";
 
 const { region: regions } = recordTables;
 
@@ -33,6 +34,23 @@ export function distrust(records: PlannedRecords, region: string): void {
 }
 
 /** Applies a revocation of the kind `region-stolen`, whose holder is the stolen cluster. */
-export function distrustStolen(records: PlannedRecords, { subject, holder }: Revocation): void {
-  if (records.get(regions, subject)?.clusterId === holder) distrust(records, subject);
+export function distrustStolen(records: PlannedRecords, { subject, holder, at }: Revocation): void {
+  const known = records.get(regions, subject);
+  if (known === undefined) return;
+  noteExposure(records, subject, at);
+  if (known.clusterId === holder) distrust(records, subject);
+}
+
+/** From now on, `cluster exposed` lists what the stolen region had at that time. */
+export function noteExposure(records: PlannedRecords, region: string, at: number): void {
+  const earlier = records.get(recordTables.keyReplacement, keyReplacementId);
+  const isCovered =
+    earlier !== undefined && earlier.at >= at && [undefined, "", region].includes(earlier.region);
+  if (isCovered) return;
+  records.put(recordTables.keyReplacement, keyReplacementId, {
+    formerAuditKeys: [],
+    ...earlier,
+    at: Math.max(at, earlier?.at ?? 0),
+    region: earlier === undefined || earlier.region === region ? region : "",
+  });
 }

@@ -6,6 +6,9 @@ import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const { identityHome, revocation: table } = recordTables;
 
+/** The ID of the only record of the table `key-replacement`. */
+export const keyReplacementId = "latest";
+
 type RevocationName = Pick<Revocation, "kind" | "subject">;
 
 export function revocationId({ kind, subject }: RevocationName): string {

@@ -22,6 +22,7 @@ import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { type Scan, type Condition, isoTime } from "../../../core/services/conditions.ts";
 import { lagOf } from "../sending/failed-replicas.ts";
+import { unlinkedFollowers } from "../../../contract/region-moves.ts";
 
 type Links = ResponseOf<"ListRegions">;
 
@@ -43,8 +44,11 @@ export function replicationChecks({
     const links = await list({ deps }, {});
     return {
       "follow-ups": [await unfinishedTakeovers(deps.group.view, deps.identity.region), noFollowUps],
-      replication: [(links.regions ?? []).map(linkProblem), noLinks],
-      orphans: [retainedOrphans(links), "No region retains an unreplicated write."],
+      replication: [[...(links.regions ?? []).map(linkProblem), ...missingLinks(links)], noLinks],
+      orphans: [
+        [...retainedOrphans(links), ...unknownOrphans(links)],
+        "No region retains an unreplicated write.",
+      ],
       failover: [readinessProblems({ deps, links, protection }, "blocking"), noLinks],
       standby: [readinessProblems({ deps, links, protection }, "warnings"), noLinks],
     };
@@ -70,6 +74,17 @@ function linkProblem({ region = "", trouble, heardAt, behindSeconds = 0 }: Link)
   return { status: "ok", region, message: `Replication to ${region} is up to date.` };
 }
 
+/** Only the source sends identities, so a region that it cannot call gets no revocation. */
+function missingLinks(links: Links): Problem[] {
+  return unlinkedFollowers(links).map((region) => ({
+    region,
+    ...errorOf(
+      `${region} shares these identities but is not linked to this region, so it receives no revocation.`,
+      `Run "holdfast region invite" here, and "holdfast region join" there.`,
+    ),
+  }));
+}
+
 function retainedOrphans({ region: own, orphans = 0, regions = [] }: Links): Problem[] {
   const others = regions.filter(({ hasOrphans }) => hasOrphans === true);
   return [...(orphans > 0 ? [own] : []), ...others.map(({ region }) => region)].map(
@@ -81,6 +96,14 @@ function retainedOrphans({ region: own, orphans = 0, regions = [] }: Links): Pro
       ),
     }),
   );
+}
+
+function unknownOrphans({ regions = [] }: Links): Problem[] {
+  return regions
+    .filter(
+      ({ hasOrphans, heardAt, trouble }) => hasOrphans !== true && trouble && heardAt === undefined,
+    )
+    .map(({ region = "" }) => notChecked(`${region} has not reported its orphans`));
 }
 
 function stepOf({ region, command }: Explanation["fixes"][number]): string {

@@ -9,16 +9,16 @@ import { nextMark } from "../../../core/services/access/revocations.ts";
 import { allOf } from "../../../core/services/all-records.ts";
 import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
 import { noteContact, putFollowUp } from "../../../core/services/follow-ups.ts";
-import { keyReplacementId } from "../../../core/services/exposure/key-replacement.ts";
 import type {
   AuthorizedCall,
   Handler,
   OperationCall,
 } from "../../../core/services/operation-call.ts";
-import { distrust } from "../../../core/services/regions/distrust.ts";
+import { distrust, noteExposure } from "../../../core/services/regions/distrust.ts";
 import {
   putRevocation,
   revocationCount,
+  keyReplacementId,
 } from "../../../core/services/regions/revocation-records.ts";
 import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
@@ -140,14 +140,7 @@ async function disown(
       at,
       count: nextMark(revocationCount(records, theft), at),
     });
-    const earlier = records.get(replacements, keyReplacementId);
-    const scope = earlier === undefined || earlier.region === region ? region : "";
-    records.put(replacements, keyReplacementId, {
-      formerAuditKeys: [],
-      ...earlier,
-      at,
-      region: scope,
-    });
+    noteExposure(records, region, at);
     putFollowUp(records, `stolen:${region}`, {
       message: `The thief of ${region} could act as any principal until ${new Date(at).toISOString()}, and still can with each access key that "holdfast cluster exposed" lists.`,
       remedy: `Replace those keys first. Look for what an intruder has added in ${identity.region}, with "holdfast audit search" and "holdfast access user list".`,

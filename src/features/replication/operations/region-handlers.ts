@@ -25,15 +25,16 @@ import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
 import type { LinkState, RegionLinks } from "../sending/region-links.ts";
 import { repairReplicas } from "../sending/repair-replicas.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
-import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
+import { decidingRegion, decidesHere } from "../../../core/services/regions/identity-home.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
 import type { Handler, OperationCall, HandlersFor } from "../../../core/services/operation-call.ts";
-import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord, recordsIn } from "../../../core/storage/codecs/record-table.ts";
 import { recordCreator } from "../../../core/services/cluster/join-tokens.ts";
 import { putLinked, rebuiltDetails } from "../peer-gaps.ts";
 import { isOnHold } from "../../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { isMet, own, listing } from "../../../core/services/requirements.ts";
 
 export interface RegionHandlerDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -54,7 +55,7 @@ export function regionHandlers(
   ReturnType<typeof movingHandlers> &
   ReturnType<typeof orphanHandlers> {
   return {
-    ListRegions: listRegions(deps),
+    ListRegions: async (call, request) => visibleTo(call, await listRegions(deps)(call, request)),
     InviteRegion: inviteRegion(deps),
     JoinRegion: joinRegion(deps),
     ForgetRegion: forgetRegion,
@@ -80,7 +81,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
         heardAt: optionalTime(heardAt),
         trouble:
           holdTrouble(view) ??
-          forgottenTrouble(known) ??
+          forgottenTrouble(call, known) ??
           rebuiltTrouble(call, known.region) ??
           trouble ??
           replicationTrouble(view, known.region, lag) ??
@@ -105,14 +106,32 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
   };
 }
 
+/** The changes of identities name principals, groups and folders. */
+function visibleTo(
+  call: OperationCall,
+  response: ResponseOf<"ListRegions">,
+): ResponseOf<"ListRegions"> {
+  if (isMet(call, [own({ operation: "ListPrincipals", context: {} }), listing])) return response;
+  const hidden = (): string => "(a change that you may not see)";
+  return {
+    ...response,
+    replacedIdentities: response.replacedIdentities?.map(hidden),
+    undoneChanges: response.undoneChanges?.map(hidden),
+  };
+}
+
 function holdTrouble(view: QueryView): string | undefined {
   return isOnHold(view) ? describeRefusal({ code: "cluster_on_hold", facts: {} }) : undefined;
 }
 
-function forgottenTrouble({ region, clusterId }: KnownRegion): string | undefined {
+function forgottenTrouble(
+  { deps }: Pick<OperationCall, "deps">,
+  { region, clusterId }: KnownRegion,
+): string | undefined {
   if (clusterId !== "") return undefined;
+  const follow = decidesHere(recordsIn(deps.group.view), deps.identity.region) ? " --follow" : "";
   return (
-    `${region} is no longer trusted. Once it runs as a new cluster, run "holdfast region invite" here, and "holdfast region join TOKEN --follow" there. ` +
+    `${region} is no longer trusted. Once it runs as a new cluster, run "holdfast region invite" here, and "holdfast region join TOKEN${follow}" there. ` +
     `If it will never return, end any stand-in with "holdfast region stand-in disable ${region}", and run "holdfast region forget ${region}".`
   );
 }

@@ -56,6 +56,8 @@ export interface ReadinessRequest {
   readonly maxLagSeconds: number;
   /** The link's last error. If it is set, the assessment does not call the other region. */
   readonly trouble: string | undefined;
+  /** Replicas that receive no updates. A failover would bring them back as they are. */
+  readonly stranded: readonly string[];
   /** What the other region needs to have set up. */
   readonly setup: RegionSetup;
 }
@@ -64,10 +66,11 @@ export interface ReadinessRequest {
 export async function assessReadiness(
   call: OperationCall,
   wire: RegionWire,
-  { to, maxLagSeconds, trouble, setup }: ReadinessRequest,
+  { to, maxLagSeconds, trouble, stranded, setup }: ReadinessRequest,
 ): Promise<Readiness> {
   const { view } = call.deps.group;
   const survey = new Survey(call, to.region, maxLagSeconds);
+  for (const name of stranded) survey.addStranded(name);
   let replicas = 0;
   for await (const secret of sharedSecrets(view, () => true, call.caller)) {
     if (isLivePrimary(secret)) survey.visit(secret);
@@ -174,6 +177,10 @@ class Survey {
   addPolicy(name: string): void {
     this.#hasRegionalPolicy = true;
     this.#conditional.add("regional_policy", name);
+  }
+
+  addStranded(name: string): void {
+    this.#findings.add("failed_replica", `${name}: its replica receives no updates`);
   }
 
   addUnserved(what: string): void {

@@ -16,6 +16,8 @@ export interface RegionProtectionDeps
   extends Omit<RegionLinksDeps, "onRound">, Pick<JobDeps, "jobs"> {
   /** The last error of the link to a region. */
   readonly troubleWith: (region: string) => string | undefined;
+  /** The replicas there that receive no updates, by the last comparison. */
+  readonly strandedIn?: (region: string) => readonly string[];
 }
 
 const callTimeoutMs = 30_000;
@@ -84,7 +86,14 @@ export class RegionProtection {
     const state = this.#stateFor(to.region);
     const trouble = troubleWith(to.region);
     const setup = await service.health.neededSetup(call);
-    const readiness = await assessReadiness(call, wire, { to, maxLagSeconds, trouble, setup });
+    const stranded = this.#deps.strandedIn?.(to.region) ?? [];
+    const readiness = await assessReadiness(call, wire, {
+      to,
+      maxLagSeconds,
+      trouble,
+      stranded,
+      setup,
+    });
     if (maxLagSeconds !== defaultMaxLagSeconds) return readiness;
     const atMs = call.deps.clock.monotonicMs();
     this.#targetFor(to.region).assessment = { readiness, atMs, state };

@@ -10,7 +10,11 @@ import type { EpochMs } from "../../../base/ids.ts";
 import type { Keyring } from "../../../core/crypto/keyring.ts";
 import type { IdentityHome, KnownRegion } from "../../../generated/record-types.ts";
 import type { ForgottenTime, QueryView } from "../../../core/machine/state-view.ts";
-import { sourceCluster, identityHomeId } from "../../../core/services/regions/identity-home.ts";
+import {
+  sourceCluster,
+  identityHomeId,
+  resetIdentityCursor,
+} from "../../../core/services/regions/identity-home.ts";
 import { PlannedRecords } from "../../../core/services/change-records.ts";
 import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
@@ -150,6 +154,10 @@ export async function takeIdentities(
   ) {
     return undefined;
   }
+  if (!mayHaveUnsentRevocations(home, from, format) && (await lacksRevocation(view, batch))) {
+    resetIdentityCursor(records);
+    return records;
+  }
   if (isSameTerm(home, term) && hasWhatSenderLost(from, home, context.forgotten)) {
     const own = withSource(home, { region, epoch: home.epoch + 1 });
     records.put(homes, identityHomeId, { ...own, before: home.before, givenTo: from.region });
@@ -181,6 +189,20 @@ export async function takeIdentities(
     );
   }
   return records;
+}
+
+/**
+ * Whether the source has lost a revocation that it once sent, as when an older copy of its disk was
+ * put back. It deletes revocations only above `maxRevocations`.
+ */
+async function lacksRevocation(view: QueryView, batch: Batch): Promise<boolean> {
+  if (batch.isLast !== true || batch.listsDeletions === true || !batch.format) return false;
+  const kept = new Set(batch.present?.filter((key) => isInTables([revocation.name], key)));
+  if (kept.size >= maxRevocations) return false;
+  for await (const { id } of recordsOf(view, revocation.name)) {
+    if (!kept.has(`${revocation.name} ${id}`)) return true;
+  }
+  return false;
 }
 
 /** Whose changes the sender's records include, and how far. */

@@ -29,6 +29,7 @@ import { sendCopy } from "../rules-copy.ts";
 import { noteContact } from "../../../core/services/follow-ups.ts";
 import { sendForcedDeletion } from "./forced-deletions.ts";
 import { groupOf, stillPending } from "./batch-groups.ts";
+import { counterOf } from "../../../core/storage/codecs/internal-codec.ts";
 
 export interface PushDeps {
   readonly call: Pick<OperationCall, "deps" | "caller">;
@@ -54,11 +55,13 @@ export interface PushRound {
   readonly sharesIdentities: boolean;
   /** Whether this region was rebuilt empty and the other still has the identities they shared. */
   readonly awaitsRebuild: boolean;
+  /** How many batches the other region had applied when the round began. */
+  readonly appliedBatches: number;
 }
 
 type RemoteState = Pick<
   PushRound,
-  "addresses" | "hasOrphans" | "sharesIdentities" | "awaitsRebuild"
+  "addresses" | "hasOrphans" | "sharesIdentities" | "awaitsRebuild" | "appliedBatches"
 >;
 
 /** The maximum number of secrets in one offer, which may take several batches to deliver. */
@@ -151,6 +154,7 @@ async function offerSecrets(
       hasOrphans: offer.hasOrphans === true,
       sharesIdentities: Boolean(offer.identities),
       awaitsRebuild: offer.isRebuilt === true,
+      appliedBatches: counterOf(offer.sequence, "a sequence"),
     },
     identities: offer.identities,
     protectionDigest: offer.protectionDigest,

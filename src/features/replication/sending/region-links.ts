@@ -36,7 +36,9 @@ export interface LinkState {
   /** Why the last round, or the last comparison of replicas, failed. */
   readonly trouble: string | undefined;
   /** What the region reported in the last successful round. */
-  readonly remote: Pick<PushRound, "hasOrphans" | "sharesIdentities"> | undefined;
+  readonly remote:
+    | Pick<PushRound, "hasOrphans" | "sharesIdentities" | "appliedBatches">
+    | undefined;
 }
 
 const timeoutMs = 30_000;
@@ -88,6 +90,11 @@ export class RegionLinks {
   /** Why the last round failed. Unlike `stateOf`, this ignores the findings of comparisons. */
   errorOf(region: string): string | undefined {
     return this.#linkTo(region).trouble;
+  }
+
+  /** The replicas that the last comparison found to receive no updates. */
+  strandedIn(region: string): readonly string[] {
+    return this.#linkTo(region).comparison.stranded;
   }
 
   /** The result of an operator's comparison replaces that of the last periodic one. */
@@ -186,6 +193,8 @@ export class RegionLinks {
     const deps: PushDeps = { call, clusterId: service.clusterId, keys: own, wire };
     const round = await pushRound(deps, known, link.resumeAfter);
     link.resumeAfter = round.resumeAfter;
+    // The region has lost what it acknowledged, as when an older copy of its disk was put back.
+    if (round.appliedBatches < (link.remote?.appliedBatches ?? 0)) link.comparison.makeDue();
     if (round.hasFailed) link.retry ??= this.#retryAfter(retry.firstMs);
     await this.#retryIfDue(call, region, link);
     await this.#noteAddresses(call, known, round.addresses);

@@ -31,6 +31,7 @@ export class ReplicaComparison {
   #attempts = 0;
   #retryAtMs = 0;
   #trouble: string | undefined;
+  stranded: readonly string[] = [];
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -48,9 +49,14 @@ export class ReplicaComparison {
 
   note(found: Comparison, region: string): void {
     this.#attempts = 0;
+    this.stranded = found.stranded;
     this.#trouble = describeComparison(found, region);
     // An operator may soon choose a primary, here or in another region.
     this.#hasFailed ||= found.undecided.length > 0;
+  }
+
+  makeDue(): void {
+    this.#comparedAt = undefined;
   }
 
   /** Called when the backlog is empty. */

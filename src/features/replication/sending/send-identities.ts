@@ -90,6 +90,7 @@ async function isSourceFor(
 /**
  * A rebuilt region receives identities only once an operator makes it follow, and counts as rebuilt
  * until it has them. One in a later epoch has them already: this region's backup predates that.
+ * So has one that a third region has since made the source.
  */
 async function mayReceive(
   call: PushDeps["call"],
@@ -97,7 +98,9 @@ async function mayReceive(
   { theirs, home }: Readonly<Record<"theirs" | "home", SourceTerm>>,
 ): Promise<boolean> {
   if (!isRebuilt(call.deps.group.view, to)) return true;
-  if (theirs.region === to && theirs.epoch <= home.epoch) return false;
+  // A first epoch proves nothing: a region that starts empty can begin one by itself.
+  const hasTakenBack = isSameTerm(theirs, home) && home.epoch > 1;
+  if (theirs.region === to && theirs.epoch <= home.epoch && !hasTakenBack) return false;
   if (theirs.epoch === 0) return true;
   await changeRecords(call, (records) => {
     putGaps(records, to, { rebuilt: false, wasForgotten: undefined });
