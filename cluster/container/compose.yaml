@@ -1,4 +1,4 @@
-# A region of three nodes on one machine. See docs/containers.md.
+# A region of three nodes on one machine. See docs/operate/containers.md.
 name: holdfast
 
 x-environment: &environment
@@ -8,7 +8,7 @@ x-environment: &environment
   HOLDFAST_BACKUP_TO: /var/backups/holdfast
 
 x-node: &node
-  image: ${IMAGE:-holdfast:0.3.0}
+  image: ${IMAGE:-holdfast:0.4.0}
   environment: *environment
   secrets: [cluster-secret]
   restart: unless-stopped

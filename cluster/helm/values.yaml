@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values.
+# docs/operate/kubernetes.md explains these values.
 
 image:
   # Required: where you pushed the image that cluster/container builds.
@@ -71,7 +71,7 @@ tls:
 # Further names that clients use, such as a load balancer's.
 hostNames: []
 
-# Further keys of docs/configuration.md, such as limits, audit, rotation and logLevel.
+# Further keys of docs/reference/configuration.md, such as limits, audit, rotation and logLevel.
 settings: {}
 
 service:

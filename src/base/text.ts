@@ -1,6 +1,6 @@
 // Decoding the files that people write. It needs nothing of Node.js, so the console uses it too.
 
-/** The largest size of each kind of file, in bytes. docs/limits.md states them. */
+/** The largest size of each kind of file, in bytes. docs/reference/limits.md states them. */
 export const maxFileBytes = {
   token: 64 * 1024,
   policy: 128 * 1024,

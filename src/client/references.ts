@@ -1,4 +1,4 @@
-// The syntax of references to secrets. docs/run.md specifies it.
+// The syntax of references to secrets. docs/guides/run.md specifies it.
 //
 //   NAME   NAME#KEY                                 NAME may be an ARN
 //   ARN:KEY:STAGE:VERSION                           ECS `valueFrom`

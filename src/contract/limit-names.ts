@@ -1,4 +1,4 @@
-// Every limit that a caller can hit, by its metric label. docs/limits.md gives the meaning and the
+// Every limit that a caller can hit, by its metric label. docs/reference/limits.md gives the meaning and the
 // value of each.
 
 export const limitNames = [

@@ -226,7 +226,7 @@ describe("holdfast scan", () => {
   });
 
   it("stops a commit with the hook of the manual, by what is staged", async () => {
-    const manual = readFileSync(join(import.meta.dirname, "../../../docs/scan.md"), "utf8");
+    const manual = readFileSync(join(import.meta.dirname, "../../../docs/guides/scan.md"), "utf8");
     await sh(0, `${gitInit}\n${/```sh\n(hook=.*?)```/s.exec(manual)?.[1] ?? "false"}`);
     writeFileSync(join(cwd, "my ä.ps1"), `\ufeff#\r\n${values.KEY}`, "utf16le");
     assert.match(
@@ -248,7 +248,7 @@ describe("holdfast scan", () => {
   });
 
   it("passes the manual's line for CI on a clean main, and fails it for a new commit", async () => {
-    const manual = readFileSync(join(import.meta.dirname, "../../../docs/scan.md"), "utf8");
+    const manual = readFileSync(join(import.meta.dirname, "../../../docs/guides/scan.md"), "utf8");
     const [line = "false"] = /holdfast scan --commit origin[^`]*/.exec(manual) ?? [];
     await sh(
       0,

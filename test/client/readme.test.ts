@@ -1,4 +1,4 @@
-// The examples of docs/client.md: each is a whole program, whose types are checked and which
+// The examples of docs/guides/client.md: each is a whole program, whose types are checked and which
 // is run, in order, against a real region; what it prints is what the page says that it prints.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -20,7 +20,7 @@ interface Example {
 const run = promisify(execFile);
 const folder = join(import.meta.dirname, "readme-examples");
 const client = join(packageFolder(), "dist/client/client");
-const examples = examplesIn(readFileSync(join(packageFolder(), "docs/client.md"), "utf8"));
+const examples = examplesIn(readFileSync(join(packageFolder(), "docs/guides/client.md"), "utf8"));
 const files = examples.map((_, at) => join(folder, `example-${at}.mts`));
 
 describe("the client's page of the manual", () => {

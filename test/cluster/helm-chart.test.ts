@@ -234,10 +234,10 @@ describe("the Helm chart", function () {
   });
 
   it("serves the External Secrets recipe's role to a service account, with no static key", async () => {
-    const page = readFileSync(join(packageFolder(), "docs/integrations.md"), "utf8").replaceAll(
-      "kubernetes.default.svc.cluster.local",
-      new URL(api.url).host,
-    );
+    const page = readFileSync(
+      join(packageFolder(), "docs/guides/integrations.md"),
+      "utf8",
+    ).replaceAll("kubernetes.default.svc.cluster.local", new URL(api.url).host);
     const [policy = "", trust = ""] = [...page.matchAll(/```json$(.*?)```/gms)].map(
       ([, text]) => text,
     );

@@ -57,7 +57,7 @@ describeConsole(
       return page;
     }
 
-    /** Those of docs/console-sign-in.md. */
+    /** Those of docs/guides/console-sign-in.md. */
     const ways: Readonly<Record<string, SignIn>> = {
       "a token": async (name, grant) => {
         const token = await harness.createUser(name);

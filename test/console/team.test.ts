@@ -1,4 +1,4 @@
-// docs/teams.md as its readers play it: the ten commands in a shell, a real identity provider, the
+// docs/start/teams.md as its readers play it: the ten commands in a shell, a real identity provider, the
 // console of each kind of user, and a boto3 program.
 import assert from "node:assert/strict";
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -20,7 +20,7 @@ import { completeLogin, signOn as signOnAt } from "./sign-on.ts";
 import { dialogOf, navigate, shown, submitDialog, watchCalls } from "./steps.ts";
 import { until } from "../support/waiting.ts";
 
-const manual = readFileSync(join(packageFolder(), "docs/teams.md"), "utf8");
+const manual = readFileSync(join(packageFolder(), "docs/start/teams.md"), "utf8");
 const [setUp = ""] = [...manual.matchAll(/^```sh\n([^]*?)^```$/gm)].map(([, block]) => block);
 const [, awsConfig = ""] = /^```ini\n([^]*?)^```$/m.exec(manual) ?? [];
 

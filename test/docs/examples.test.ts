@@ -21,15 +21,15 @@ const decision = /[\w-]+\/[0-9a-f]{16}/g;
 
 /** With the least number of commands, so that a page cannot pass by having none. */
 const pages = {
-  "docs/getting-started.md": 6,
-  "docs/secrets.md": 12,
-  "docs/command-line.md": 15,
-  "docs/run.md": 14,
-  "docs/agent.md": 9,
-  "docs/batches.md": 8,
-  "docs/undo.md": 8,
-  "docs/access-control.md": 15,
-  "docs/encryption.md": 7,
+  "docs/start/getting-started.md": 6,
+  "docs/start/secrets.md": 12,
+  "docs/guides/command-line.md": 15,
+  "docs/guides/run.md": 14,
+  "docs/guides/agent.md": 9,
+  "docs/guides/batches.md": 8,
+  "docs/guides/undo.md": 8,
+  "docs/guides/access-control.md": 15,
+  "docs/operate/encryption.md": 7,
 };
 
 describe("the manual's examples", () => {
@@ -93,7 +93,7 @@ describe("the manual's examples", () => {
   }
 
   it("start the node with the command that this test runs", () => {
-    for (const path of ["README.md", "docs/getting-started.md"]) {
+    for (const path of ["README.md", "docs/start/getting-started.md"]) {
       assert.ok(page(path).includes(`\n${serve}\n`), path);
     }
   });

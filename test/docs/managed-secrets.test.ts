@@ -1,4 +1,4 @@
-// The worked example of docs/managed-secrets.md against a whole node and a real PostgreSQL.
+// The worked example of docs/guides/managed-secrets.md against a whole node and a real PostgreSQL.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -33,7 +33,7 @@ describe("the manual's PostgreSQL provisioner", () => {
     await admin.createSecret({ name: "postgres/superuser", secretString });
     const principal = "role/provisioner";
     await admin.createPrincipal({ principal });
-    const page = readFileSync(join(docs, "managed-secrets.md"), "utf8");
+    const page = readFileSync(join(docs, "guides/managed-secrets.md"), "utf8");
     const policyDocument = /```json\n(.*?)```/s.exec(page)?.[1] ?? "";
     await admin.putPolicy({ holder: principal, policyName: "provisioner", policyDocument });
     await holdfast(/^holdfast (service register .*)$/m.exec(page)?.[1] ?? "");

@@ -14,6 +14,7 @@ const root = packageFolder();
 
 describe("the manual", () => {
   const pages = readPages(root);
+  const titleOf = (path: string) => /^# (.*)/.exec(pages.get(path) ?? "")?.[1];
 
   it("describes every configuration key", () => {
     assert.deepEqual(undescribedKeys(), []);
@@ -38,6 +39,16 @@ describe("the manual", () => {
     for (const name of Object.keys(sections)) {
       assert.ok(all.includes(`<!-- generated: ${name} -->`), name);
     }
+  });
+
+  it("lists every page in its index", () => {
+    const index = pages.get("docs/README.md") ?? "";
+    const unlisted = [...pages.keys()].filter(
+      (path) =>
+        path.startsWith("docs/") && !index.includes(`- [${titleOf(path)}](${path.slice(5)})`),
+    );
+
+    assert.deepEqual(unlisted, ["docs/README.md"]);
   });
 
   it("has no broken link", () => {

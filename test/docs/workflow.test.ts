@@ -9,7 +9,7 @@ import { platformProgram } from "../support/kube-apiserver.ts";
 describe("the GitHub Actions recipe", () => {
   it("passes actionlint, which would find a misspelled permission", function () {
     const actionlint = platformProgram(this, "actionlint");
-    const page = readFileSync(join(packageFolder(), "docs/integrations.md"), "utf8");
+    const page = readFileSync(join(packageFolder(), "docs/guides/integrations.md"), "utf8");
     const [workflow = ""] = /^name: Deploy$.*?(?=^```)/ms.exec(page) ?? [];
     const lint = (input: string) => spawnSync(actionlint, ["-"], { input, encoding: "utf8" });
 

@@ -72,13 +72,13 @@ describe("a long run", () => {
   });
 
   it("has a campaign for each script of the manual's table", () => {
-    const manual = readFileSync(join(packageFolder(), "docs/testing.md"), "utf8");
+    const manual = readFileSync(join(packageFolder(), "docs/internals/testing.md"), "utf8");
     const listed = Array.from(
-      manual.matchAll(/^\| `([\w:]+)[^|]*\| \d+ \|/gm),
+      manual.matchAll(/^\| `(simulate|fuzz|test:\w+)` \|/gm),
       ([, script]) => script,
     );
     const scripts = new Set(real.map(({ command }) => command.split(" ")[0]));
 
-    assert.deepEqual(new Set([...listed, "test:import"]), scripts);
+    assert.deepEqual(new Set(listed), scripts);
   });
 });

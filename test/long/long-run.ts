@@ -82,7 +82,7 @@ function figuresIn(output: string, { figures }: Campaign): Round["figures"] {
   );
 }
 
-/** In Markdown, for docs/testing.md. A failed round is named by the command that repeats it. */
+/** In Markdown. A failed round is named by the command that repeats it. */
 export function tableOf(campaigns: readonly Campaign[], all: readonly Round[]): string {
   const rows = campaigns.map((campaign) => {
     const rounds = roundsOf(campaign, all);

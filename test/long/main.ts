@@ -1,5 +1,5 @@
 // `npm run test:long -- [--minutes 120] [--only PATTERN] [--restart]`: runs every long campaign
-// with fresh seeds, and prints the table of docs/testing.md.
+// with fresh seeds, and prints a table of the totals.
 import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";

@@ -14,7 +14,10 @@ import { callNames, operations } from "../../src/contract/operations.ts";
 import { defaultRequestRates } from "../../src/core/services/rate-limits.ts";
 import { startWholeNode } from "../conformance/one-node-region.ts";
 
-const page = regenerate(readFileSync(join(packageFolder(), "docs/limits.md"), "utf8"), sections);
+const page = regenerate(
+  readFileSync(join(packageFolder(), "docs/reference/limits.md"), "utf8"),
+  sections,
+);
 
 /** The rows of the table whose first heading is this, by their first cell. */
 function tableOf(heading: string): ReadonlyMap<string, readonly string[]> {

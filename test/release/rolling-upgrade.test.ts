@@ -1,5 +1,5 @@
 // Two linked regions, set up and run by a release, are upgraded to the installed package as
-// docs/upgrades.md says, while clients of both releases write and read.
+// docs/operate/upgrades.md says, while clients of both releases write and read.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { readFileSync, rmSync, symlinkSync } from "node:fs";

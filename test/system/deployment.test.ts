@@ -1,4 +1,4 @@
-// The commands of docs/deployment.md, run from the installed package by an ordinary user. Loopback
+// The commands of docs/operate/deployment.md, run from the installed package by an ordinary user. Loopback
 // addresses stand in for the machines, and a folder of each for its /var/lib/holdfast.
 import assert from "node:assert/strict";
 import { chmodSync, readFileSync, statSync } from "node:fs";
@@ -13,7 +13,7 @@ import { temporaryFolder, type TemporaryFolder } from "../support/temporary-fold
 import { sdkFor } from "./sdk-client.ts";
 import { eventually } from "../support/waiting.ts";
 
-describe("docs/deployment.md", function () {
+describe("docs/operate/deployment.md", function () {
   this.bail(true);
 
   let installed: InstalledPackage;
@@ -26,7 +26,7 @@ describe("docs/deployment.md", function () {
     installed = await installedFromTarball();
     folder = await temporaryFolder();
     chmodSync(folder.path, 0o755);
-    const page = readFileSync(join(installed.folder, "docs/deployment.md"), "utf8");
+    const page = readFileSync(join(installed.folder, "docs/operate/deployment.md"), "utf8");
     commands = [
       ...page.replaceAll("10.0.0.", "127.0.0.").matchAll(/^ *127\.0\.0\.(\d+)\$ (.*)$/gm),
     ].map(([, host = "", line = ""]) => ({ host, line }));

@@ -30,7 +30,7 @@ while True:
 
 /** The commands under a heading of the manual, each with its prompt. */
 function commandsOf(page: string, heading: string): [prompt: string, line: string][] {
-  const section = readFileSync(join(packageFolder(), "docs", page), "utf8")
+  const section = readFileSync(join(packageFolder(), "docs/operate", page), "utf8")
     .split(/^#+ /m)
     .find((each) => each.startsWith(`${heading}\n`));
   const lines = [...(section ?? "").matchAll(/^ *([\w.-]+)\$ (.+)$/gm)];

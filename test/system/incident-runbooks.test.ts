@@ -1,4 +1,4 @@
-// Runs every command of docs/incidents.md, on the installed package.
+// Runs every command of docs/operate/incidents.md, on the installed package.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { clientOf, useMachines } from "./server-machines.ts";
 import { eventually } from "../support/waiting.ts";
 
 const [leaver = [], value = [], credential = [], theft = [], ...others] = readFileSync(
-  join(packageFolder(), "docs/incidents.md"),
+  join(packageFolder(), "docs/operate/incidents.md"),
   "utf8",
 )
   .split(/^## /m)

@@ -1,4 +1,4 @@
-// A region behind real nginx, configured as docs/proxies.md says. nginx calls from 127.0.0.1, and
+// A region behind real nginx, configured as docs/operate/proxies.md says. nginx calls from 127.0.0.1, and
 // each client from a loopback address of its own.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
@@ -69,7 +69,7 @@ describe("a region behind nginx", () => {
   });
 
   function documentedConfiguration(): string {
-    const page = readFileSync(join(projectFolder(), "docs/proxies.md"), "utf8");
+    const page = readFileSync(join(projectFolder(), "docs/operate/proxies.md"), "utf8");
     const nodes = region.nodes();
     const { server } = nodePlaces(region.home, regionName, nodes[0]?.id ?? "");
     writeFileSync(join(region.home, "ca.pem"), region.ca);

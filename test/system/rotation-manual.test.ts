@@ -1,4 +1,4 @@
-// What docs/rotation.md shows and promises, on a real region.
+// What docs/guides/rotation.md shows and promises, on a real region.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ import { clientOf, killLeader, untilRotated } from "./rotated-secrets.ts";
 import { TestRegion } from "./test-region.ts";
 import { until } from "../support/waiting.ts";
 
-const manual = readFileSync(join(packageFolder(), "docs/rotation.md"), "utf8");
+const manual = readFileSync(join(packageFolder(), "docs/guides/rotation.md"), "utf8");
 
 describe("the rotation manual", () => {
   let region: TestRegion;

@@ -4,7 +4,7 @@ import { projectFolder } from "./plain-client.ts";
 
 /** The commands of each section of the runbook, as `[region, ...words]`. */
 export function runbookCommands(): Map<string, string[][]> {
-  const page = readFileSync(join(projectFolder(), "docs/multi-region.md"), "utf8");
+  const page = readFileSync(join(projectFolder(), "docs/operate/multi-region.md"), "utf8");
   const sections = page
     .split(/^## /m)
     .map((section): [string, string[][]] => [

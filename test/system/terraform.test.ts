@@ -77,7 +77,7 @@ async function setUp(test: Context): Promise<void> {
   const { endpoint } = node.sdk;
   const aws = { ...credentials, AWS_ENDPOINT_URL: endpoint, AWS_CA_BUNDLE: caFile() };
   tofu = kept(await startOpenTofu(test, aws));
-  const manual = readFileSync(join(root, "docs/terraform.md"), "utf8");
+  const manual = readFileSync(join(root, "docs/guides/terraform.md"), "utf8");
   writeFileSync(join(tofu.folder, "main.tf"), /```hcl\n(.*?)```/s.exec(manual)?.[1] ?? "");
   copyFileSync(join(root, "test/system/fixtures/identities.tf"), join(tofu.folder, "more.tf"));
   variables = {

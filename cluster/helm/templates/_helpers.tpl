@@ -40,7 +40,7 @@ securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
 
 {{- define "holdfast.container" -}}
 name: holdfast
-image: {{ printf "%s:%s" (required "Set image.repository to where you pushed the image; see docs/containers.md." .Values.image.repository) (.Values.image.tag | default .Chart.AppVersion) | quote }}
+image: {{ printf "%s:%s" (required "Set image.repository to where you pushed the image; see docs/operate/containers.md." .Values.image.repository) (.Values.image.tag | default .Chart.AppVersion) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 resources: {{- toYaml .Values.resources | nindent 2 }}

@@ -2,7 +2,7 @@
 {{- $name := include "holdfast.name" . }}
 {{- /* Only a cluster returns a list. Without one, every rendering would invent a new unseal key. */}}
 {{- if not (lookup "v1" "ConfigMap" .Release.Namespace "") }}
-{{- fail "Set existingSecret: without access to the cluster (helm template, Argo CD), the chart cannot keep its generated keys stable. See docs/kubernetes.md." }}
+{{- fail "Set existingSecret: without access to the cluster (helm template, Argo CD), the chart cannot keep its generated keys stable. See docs/operate/kubernetes.md." }}
 {{- end }}
 {{- if eq .Values.seal.type "passphrase" }}
 {{- fail "seal.type=passphrase needs existingSecret, with the keys cluster-secret and passphrase." }}

@@ -15,7 +15,7 @@ export interface Reader {
   isExcluded(name: string): boolean;
 }
 
-/** Listed in docs/limits.md. */
+/** Listed in docs/reference/limits.md. */
 const limits = { depth: 8, expandedGiB: 64 };
 const tooDeep = `nested more than ${limits.depth} deep`;
 /** The first bytes of the compressed formats that a scan does not open, in hexadecimal. */

@@ -3,7 +3,7 @@
 import { inflateRawSync } from "node:zlib";
 import { TextError } from "../../base/text-file.ts";
 
-/** For one file. Listed in docs/limits.md. */
+/** For one file. Listed in docs/reference/limits.md. */
 const limits = { encodedMiB: 16, expandedMiB: 64 };
 /**
  * A gzip header in base64, and its `H4sI` in base64 again, as in a Helm release, at each of three

@@ -75,7 +75,7 @@ export const requestErrors = {
     unimplemented,
     ({ call }) =>
       `${call} is not supported by Holdfast, which serves Secrets Manager and parts of STS, IAM ` +
-      "and KMS. See docs/aws-compatibility.md for the supported calls.",
+      "and KMS. See docs/reference/aws-compatibility.md for the supported calls.",
   ),
   request_too_large: error<{
     limitBytes: number;

@@ -154,7 +154,7 @@ function quorumProblem(
   if (up < majority) {
     return errorOf(
       `There is no quorum: ${count}, and ${majority} are needed.`,
-      "Start the others. If they are lost permanently, see docs/backup-restore.md.",
+      "Start the others. If they are lost permanently, see docs/operate/backup-restore.md.",
     );
   }
   if (first.leader === undefined) {
@@ -259,7 +259,7 @@ function versionProblem(up: readonly MemberSurvey[]): Problem | undefined {
   if (new Set(up.map(versionOf)).size <= 1) return undefined;
   return warningOf(
     `The members run different versions: ${versionsOf(up)}.`,
-    "Finish the upgrade; new features wait for the last member. See docs/upgrades.md.",
+    "Finish the upgrade; new features wait for the last member. See docs/operate/upgrades.md.",
   );
 }
 
@@ -267,7 +267,7 @@ function backupProblem(backup: BackupStatus | undefined, age: string): Problem |
   if (backup?.intervalSeconds === undefined) {
     return warningOf(
       "No backups are scheduled.",
-      'Start every node with --backup-to, or add a "backup" section. See docs/backup-restore.md.',
+      'Start every node with --backup-to, or add a "backup" section. See docs/operate/backup-restore.md.',
     );
   }
   const {

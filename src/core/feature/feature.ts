@@ -1,5 +1,5 @@
 // A feature is one value that says all that it adds to a node. node/features.ts lists them, and
-// docs/architecture.md describes each extension point.
+// docs/internals/architecture.md describes each extension point.
 import type { ServiceJobDeps } from "../services/background-job.ts";
 import type { NodeIdentity } from "../storage/recovery.ts";
 import type { RegionIdentity } from "../../base/arn.ts";

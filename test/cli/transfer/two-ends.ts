@@ -54,7 +54,7 @@ export function twoEnds() {
     least: number,
     name = "import-export",
   ): Promise<void> {
-    const page = readFileSync(join(packageFolder(), `docs/${name}.md`), "utf8");
+    const page = readFileSync(join(packageFolder(), `docs/guides/${name}.md`), "utf8");
     const steps = stepsBelow(heading, page);
     assert.ok(steps.length >= least, `${steps.length} commands`);
     const prelude = `exec 2>&1; holdfast() { '${process.execPath}' '${holdfastProgram}' "$@"; }

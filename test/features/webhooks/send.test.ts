@@ -46,7 +46,7 @@ describe("a webhook's requests", () => {
   afterEach(() => receiver[Symbol.asyncDispose]());
 
   it("are verified by the manual's example, which rejects a changed body and an old request", async () => {
-    const page = readFileSync(join(packageFolder(), "docs/webhooks.md"), "utf8");
+    const page = readFileSync(join(packageFolder(), "docs/guides/webhooks.md"), "utf8");
     const source = encodeURIComponent(/```js\n(.*?)```/s.exec(page)?.[1] ?? "");
     const { verify } = (await import(`data:text/javascript,${source}`)) as {
       verify: (key: string, headers: object, body: string) => boolean;

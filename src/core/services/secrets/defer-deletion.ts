@@ -10,7 +10,7 @@ import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const { takeover: takeovers, protectionCopy } = recordTables;
-/** Listed in docs/limits.md. */
+/** Listed in docs/reference/limits.md. */
 const maxDeferred = 200;
 
 /** The region that this one has taken over from, if a request for the name is meant for it. */

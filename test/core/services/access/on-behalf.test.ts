@@ -1,5 +1,5 @@
 // What the product does on a caller's behalf gives the caller nothing that it could not have done
-// directly. docs/security.md lists the places.
+// directly. docs/reference/security.md lists the places.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../../src/core/access/principal.ts";
@@ -7,8 +7,15 @@ import { RegionUnreachable } from "../../../../src/features/replication/region-w
 import { randomValue } from "../../../../src/features/rotation/functions/new-password.ts";
 import { dayMs } from "../../../../src/core/secrets/limits.ts";
 import { policyText } from "../../access/example-policy.ts";
-import { FleetInProcess, type RegionInProcess } from "../../../features/replication/fleet-in-process.ts";
-import { randomValueArn, RotatingNode, ScriptedTarget } from "../../../features/rotation/scripted-rotation.ts";
+import {
+  FleetInProcess,
+  type RegionInProcess,
+} from "../../../features/replication/fleet-in-process.ts";
+import {
+  randomValueArn,
+  RotatingNode,
+  ScriptedTarget,
+} from "../../../features/rotation/scripted-rotation.ts";
 import { freshToken, sealersOf, withKey } from "../keys/keyed-node.ts";
 import { assertRefused, serviceNode, type ServiceNode } from "../service-node.ts";
 import { addUser, changeUser } from "./known-user.ts";

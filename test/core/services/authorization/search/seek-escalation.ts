@@ -119,7 +119,7 @@ interface StrongPermission extends Call {
   readonly resource: string;
 }
 
-/** The list in docs/security.md, and the permission to read. */
+/** The list in docs/reference/security.md, and the permission to read. */
 function strongPermissions({ region, self, hasBoundary }: RandomRegion): StrongPermission[] {
   const on = (resource: string, fields: Fields, names: readonly PublicOperationName[]) =>
     names.map((name) => {
