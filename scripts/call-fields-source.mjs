@@ -1,5 +1,6 @@
 // Generates the fields of every RPC, with their limits, from the annotations in the .proto
-// comments. docs/reference/api.md lists the annotations; src/contract/shape.ts has the types of the result.
+// comments. docs/reference/api.md lists the annotations; src/contract/shape.ts has the types of the
+// result.
 import protobuf from "protobufjs";
 
 const annotationNames = "required length bytes range items keys values pattern sensitive json";

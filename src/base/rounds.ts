@@ -12,7 +12,9 @@ export class Rounds {
   #cancelTimer: () => void = () => undefined;
   #running: Promise<void> | undefined;
 
-  /** `round` never rejects. It resolves to the delay of the next; Infinity: until it is asked for. */
+  /**
+   * `round` never rejects. It resolves to the delay of the next; Infinity: until it is asked for.
+   */
   constructor(later: Later, round: () => Promise<number>) {
     this.#later = later;
     this.#round = round;

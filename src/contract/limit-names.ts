@@ -1,5 +1,5 @@
-// Every limit that a caller can hit, by its metric label. docs/reference/limits.md gives the meaning and the
-// value of each.
+// Every limit that a caller can hit, by its metric label. docs/reference/limits.md gives the
+// meaning and the value of each.
 
 export const limitNames = [
   // Connections to the two client ports.

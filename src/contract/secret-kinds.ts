@@ -12,7 +12,9 @@ export interface ProducedKind {
   readonly error: "secret_leased";
   /** Why a tool cannot copy its value, and what to do instead. */
   readonly withoutValue: string;
-  /** The versions to drop once one is added, given all in their order. Part of the state machine. */
+  /**
+   * The versions to drop once one is added, given all in their order. Part of the state machine.
+   */
   readonly outdated: (versionIds: readonly string[]) => readonly string[];
 }
 

@@ -77,8 +77,9 @@ export async function startNode(
     nodeId: configuration.nodeId,
     features,
   });
-  for (const metric of [...jobMetrics(context.jobs), ...features.all("metrics").flat()])
+  for (const metric of [...jobMetrics(context.jobs), ...features.all("metrics").flat()]) {
     metrics.add(metric);
+  }
   log.notice("The node's data is verified", { reason: `applied up to ${raft.status().applied}` });
   await features.listen();
   progress.follow(poller(node, features));

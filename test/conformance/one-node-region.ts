@@ -61,12 +61,16 @@ export async function startWholeNode(
     rotation,
   });
   const start = (): Promise<RunningNode> =>
-    startNode(loadConfiguration(file), {
-      ...quietHost,
-      onFatal: (error) => {
-        fatal.error = error;
+    startNode(
+      loadConfiguration(file),
+      {
+        ...quietHost,
+        onFatal: (error) => {
+          fatal.error = error;
+        },
       },
-    }, features);
+      features,
+    );
   let node = await start();
   return {
     get node() {

@@ -8,7 +8,8 @@ export const toldElsewhere: Readonly<Record<string, string>> = {
   "4 PutSecretValue during rotation":
     "a rotation under way: test/features/rotation/rotation-scheduler.test.ts",
   "5 T-KMSX": "another account's caller: there is one account",
-  "5 T-REP": "a replica, which takes two regions: test/features/replication/aws-replication.test.ts",
+  "5 T-REP":
+    "a replica, which takes two regions: test/features/replication/aws-replication.test.ts",
   "5 T-KMSA": "a caller without a right on a key: test/core/services/keys/key-of-secret.test.ts",
   "5 T-MGD": "a secret managed by a service: there is none",
   "16 #29": "a rotation that has ended: test/features/rotation/rotation-scheduler.test.ts",
@@ -22,7 +23,8 @@ export const toldElsewhere: Readonly<Record<string, string>> = {
   "16 #52": "a replica, as above; on others `5.17 StopReplicationToReplica`",
   "16 #53": "a replica, as above",
   "16 #57": "another account's caller: there is one account",
-  "16 #58": "a caller with a policy of its own: test/core/services/authorization/authorization.test.ts",
+  "16 #58":
+    "a caller with a policy of its own: test/core/services/authorization/authorization.test.ts",
 
   "5.4 Pending version reserved by rotation":
     "a rotation under way: test/features/rotation/rotation-scheduler.test.ts",
@@ -36,7 +38,8 @@ export const toldElsewhere: Readonly<Record<string, string>> = {
   "5.9 managed secret": "a secret managed by a service: there is none",
   "5.12 pending rotation unfinished": "told as `5 T-PREV`",
 
-  "6 Encryption context": "what a key's policy is asked: test/core/services/keys/key-of-secret.test.ts",
+  "6 Encryption context":
+    "what a key's policy is asked: test/core/services/keys/key-of-secret.test.ts",
   "6 Access validation": "a caller without a right on a key, as above",
   "6 Who is charged/authorised": "a caller without a right on a key, as above",
   "6 Calls triggering GenerateDataKey": "a caller without a right on a key, as above",

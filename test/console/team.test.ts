@@ -1,5 +1,5 @@
-// docs/start/teams.md as its readers play it: the ten commands in a shell, a real identity provider, the
-// console of each kind of user, and a boto3 program.
+// docs/start/teams.md as its readers play it: the ten commands in a shell, a real identity
+// provider, the console of each kind of user, and a boto3 program.
 import assert from "node:assert/strict";
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,7 +1,10 @@
 // Signed requests, changed: each is refused, or says to the letter what somebody signed.
 import { createHash } from "node:crypto";
 import { epochMs } from "../../src/base/ids.ts";
-import { administratorCredentials, type CredentialStore } from "../../src/core/api/auth/credentials.ts";
+import {
+  administratorCredentials,
+  type CredentialStore,
+} from "../../src/core/api/auth/credentials.ts";
 import { readSignatureClaim, verifySignature, readHeaders } from "../../src/core/api/auth/sigv4.ts";
 import {
   accessKeyId,

@@ -107,12 +107,8 @@ describe("the linter", () => {
   });
 
   it("reports an import of a higher or a neighbouring layer", async () => {
-    const lines = [
-      'import "../api/a.ts";',
-      'import "../replication/b.ts";',
-      'import "../base/c.ts";',
-    ];
+    const lines = ['import "../api/a.ts";', 'import "../http2/b.ts";', 'import "../../base/c.ts";'];
 
-    assert.deepEqual(await reported("layers", "rotation/job.ts", lines), lines.slice(0, 2));
+    assert.deepEqual(await reported("layers", "core/machine/job.ts", lines), lines.slice(0, 2));
   });
 });

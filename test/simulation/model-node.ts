@@ -5,7 +5,12 @@ import { logIndex, type NodeId, type Term } from "../../src/base/ids.ts";
 import type { Configuration } from "../../src/core/raft/configuration.ts";
 import type { Effect, Persist, SendEntries } from "../../src/core/raft/effect.ts";
 import type { Entry, Input, Message } from "../../src/core/raft/input.ts";
-import { extend, positionAt, type LogPosition, type LogTerms } from "../../src/core/raft/log-terms.ts";
+import {
+  extend,
+  positionAt,
+  type LogPosition,
+  type LogTerms,
+} from "../../src/core/raft/log-terms.ts";
 import { startAsFollower, type RaftSettings, type RaftState } from "../../src/core/raft/state.ts";
 import { step } from "../../src/core/raft/step.ts";
 import { isMembershipEntry } from "../../src/core/raft/membership-change.ts";

@@ -1,7 +1,12 @@
 // A node's disk: sorted rows in memory, written batch by batch in virtual time. What has landed
 // stays; what is under way when the process dies comes to anything. It fills up, it fails, it
 // stalls, and at times a row is not what was written.
-import type { Change, Database, DatabaseView, Row } from "../../src/core/storage/leveldb/database.ts";
+import type {
+  Change,
+  Database,
+  DatabaseView,
+  Row,
+} from "../../src/core/storage/leveldb/database.ts";
 import type { Watermark } from "../../src/core/storage/watermark-file.ts";
 import {
   decodeHead,

@@ -1,5 +1,5 @@
-// Every command of docs/operate/backup-restore.md, run from the installed package by an ordinary user, with
-// a real S3 server. Loopback addresses stand in for the machines.
+// Every command of docs/operate/backup-restore.md, run from the installed package by an ordinary
+// user, with a real S3 server. Loopback addresses stand in for the machines.
 import assert from "node:assert/strict";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { get } from "node:https";

@@ -5,7 +5,11 @@ import { connect as connectTls } from "node:tls";
 import * as grpc from "@grpc/grpc-js";
 import { after, afterEach, before, describe, it } from "mocha";
 import { asLocalhost } from "../support/as-localhost.ts";
-import { withExtraHeader, withHeader, withoutHeader } from "../core/transport/https/signed-request.ts";
+import {
+  withExtraHeader,
+  withHeader,
+  withoutHeader,
+} from "../core/transport/https/signed-request.ts";
 import type { RawRequest } from "../core/transport/https/signed-request.ts";
 import { forGrpc, token, type AwsRequest } from "./aws-names.ts";
 import { largestRequests, refusedRequests } from "./bad-requests.ts";

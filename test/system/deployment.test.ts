@@ -1,5 +1,5 @@
-// The commands of docs/operate/deployment.md, run from the installed package by an ordinary user. Loopback
-// addresses stand in for the machines, and a folder of each for its /var/lib/holdfast.
+// The commands of docs/operate/deployment.md, run from the installed package by an ordinary user.
+// Loopback addresses stand in for the machines, and a folder of each for its /var/lib/holdfast.
 import assert from "node:assert/strict";
 import { chmodSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";

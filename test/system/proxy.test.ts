@@ -1,5 +1,5 @@
-// A region behind real nginx, configured as docs/operate/proxies.md says. nginx calls from 127.0.0.1, and
-// each client from a loopback address of its own.
+// A region behind real nginx, configured as docs/operate/proxies.md says. nginx calls from
+// 127.0.0.1, and each client from a loopback address of its own.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";

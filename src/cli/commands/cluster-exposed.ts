@@ -32,12 +32,13 @@ export const exposedCommand = command(
     const isListed = ({ kind }: Exposure): boolean => includePlain ?? kind !== "plain";
     const known = new Set<string>();
     let page: ListExposuresResponse = { exposures: [] };
-    for await (page of pagesOf((nextToken) =>
+    for await (const each of pagesOf((nextToken) =>
       client.listExposures({ nextToken, includePlain: true }),
     )) {
+      page = each;
       const listed = page.exposures.filter(isListed);
       exposures.push(...listed.slice(0, limit - exposures.length));
-      for (const each of listed) known.add(keyOf(each));
+      for (const exposure of listed) known.add(keyOf(exposure));
       count += listed.length;
       plain += page.exposures.length - listed.length;
       progress.update(count);
@@ -95,8 +96,9 @@ async function inOtherRegions(client: HoldfastClient, isCounted: (each: Exposure
   };
   const links = await client.listRegions({}).catch(asGap("The other regions"));
   for (const { region = "", clusterId } of links?.regions ?? []) {
-    if (clusterId && links?.identityRegions.includes(region))
+    if (clusterId && links?.identityRegions.includes(region)) {
       await countIn(region).catch(asGap(region));
+    }
   }
   return { others, gaps };
 }

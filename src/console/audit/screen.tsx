@@ -233,20 +233,18 @@ const maxCsvPages = 20;
 
 async function auditCsv(request: RequestOf<"SearchAudit">): Promise<string> {
   const records: AuditRecord[] = [];
-  let page: Pick<ResponseOf<"SearchAudit">, "records" | "missingNodes" | "nextToken"> = {
-    records: [],
-    missingNodes: [],
-  };
   let count = 0;
-  for await (page of pagesOf((nextToken) =>
+  let last: ResponseOf<"SearchAudit"> | undefined;
+  for await (const page of pagesOf((nextToken) =>
     read("SearchAudit", { ...request, maxResults: 1000, nextToken }),
   )) {
     records.push(...page.records);
+    last = page;
     count += 1;
     if (count === maxCsvPages) break;
   }
-  const gaps = page.missingNodes.map(({ message = "" }) => message);
-  if (page.nextToken !== undefined) {
+  const gaps = (last?.missingNodes ?? []).map(({ message = "" }) => message);
+  if (last?.nextToken !== undefined) {
     gaps.push(
       `It has the newest ${plural(records.length, "record")}: narrow the search for older ones`,
     );

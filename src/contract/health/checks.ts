@@ -1,7 +1,7 @@
 // Every health check, by where it runs. `doctor`, `status`, `region readiness`, the console, the
 // metrics, the alert rules and the manual all read this table. The evaluators are typed by it, and
-// a row without a test of its cause and remedy fails test/core/health. The names are public: JSON output
-// and metric labels.
+// a row without a test of its cause and remedy fails test/core/health. The names are public: JSON
+// output and metric labels.
 import { readiness, type ReadinessCheck } from "./readiness-checks.ts";
 
 interface Check {

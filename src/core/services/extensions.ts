@@ -24,14 +24,18 @@ export interface Extensions {
   readonly checks: Checks[];
 }
 
-/** A kind of secret whose value is produced for each reader: contract/secret-kinds.ts lists them. */
+/**
+ * A kind of secret whose value is produced for each reader: contract/secret-kinds.ts lists them.
+ */
 export interface SecretKind {
   read(
     call: OperationCall,
     secret: SecretRecord,
     choice: VersionChoice,
   ): Promise<ResponseOf<"GetSecretValue">>;
-  /** Whether something outside the region still depends on the secret, so that a purge must wait. */
+  /**
+   * Whether something outside the region still depends on the secret, so that a purge must wait.
+   */
   isInUse(secret: SecretRecord): boolean;
   /** Ends that use, for a secret that is scheduled for deletion. Throws if it cannot. */
   release(call: OperationCall, secret: SecretRecord): Promise<void>;

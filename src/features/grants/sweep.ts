@@ -6,7 +6,12 @@ import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-t
 import { removeGrants } from "../../core/services/access/plan-entities.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { holderNamed } from "../../core/services/authorization/grant-holders.ts";
-import { BackgroundJob, jobCall, onLeader, type ServiceJobDeps } from "../../core/services/background-job.ts";
+import {
+  BackgroundJob,
+  jobCall,
+  onLeader,
+  type ServiceJobDeps,
+} from "../../core/services/background-job.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import { decidesHere } from "../../core/services/regions/identity-home.ts";
 import { allTables, idAt, tablesOf } from "../../core/services/access/request-records.ts";

@@ -181,7 +181,7 @@ async function useAndRevoke(
 ): Promise<readonly string[]> {
   await using session = await engine.open({ ...login, username, password, dbname }, signal);
   await session.prove();
-  const warnings = (await session.leased?.tryAsUser(role)) ?? [];
+  const warnings = await session.leased.tryAsUser(role);
   const left = (await users.drop(role, [username]))[username];
   if (left !== undefined) throw misconfigured(`The user ${username} cannot be dropped: ${left}`);
   return warnings;

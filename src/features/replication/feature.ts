@@ -33,7 +33,9 @@ interface Node extends NodeParts<Settings> {
   readonly certificates: { readonly peer: PeerCertificates };
 }
 
-/** Serves a call on the region port that is not one between linked regions, or returns undefined. */
+/**
+ * Serves a call on the region port that is not one between linked regions, or returns undefined.
+ */
 export type PortRoute = (received: LinkCallReceived) => Promise<Uint8Array> | undefined;
 
 export const replication = defineFeature({
@@ -146,9 +148,6 @@ function regionService({
     health: healthSource(health),
     clusterId: configuration.clusterId,
     caller,
-    // A new region's CA replaces a temporary one while the node runs.
-    get authority() {
-      return certificates.peer.ca;
-    },
+    authority: () => certificates.peer.ca,
   };
 }

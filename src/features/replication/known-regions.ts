@@ -70,7 +70,7 @@ export async function ownCard(
   return {
     ...services.identity,
     clusterId,
-    authority,
+    authority: authority(),
     addresses: [...(await ownAddresses(services.group.view))],
     agreementKey: publicKeys.agreement,
     signingKey: publicKeys.signing,
@@ -126,8 +126,8 @@ export interface RegionServiceDeps {
   readonly health: HealthSource;
   readonly services: ServiceDeps;
   readonly clusterId: ClusterId;
-  /** The CA of this region's nodes, as PEM. */
-  readonly authority: string;
+  /** The CA now. That of a new region replaces a temporary one while the node runs. */
+  readonly authority: () => string;
   readonly caller: (options: WaitOptions) => Caller;
   /** Called on each contact from another region. */
   readonly onContact: (region: string) => void;

@@ -4,7 +4,12 @@ import { arnSuffix } from "../../base/arn.ts";
 import { epochMs } from "../../base/ids.ts";
 import { compareMarks, firstPlacement } from "../../core/secrets/placement.ts";
 import type { SecretRecord, VersionId, VersionRecord } from "../../core/secrets/secret.ts";
-import { counterOf, encodeAs, internal, type Fields } from "../../core/storage/codecs/internal-codec.ts";
+import {
+  counterOf,
+  encodeAs,
+  internal,
+  type Fields,
+} from "../../core/storage/codecs/internal-codec.ts";
 import { markFrom, markTo } from "../../core/storage/codecs/placement-row.ts";
 
 export function offerOf(secret: SecretRecord): Fields<"OfferedSecret"> {

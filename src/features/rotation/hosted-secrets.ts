@@ -2,7 +2,11 @@
 // rotated, and reads other secrets with the permissions of the principal who configured it.
 import { RefusedError, type RefusalCode } from "../../contract/errors/errors.ts";
 import { labelsOn } from "../../core/secrets/labels.ts";
-import { emptyVersion, type RotationRun, type SecretRotation } from "../../core/secrets/rotation.ts";
+import {
+  emptyVersion,
+  type RotationRun,
+  type SecretRotation,
+} from "../../core/secrets/rotation.ts";
 import {
   currentLabel,
   pendingLabel,

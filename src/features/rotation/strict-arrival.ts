@@ -3,7 +3,12 @@
 // rotations for days, so the wait is short unless a tag makes it mandatory. It is a tag because
 // every AWS Secrets Manager client can set one.
 import type { RotationRun } from "../../core/secrets/rotation.ts";
-import { compareMarks, copyRegions, isOwed, type RegionCopy } from "../../core/secrets/placement.ts";
+import {
+  compareMarks,
+  copyRegions,
+  isOwed,
+  type RegionCopy,
+} from "../../core/secrets/placement.ts";
 import type { SecretRecord, SecretTarget } from "../../core/secrets/secret.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { RotationError } from "./functions/rotation-function.ts";

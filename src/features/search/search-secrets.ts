@@ -146,7 +146,7 @@ async function pageAlong(
   {
     names,
     limit,
-    maxSecretsVisited: maxPassed,
+    maxSecretsVisited,
   }: {
     readonly names: AsyncIterable<PlacedName> | Iterable<PlacedName>;
     readonly limit: number;
@@ -157,7 +157,7 @@ async function pageAlong(
   const read = recordReader(view, search);
   // Keyed by creation order, because a secret that moves ahead of the scan is seen again.
   const found = new Map<number, Placed>();
-  let maxSecretsVisited = 0;
+  let visited = 0;
   let last: SecretPosition | undefined;
   for await (const { place, name } of names) {
     if (slices.isOver()) await slices.rest();
@@ -169,8 +169,8 @@ async function pageAlong(
       found.set(place.order, { place, secret });
     }
     last = place;
-    maxSecretsVisited += 1;
-    if (maxSecretsVisited === maxPassed) return pageOf(found.values(), last);
+    visited += 1;
+    if (visited === maxSecretsVisited) return pageOf(found.values(), last);
   }
   return pageOf(found.values(), undefined);
 }
@@ -242,10 +242,7 @@ async function* walkPrefixes(
   { view, slices }: SearchedState,
   prefixes: readonly string[],
   start: WalkStart,
-  {
-    maxNamesSkipped,
-    maxSecretsVisited,
-  }: { readonly maxNamesSkipped: number; readonly maxSecretsVisited: number },
+  { maxNamesSkipped, maxSecretsVisited }: SearchLimits,
 ): AsyncGenerator<PlacedName> {
   const byName = walkNames(view, prefixes, { ...start, after: undefined });
   const collected: PlacedName[] = [];

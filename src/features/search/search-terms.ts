@@ -155,7 +155,7 @@ export async function candidatesFor(
     let fewest: Candidates | undefined;
     for (const values of usable) {
       const limit = fewest === undefined ? check : Math.min(check, fewest.size);
-      fewest = (await gathered(view, values, { maxPerFilter: limit, budget })) ?? fewest;
+      fewest = (await gathered(view, values, { limit, budget })) ?? fewest;
       if (fewest?.size === 0) return fewest;
     }
     if (fewest !== undefined) return fewest;
@@ -170,14 +170,14 @@ function usableOf(filters: readonly SecretFilter[]): readonly (readonly ValueLoo
   });
 }
 
-/** Undefined if there are more than `most` entries, or more than the remaining budget. */
+/** Undefined if there are more than `limit` entries, or more than the remaining budget. */
 async function gathered(
   view: QueryView,
   values: readonly ValueLookups[],
-  { maxPerFilter, budget }: { readonly maxPerFilter: number; readonly budget: Budget },
+  { limit, budget }: { readonly limit: number; readonly budget: Budget },
 ): Promise<Candidates | undefined> {
   const found = new Map<number, string>();
-  let room = maxPerFilter;
+  let room = limit;
   for (const lookups of values) {
     let fewest: Awaited<ReturnType<QueryView["indexed"]>> | undefined;
     for (const lookup of lookups) {

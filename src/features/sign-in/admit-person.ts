@@ -1,5 +1,9 @@
 // Decides whom a person signs in as, once the provider has authenticated them, and records it.
-import { foldedAddress, type FederatedPerson, type Principal } from "../../core/access/principal.ts";
+import {
+  foldedAddress,
+  type FederatedPerson,
+  type Principal,
+} from "../../core/access/principal.ts";
 import { RefusedError, refuseCall, type ErrorDetailsByCode } from "../../contract/errors/errors.ts";
 import type { BoundIdentity, Person, PersonSignIn } from "../../generated/record-types.ts";
 import { supports } from "../../core/machine/feature-level.ts";

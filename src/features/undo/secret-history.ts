@@ -13,7 +13,11 @@ import { addressOf } from "../../core/services/authorization/persons.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { findSecret, resourceOfEvent } from "../../core/services/secrets/find-secret.ts";
-import { isLimited, mayDescribe, couldBeHidden } from "../../core/services/listing/visible-secrets.ts";
+import {
+  isLimited,
+  mayDescribe,
+  couldBeHidden,
+} from "../../core/services/listing/visible-secrets.ts";
 import { recordsOf } from "../../core/services/all-records.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 

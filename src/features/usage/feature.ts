@@ -1,6 +1,5 @@
 // Counts of calls and of secrets, and the secrets that nobody reads.
-import * as handlers from "./handlers.ts";
-import { handlersIn } from "../../core/services/handlers-in.ts";
+import { getUsage, listUnusedSecrets, noteUsage } from "./handlers.ts";
 import { type RequirementTable, onRegion } from "../../core/services/requirements.ts";
 import { ownedByNode } from "../../core/services/node-caller.ts";
 import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
@@ -11,7 +10,11 @@ import { startReport } from "../../core/services/jobs/node-jobs.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import { startCensus } from "./count-secrets.ts";
 
-export const usageHandlers = { ...handlersIn(handlers), NoteUsage: handlers.noteUsage };
+export const usageHandlers = {
+  GetUsage: getUsage,
+  ListUnusedSecrets: listUnusedSecrets,
+  NoteUsage: noteUsage,
+};
 
 const requirements: RequirementTable<keyof typeof usageHandlers> = {
   GetUsage: onRegion,

@@ -78,8 +78,9 @@ export async function extractSecret(order: ExtractSecretOrder): Promise<BackedUp
     );
   }
   const kind = producedKindOf(secret);
-  if (kind !== undefined)
+  if (kind !== undefined) {
     throw new OfflineRefusal(`Cannot use ${secret.name}: ${kind.withoutValue}`);
+  }
   const versionIds = chosenVersions(secret, order);
   // The key is required, so prompt for a passphrase or shares unless a file supplies them.
   const unseal = isStandardInput(backup.location) ? order.unseal : true;

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import type { AccessAttributes, RequestContext } from "../../../src/core/access/access-attributes.ts";
+import type {
+  AccessAttributes,
+  RequestContext,
+} from "../../../src/core/access/access-attributes.ts";
 import { contextKeysOf } from "../../../src/core/access/context-keys.ts";
 import { secretActions } from "../../../src/core/access/secret-actions.ts";
 import {

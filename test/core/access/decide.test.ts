@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { decide, type AccessPolicies, type AccessRequest } from "../../../src/core/access/decide.ts";
+import {
+  decide,
+  type AccessPolicies,
+  type AccessRequest,
+} from "../../../src/core/access/decide.ts";
 import { account, alice, attached, requestOf } from "./example-access.ts";
 
 const role = `arn:aws:iam::${account}:role/reader`;

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { readPolicyJson, displayText, type PolicyJson } from "../../../src/core/access/policy-json.ts";
+import {
+  readPolicyJson,
+  displayText,
+  type PolicyJson,
+} from "../../../src/core/access/policy-json.ts";
 
 /** As `JSON.parse` would have it, but for numbers, which stay texts. */
 function plain(json: PolicyJson): unknown {

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { hasWildcard, matchesAction, matchesPattern } from "../../../src/core/access/policy-pattern.ts";
+import {
+  hasWildcard,
+  matchesAction,
+  matchesPattern,
+} from "../../../src/core/access/policy-pattern.ts";
 
 const rows: readonly (readonly [pattern: string, text: string, matches: boolean])[] = [
   ["", "", true],

@@ -4,7 +4,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { ChainedLines, emptyChain } from "../../../src/core/audit/chain.ts";
-import { scanTrail, summarizeTrail, type ScannedTrail } from "../../../src/core/audit/scan-trail.ts";
+import {
+  scanTrail,
+  summarizeTrail,
+  type ScannedTrail,
+} from "../../../src/core/audit/scan-trail.ts";
 import { trailFileName } from "../../../src/core/audit/trail-files.ts";
 import type { ArchivedLog } from "../../../src/contract/incidents/activity.ts";
 import { searchAudit } from "../../../src/node/offline/audit-tools.ts";

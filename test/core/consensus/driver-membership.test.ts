@@ -5,7 +5,11 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { logIndex, nodeId, term } from "../../../src/base/ids.ts";
 import type { Entry } from "../../../src/core/raft/input.ts";
 import { encodeEnvelope } from "../../../src/core/storage/codecs/command-codec.ts";
-import { rootChain, storeEntry, type StoredEntry } from "../../../src/core/storage/codecs/entry-codec.ts";
+import {
+  rootChain,
+  storeEntry,
+  type StoredEntry,
+} from "../../../src/core/storage/codecs/entry-codec.ts";
 import { commandTime } from "../storage/example-records.ts";
 import { folderInMemory, type TemporaryFolder } from "../../support/temporary-folder.ts";
 import { appendOf, DrivenNode, n1, n2, n3 } from "./driven-node.ts";

@@ -7,7 +7,10 @@ import { storedSecretArn } from "../../../src/base/arn.ts";
 import { systemClock, type Clock } from "../../../src/base/clock.ts";
 import { systemEntropy } from "../../../src/base/entropy.ts";
 import { clusterId, nodeId, type NodeId } from "../../../src/base/ids.ts";
-import { compactionLimits, type CompactionLimits } from "../../../src/core/consensus/runtime/compaction.ts";
+import {
+  compactionLimits,
+  type CompactionLimits,
+} from "../../../src/core/consensus/runtime/compaction.ts";
 import {
   joinRegion,
   type JoinOptions,

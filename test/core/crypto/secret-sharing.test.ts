@@ -3,7 +3,12 @@ import fc from "fast-check";
 import { describe, it } from "mocha";
 import { combine, split } from "shamir-secret-sharing";
 import { systemEntropy } from "../../../src/base/entropy.ts";
-import { inverse, joinSecret, product, splitSecret } from "../../../src/core/crypto/secret-sharing.ts";
+import {
+  inverse,
+  joinSecret,
+  product,
+  splitSecret,
+} from "../../../src/core/crypto/secret-sharing.ts";
 
 describe("the field of 256 elements", () => {
   it("multiplies as the standard of AES says", () => {

@@ -10,10 +10,11 @@ import { inFourSteps } from "../../../src/features/rotation/functions/four-steps
 import { RotationScheduler } from "../../../src/features/rotation/rotation-scheduler.ts";
 import { CommandBench } from "../../cli/command-bench.ts";
 import type { Run } from "../../cli/run-holdfast.ts";
-import { orRefused, type RegionInProcess } from "../../features/replication/fleet-in-process.ts";
+import { orRefused } from "../../features/replication/fleet-in-process.ts";
 import { from, ProtectedFleet, to } from "../../features/replication/protected-fleet.ts";
 import { nameOf, problemsIn, readinessProblemsIn, type CheckId, type Site } from "./drill.ts";
 import { eventually } from "../../support/waiting.ts";
+import { RegionInProcess } from "../../features/replication/region-in-process.ts";
 
 export class SimulatedSite implements Site {
   readonly regions: ProtectedFleet;

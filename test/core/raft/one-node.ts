@@ -4,7 +4,13 @@ import assert from "node:assert/strict";
 import { logIndex, nodeId, term, type NodeId } from "../../../src/base/ids.ts";
 import { votersOnly, type Configuration } from "../../../src/core/raft/configuration.ts";
 import type { Effect, StepResult } from "../../../src/core/raft/effect.ts";
-import type { AppendRequest, AppendResponse, Entry, Input, Message } from "../../../src/core/raft/input.ts";
+import type {
+  AppendRequest,
+  AppendResponse,
+  Entry,
+  Input,
+  Message,
+} from "../../../src/core/raft/input.ts";
 import {
   beforeLog,
   emptyLog,

@@ -2,7 +2,12 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 import { nodeId, type NodeId } from "../../../src/base/ids.ts";
-import { isVoter, members, votersOnly, type Configuration } from "../../../src/core/raft/configuration.ts";
+import {
+  isVoter,
+  members,
+  votersOnly,
+  type Configuration,
+} from "../../../src/core/raft/configuration.ts";
 import { countVotes, quorumSize, reachedByQuorum } from "../../../src/core/raft/quorum.ts";
 
 const named = (names: string): ReadonlySet<NodeId> => new Set(Array.from(names).map(nodeId));

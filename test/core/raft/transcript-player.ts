@@ -5,7 +5,10 @@ import { logIndex, nodeId, term, type NodeId } from "../../../src/base/ids.ts";
 import { votersOnly, type Configuration } from "../../../src/core/raft/configuration.ts";
 import type { Effect, SendEntries } from "../../../src/core/raft/effect.ts";
 import type { Entry, Input, Message } from "../../../src/core/raft/input.ts";
-import { type MembershipChange, isMembershipEntry } from "../../../src/core/raft/membership-change.ts";
+import {
+  type MembershipChange,
+  isMembershipEntry,
+} from "../../../src/core/raft/membership-change.ts";
 import { mayChangeMembership } from "../../../src/core/raft/membership.ts";
 import { positionAt } from "../../../src/core/raft/log-terms.ts";
 import { startAsFollower, type RaftState } from "../../../src/core/raft/state.ts";

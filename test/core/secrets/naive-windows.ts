@@ -2,7 +2,11 @@
 // and written without a look at the real one.
 import type { EpochMs } from "../../../src/base/ids.ts";
 import type { RotationRules } from "../../../src/core/secrets/rotation-rules.ts";
-import type { CronSchedule, DayOfMonth, DayOfWeek } from "../../../src/core/secrets/schedule-expression.ts";
+import type {
+  CronSchedule,
+  DayOfMonth,
+  DayOfWeek,
+} from "../../../src/core/secrets/schedule-expression.ts";
 
 const hour = 3_600_000;
 const day = 24 * hour;

@@ -14,7 +14,10 @@ import {
   nextWindow,
   windowAfterFailure,
 } from "../../../src/core/secrets/rotation-window.ts";
-import { parseRotationRules, type RotationRules } from "../../../src/core/secrets/rotation-rules.ts";
+import {
+  parseRotationRules,
+  type RotationRules,
+} from "../../../src/core/secrets/rotation-rules.ts";
 import { naiveWindow } from "./naive-windows.ts";
 
 const fixture = join(packageFolder(), "test/core/secrets/fixtures/rotation-windows.txt");

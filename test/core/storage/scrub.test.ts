@@ -8,7 +8,11 @@ import type { Command } from "../../../src/core/machine/command.ts";
 import type { CreateSecret } from "../../../src/core/secrets/commands/create-secret.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { CorruptionError } from "../../../src/core/storage/codecs/corruption.ts";
-import { openDatabase, type Change, type Database } from "../../../src/core/storage/leveldb/database.ts";
+import {
+  openDatabase,
+  type Change,
+  type Database,
+} from "../../../src/core/storage/leveldb/database.ts";
 import { frame, unframe } from "../../../src/core/storage/codecs/frame.ts";
 import {
   entryKey,

@@ -25,7 +25,7 @@ describe("the table of stored state", () => {
 
   it("has no kind that nothing stores", () => {
     const used = [tablesOf(features).map(({ kind }) => kind), kindOfRow, kindOfJournal].flatMap(
-      (kinds) => Object.values<string>({ ...kinds }),
+      (kinds) => Object.values<string>(kinds as Record<string, string>),
     );
     // Settings are in each node's configuration file.
     const unused = Object.keys(storedState).filter((kind) => !used.some((each) => each === kind));

@@ -5,9 +5,16 @@ import { chmodSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { longestOrder, nodeSocketOf, type NodeOrder } from "../../../src/contract/local/node-order.ts";
+import {
+  longestOrder,
+  nodeSocketOf,
+  type NodeOrder,
+} from "../../../src/contract/local/node-order.ts";
 import { callNode, NodeRefused, NodeUnreachable } from "../../../src/cli/local/operator-socket.ts";
-import { listenForOperator, type OperatorSocket } from "../../../src/core/transport/operator-socket.ts";
+import {
+  listenForOperator,
+  type OperatorSocket,
+} from "../../../src/core/transport/operator-socket.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
 
 describe("the operator's socket", () => {

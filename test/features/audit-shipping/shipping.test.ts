@@ -107,6 +107,13 @@ describe("shipping to a collector", () => {
     });
   }
 
+  it("sends a token in the URL as basic authentication, as Splunk needs", async () => {
+    await write("a");
+    assert.equal((await ship({ token: undefined })).isFailing, true);
+    await ship({ token: undefined, url: server.address.url.replace("//", "//x:t@") });
+    assert.equal(server.received, written());
+  });
+
   it("sends nothing to an untrusted server", async () => {
     await write("a");
     assert.deepEqual([(await ship({ ca: undefined })).isFailing, server.received], [true, ""]);

@@ -26,6 +26,7 @@ import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-f
 import { nodeCaller } from "../../../src/core/services/node-caller.ts";
 import type { BackgroundJob } from "../../../src/core/services/background-job.ts";
 import { until } from "../../support/waiting.ts";
+import { isOnHold } from "../../../src/core/storage/recovery-hold.ts";
 
 const hour = 3_600_000;
 
@@ -336,10 +337,8 @@ describe("scheduled backups", () => {
     const record = holdRecord({ kind: "restored", ...backupIdentity, at, backupAt: at });
     first.group.view.absorb([{ row: "record", place: holdPlace, record }]);
     const { round } = scheduleOn(first, restored);
-    const figures = async () =>
-      (await Promise.all(backupMetrics(statusDeps(restored)).map(async ({ read }) => read())))
-        .slice(0, 2)
-        .map((samples) => samples[0]?.[1]);
+    const [age] = backupMetrics(statusDeps(restored));
+    const figures = async () => [Number(isOnHold(first.group.view)), (await age?.read())?.[0]?.[1]];
 
     await round(hour);
     assert.deepEqual([files(), await figures()], [foreign, [1, Infinity]]);

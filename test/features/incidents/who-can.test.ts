@@ -4,7 +4,12 @@ import type { Principal } from "../../../src/core/access/principal.ts";
 import type { SecretAccess } from "../../../src/generated/public-contract.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { Chance } from "../../fuzz/chance.ts";
-import { allowAll, iam, RandomPolicies, tagSets } from "../../core/services/authorization/search/random-policies.ts";
+import {
+  allowAll,
+  iam,
+  RandomPolicies,
+  tagSets,
+} from "../../core/services/authorization/search/random-policies.ts";
 import { randomRegion } from "../../core/services/authorization/search/random-region.ts";
 import {
   isDenied,

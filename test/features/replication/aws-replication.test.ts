@@ -4,7 +4,8 @@ import { RegionUnreachable } from "../../../src/features/replication/region-wire
 import { decodeSecret, encodeSecret } from "../../../src/core/storage/codecs/row-codec.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "db";
 const toEurope = { secretId, addReplicaRegions: [{ region: "eu-west-1" }] };

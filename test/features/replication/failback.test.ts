@@ -7,8 +7,8 @@ import { epochMs } from "../../../src/base/ids.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import type { RegionInProcess } from "./fleet-in-process.ts";
 import { allow, deny, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 let regions: ProtectedFleet;
 let [america, europe] = [] as unknown as [RegionInProcess, RegionInProcess];

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const [here, there] = ["us-east-1", "eu-west-1"];
 

@@ -10,17 +10,12 @@ import { RegionUnreachable } from "../../../src/features/replication/region-wire
 import { MalformedBytesError } from "../../../src/core/storage/codecs/internal-codec.ts";
 import type { KeptState } from "../../support/kept-state.ts";
 import { Chance } from "../../simulation/chance.ts";
-import {
-  FleetInProcess,
-  orRefused,
-  versionToken,
-  type RegionInProcess,
-  type Travelling,
-} from "./fleet-in-process.ts";
+import { FleetInProcess, orRefused, versionToken, type Travelling } from "./fleet-in-process.ts";
 import { PlayDeletions } from "./play-deletions.ts";
 import { documentsIn, PlayEnding } from "./play-ending.ts";
 import { PlayRevocations } from "./play-revocations.ts";
 import { PlayRotation, rotatedNames } from "./play-rotation.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 /** Between two things that happen, at most; half of it on average. */
 const stepMsMost = 60_000;

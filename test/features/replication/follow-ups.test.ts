@@ -3,10 +3,10 @@ import { randomUUID } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
 import type { DraftOf, OperationName } from "../../../src/contract/operations.ts";
 import { policyText } from "../../core/access/example-policy.ts";
-import type { RegionInProcess } from "./fleet-in-process.ts";
 import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
 import { allow, deny, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
 import { stateFrom } from "../../support/kept-state.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const read = "secretsmanager:GetSecretValue";
 const named = (name: string): string => `arn:aws:secretsmanager:*:*:secret:${name}*`;

@@ -3,8 +3,9 @@ import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess } from "./fleet-in-process.ts";
 import { accessEvents } from "../../../src/features/grants/access-events.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const [here, there] = ["us-east-1", "eu-west-1"];
 const folder = { prefix: "prod/", level: "read" } as const;

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { withArnsIn } from "../../../src/core/services/regions/stand-in.ts";
-import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { versionToken } from "./fleet-in-process.ts";
 import { allow, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 let regions: ProtectedFleet;
 let america: RegionInProcess;

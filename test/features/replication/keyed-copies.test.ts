@@ -7,7 +7,8 @@ import { rewrapSome } from "../../../src/core/services/keys/rewrap.ts";
 import { requireKeyring } from "../../../src/core/services/deps.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "db";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import type { RegionInProcess } from "./fleet-in-process.ts";
 import { from, ProtectedFleet } from "./protected-fleet.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 describe("a leased secret in two regions", () => {
   const secretId = "app/db";

@@ -9,8 +9,9 @@ import { policyText } from "../../core/access/example-policy.ts";
 import { randomValueArn } from "../rotation/scripted-rotation.ts";
 import { issuer, someKeys } from "../../core/services/access/known-identity.ts";
 import { assertRefused, stranger } from "../../core/services/service-node.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const [here, there, elsewhere] = ["us-east-1", "eu-west-1", "ap-south-1"];
 const readsAll = policyText({

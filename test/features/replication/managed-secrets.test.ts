@@ -2,7 +2,11 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/core/access/principal.ts";
-import { operations, publicOperationNames, type DraftOf } from "../../../src/contract/operations.ts";
+import {
+  operations,
+  publicOperationNames,
+  type DraftOf,
+} from "../../../src/contract/operations.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { owningServiceTag } from "../../../src/core/secrets/owning-service.ts";
 import { principalIn } from "../../../src/core/services/principal-codec.ts";
@@ -10,8 +14,8 @@ import { policyText } from "../../core/access/example-policy.ts";
 import { drafts } from "../../core/services/access/asked-operations.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { assertRefused, token } from "../../core/services/service-node.ts";
-import type { RegionInProcess } from "./fleet-in-process.ts";
 import { allow, deny, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "pg!shop";
 const registration = { name: "pg", principal: "user/service", rotationFunction: "random-value" };

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { rotationDueAt } from "../../../src/core/secrets/rotation.ts";
 import { randomValueArn } from "../rotation/scripted-rotation.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "db";
 const names = [secretId, "db-2"];

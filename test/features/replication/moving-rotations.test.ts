@@ -7,8 +7,9 @@ import {
 import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
 import { principalIn } from "../../../src/core/services/principal-codec.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const [here, there] = ["us-east-1", "eu-west-1"];
 

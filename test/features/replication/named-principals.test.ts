@@ -4,7 +4,8 @@ import type { Principal } from "../../../src/core/access/principal.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const [here, there] = ["us-east-1", "eu-west-1"];
 const alice = { principal: "user/alice" };

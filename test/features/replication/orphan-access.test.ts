@@ -5,7 +5,8 @@ import { RegionUnreachable } from "../../../src/features/replication/region-wire
 import { policyText } from "../../core/access/example-policy.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "db";
 const everything = { Effect: "Allow", Action: "*", Resource: "*" };

@@ -4,9 +4,9 @@ import { RegionUnreachable } from "../../../src/features/replication/region-wire
 import { allOf } from "../../../src/core/services/all-records.ts";
 import { addProvider, outcomeOf, signOn, verified } from "../people/company.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import type { RegionInProcess } from "./fleet-in-process.ts";
 import { from, ProtectedFleet } from "./protected-fleet.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const address = "dana@example.com";
 const dana = `company:person/${address}`;

@@ -5,13 +5,9 @@ import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { PurgeJob } from "../../../src/core/services/jobs/purge-job.ts";
 import type { Chance } from "../../simulation/chance.ts";
 import { SetTimers } from "../../support/set-timers.ts";
-import {
-  orRefused,
-  versionToken,
-  type FleetInProcess,
-  type RegionInProcess,
-} from "./fleet-in-process.ts";
+import { orRefused, versionToken, type FleetInProcess } from "./fleet-in-process.ts";
 import { isOnHold } from "../../../src/core/storage/recovery-hold.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const names = ["spare/1", "spare/2", "spare/3"];
 const recoveryWindowInDays = 7;

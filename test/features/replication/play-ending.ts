@@ -5,8 +5,9 @@ import { isDeepStrictEqual } from "node:util";
 import { arnSuffix } from "../../../src/base/arn.ts";
 import { copyRegions, isReplica, markOf } from "../../../src/core/secrets/placement.ts";
 import type { SecretRecord } from "../../../src/core/secrets/secret.ts";
-import { orRefused, type FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
+import { orRefused, type FleetInProcess } from "./fleet-in-process.ts";
 import { isOnHold } from "../../../src/core/storage/recovery-hold.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 export class PlayEnding {
   readonly #fleet: FleetInProcess;

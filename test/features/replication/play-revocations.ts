@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { policyText } from "../../core/access/example-policy.ts";
 import type { Chance } from "../../simulation/chance.ts";
-import { orRefused, type FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
+import { orRefused, type FleetInProcess } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 interface User {
   readonly principal: string;

@@ -9,13 +9,9 @@ import { RotationScheduler } from "../../../src/features/rotation/rotation-sched
 import { isReplica } from "../../../src/core/secrets/placement.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import type { Chance } from "../../simulation/chance.ts";
-import {
-  orRefused,
-  versionToken,
-  type FleetInProcess,
-  type RegionInProcess,
-} from "./fleet-in-process.ts";
+import { orRefused, versionToken, type FleetInProcess } from "./fleet-in-process.ts";
 import { isOnHold } from "../../../src/core/storage/recovery-hold.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const [secretId, superuser] = ["rotated/user", "rotated/superuser"];
 export const rotatedNames: readonly string[] = [secretId, superuser];

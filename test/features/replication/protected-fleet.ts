@@ -5,7 +5,8 @@ import type { Principal } from "../../../src/core/access/principal.ts";
 import { RefusedError } from "../../../src/contract/errors/errors.ts";
 import type { DraftOf, ResponseOf } from "../../../src/contract/operations.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
-import { FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 export const [from, to] = ["us-east-1", "eu-west-1"] as const;
 

@@ -5,7 +5,7 @@ import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { PurgeJob } from "../../../src/core/services/jobs/purge-job.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { SetTimers } from "../../support/set-timers.ts";
-import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { versionToken } from "./fleet-in-process.ts";
 import {
   allow,
   deny,
@@ -15,6 +15,7 @@ import {
   regionalStatements,
   to,
 } from "./protected-fleet.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 let regions: ProtectedFleet;
 let america: RegionInProcess;

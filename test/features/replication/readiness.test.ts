@@ -3,8 +3,9 @@ import { beforeEach, describe, it } from "mocha";
 import { namesOnly } from "../../../src/features/replication/protection/regional-policies.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { versionToken } from "./fleet-in-process.ts";
 import { allow, from, ProtectedFleet, to } from "./protected-fleet.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 let regions: ProtectedFleet;
 let america: RegionInProcess;

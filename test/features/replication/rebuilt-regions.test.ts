@@ -9,9 +9,10 @@ import {
 import { applyBootstrap } from "../../../src/core/services/access/bootstrap.ts";
 import { changeRecords, type PlannedRecords } from "../../../src/core/services/change-records.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { orRefused, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { orRefused, versionToken } from "./fleet-in-process.ts";
 import { allow, from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 let regions: ProtectedFleet;
 

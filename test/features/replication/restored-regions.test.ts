@@ -5,7 +5,8 @@ import { addUser } from "../../core/services/access/known-user.ts";
 import { RegionLinks } from "../../../src/features/replication/sending/region-links.ts";
 import { randomValueArn } from "../rotation/scripted-rotation.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "db";
 

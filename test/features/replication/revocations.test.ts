@@ -5,8 +5,9 @@ import { maxRevocations } from "../../../src/features/replication/sending/send-i
 import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { issuer, someKeys } from "../../core/services/access/known-identity.ts";
-import { FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess } from "./fleet-in-process.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const [here, there, elsewhere] = ["us-east-1", "eu-west-1", "ap-south-1"];
 const [principal, provider] = ["user/alice", "provider/ci"];

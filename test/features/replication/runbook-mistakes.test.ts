@@ -3,7 +3,8 @@ import { beforeEach, describe, it } from "mocha";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const [here, there] = ["us-east-1", "eu-west-1"];
 const secretId = "db";

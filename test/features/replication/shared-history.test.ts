@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { withHistory } from "../../../src/features/replication/shared-history.ts";
-import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { versionToken } from "./fleet-in-process.ts";
 import { allow, from, ProtectedFleet, to } from "./protected-fleet.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 let regions: ProtectedFleet;
 let [america, europe] = [] as unknown as [RegionInProcess, RegionInProcess];

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/core/access/principal.ts";
-import { administratorCredentials, regionCredentials } from "../../../src/core/api/auth/credentials.ts";
+import {
+  administratorCredentials,
+  regionCredentials,
+} from "../../../src/core/api/auth/credentials.ts";
 import { epochMs } from "../../../src/base/ids.ts";
 import { bearerOf, readBearer } from "../../../src/core/crypto/credential-text.ts";
 import { sealSharedSession } from "../../../src/core/crypto/shared-session.ts";
@@ -12,7 +15,8 @@ import { requireKeyring } from "../../../src/core/services/deps.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { hourMs, issuer, someKeys } from "../../core/services/access/known-identity.ts";
-import { FleetInProcess, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const [here, there, elsewhere] = ["us-east-1", "eu-west-1", "ap-south-1"];
 const [account, role, provider] = ["000000000000", "role/shop", "provider/ci"];

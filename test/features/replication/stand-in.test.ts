@@ -4,7 +4,7 @@ import type { Principal } from "../../../src/core/access/principal.ts";
 import { decodePrincipal, encodePrincipal } from "../../../src/core/services/principal-codec.ts";
 import { withArnsIn } from "../../../src/core/services/regions/stand-in.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import { versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { versionToken } from "./fleet-in-process.ts";
 import {
   allow,
   deny,
@@ -14,6 +14,7 @@ import {
   regionalStatements,
   to,
 } from "./protected-fleet.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 let regions: ProtectedFleet;
 let america: RegionInProcess;

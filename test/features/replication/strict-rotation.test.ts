@@ -8,8 +8,9 @@ import type {
 } from "../../../src/features/rotation/functions/rotation-function.ts";
 import { RotationScheduler } from "../../../src/features/rotation/rotation-scheduler.ts";
 import { randomValueArn, ScriptedTarget } from "../rotation/scripted-rotation.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
 import { eventually } from "../../support/waiting.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "db";
 const strict = { key: "holdfast:rotation", value: "strict" };

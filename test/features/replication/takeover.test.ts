@@ -8,7 +8,8 @@ import { operationsOf } from "../../../src/contract/operations.ts";
 import type { SecretRecord } from "../../../src/core/secrets/secret.ts";
 import { addUser, changeUser } from "../../core/services/access/known-user.ts";
 import { assertRefused, stranger } from "../../core/services/service-node.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "db";
 

@@ -5,7 +5,8 @@ import { RegionUnreachable } from "../../../src/features/replication/region-wire
 import { RegionLinks } from "../../../src/features/replication/sending/region-links.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { SetTimers } from "../../support/set-timers.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const canary = "canary-7c1f0b9e";
 

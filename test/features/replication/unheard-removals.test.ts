@@ -6,7 +6,8 @@ import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { PurgeJob } from "../../../src/core/services/jobs/purge-job.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { SetTimers } from "../../support/set-timers.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "db";
 

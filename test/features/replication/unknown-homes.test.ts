@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "db";
 const [here, there, elsewhere] = ["us-east-1", "eu-west-1", "ap-south-1"];

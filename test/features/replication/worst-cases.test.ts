@@ -2,23 +2,26 @@ import { beforeEach, describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { arnSuffix } from "../../../src/base/arn.ts";
 import { encryptRegionBatch } from "../../../src/core/crypto/region-batch.ts";
-import { type LinkResponse, RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
+import {
+  type LinkResponse,
+  RegionUnreachable,
+} from "../../../src/features/replication/region-wire.ts";
 import { packedItem } from "../../../src/features/replication/sending/packed-item.ts";
 import { publicKeysOf } from "../../../src/features/replication/known-regions.ts";
 import { withNewHome } from "../../../src/core/secrets/placement.ts";
 import type { SecretRecord } from "../../../src/core/secrets/secret.ts";
 import { requireKeyring } from "../../../src/core/services/deps.ts";
-import { counterOf, internal, type Fields } from "../../../src/core/storage/codecs/internal-codec.ts";
+import {
+  counterOf,
+  internal,
+  type Fields,
+} from "../../../src/core/storage/codecs/internal-codec.ts";
 import { bytesOr } from "../../../src/core/storage/codecs/message-fields.ts";
 import { markTo } from "../../../src/core/storage/codecs/placement-row.ts";
 import { encodeSecret } from "../../../src/core/storage/codecs/row-codec.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
-import {
-  FleetInProcess,
-  versionToken,
-  type RegionInProcess,
-  type Travelling,
-} from "./fleet-in-process.ts";
+import { FleetInProcess, versionToken, type Travelling } from "./fleet-in-process.ts";
+import { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "db";
 const [here, there, elsewhere] = ["us-east-1", "eu-west-1", "ap-south-1"];

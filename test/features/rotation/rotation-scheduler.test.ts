@@ -5,7 +5,12 @@ import {
   type RotationFunction,
 } from "../../../src/features/rotation/functions/rotation-function.ts";
 import { maxRefusedValues } from "../../../src/features/rotation/run-outcome.ts";
-import { assertRefused, serviceNode, token, type ServiceNode } from "../../core/services/service-node.ts";
+import {
+  assertRefused,
+  serviceNode,
+  token,
+  type ServiceNode,
+} from "../../core/services/service-node.ts";
 import { points, RotatingNode, rotatingNode, ScriptedTarget } from "./scripted-rotation.ts";
 
 const hour = 3_600_000;

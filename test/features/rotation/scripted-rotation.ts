@@ -8,7 +8,12 @@ import type { RotationEvent, RotationHost } from "../../../src/features/rotation
 import type { RotationRun, RotationStep } from "../../../src/core/secrets/rotation.ts";
 import type { DraftOf } from "../../../src/contract/operations.ts";
 import { nodeCaller } from "../../../src/core/services/node-caller.ts";
-import { assertRefused, serviceNode, token, type ServiceNode } from "../../core/services/service-node.ts";
+import {
+  assertRefused,
+  serviceNode,
+  token,
+  type ServiceNode,
+} from "../../core/services/service-node.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 
 export type Point = `${"before" | "after"} ${RotationStep}`;

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { before, describe, it } from "mocha";
-import { assertRefused, serviceNode, token, type ServiceNode } from "../../core/services/service-node.ts";
+import {
+  assertRefused,
+  serviceNode,
+  token,
+  type ServiceNode,
+} from "../../core/services/service-node.ts";
 
 describe("browsing secrets", () => {
   let node: ServiceNode;

@@ -265,7 +265,12 @@ describe("the cost of a page of searchSecrets", () => {
       const expected = namesOf(await search(view, wanted));
       const searched = { view, slices: new WorkSlices(new SetClock(), Infinity) };
 
-      for (const bounds of [{}, { maxSecretsVisited: 3 }, { maxNamesSkipped: 41, maxSecretsVisited: 20 }, { maxNamesSkipped: 42 }]) {
+      for (const bounds of [
+        {},
+        { maxSecretsVisited: 3 },
+        { maxNamesSkipped: 41, maxSecretsVisited: 20 },
+        { maxNamesSkipped: 42 },
+      ]) {
         const found: string[] = [];
         let after: SecretPosition | undefined;
         do {
@@ -293,7 +298,10 @@ describe("the cost of a page of searchSecrets", () => {
   });
 });
 
-const tooManyToGather = { ...usualSearchLimits, candidates: { first: 0, maxPerFilter: 0, maxInAll: 0 } };
+const tooManyToGather = {
+  ...usualSearchLimits,
+  candidates: { first: 0, maxPerFilter: 0, maxInAll: 0 },
+};
 
 const broad: SecretFilter = { key: "all", values: ["many"] };
 

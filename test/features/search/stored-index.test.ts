@@ -133,7 +133,10 @@ const filterLists: readonly (readonly SecretFilter[])[] = [
 ];
 const limits = {
   usual: usualSearchLimits,
-  "nothing gathered": { ...usualSearchLimits, candidates: { first: 0, maxPerFilter: 0, maxInAll: 0 } },
+  "nothing gathered": {
+    ...usualSearchLimits,
+    candidates: { first: 0, maxPerFilter: 0, maxInAll: 0 },
+  },
 };
 
 async function listed(view: QueryView, search: SortedSearch, way: keyof typeof limits) {

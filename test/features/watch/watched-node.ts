@@ -15,7 +15,13 @@ import {
   type WatchLimits,
   type WatchDeps,
 } from "../../../src/features/watch/watch-secrets.ts";
-import { administrator, callerOf, home, serviceNode, type ServiceNode } from "../../core/services/service-node.ts";
+import {
+  administrator,
+  callerOf,
+  home,
+  serviceNode,
+  type ServiceNode,
+} from "../../core/services/service-node.ts";
 
 export const heartbeatMs = 5_000;
 

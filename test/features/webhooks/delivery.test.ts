@@ -43,9 +43,7 @@ let tokens = 100;
 
 const unlinked: RegionWire = { ask: () => Promise.reject(new RegionUnreachable("no link")) };
 
-function handlersOn(services: ServiceDeps): Dispatcher {
-  return new Dispatcher(services, webhookHandlers);
-}
+const handlersOn = (services: ServiceDeps) => new Dispatcher(services, webhookHandlers);
 
 function deliver(services: ServiceDeps = node.parts, wire = unlinked): WebhookDelivery {
   const note = (message: string, fields?: object) => logged.push(JSON.stringify([message, fields]));

@@ -8,13 +8,14 @@ import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
 import { eventViews } from "../../../src/features/watch/live-watch.ts";
 import { WebhookDelivery } from "../../../src/features/webhooks/delivery.ts";
 import { webhookHandlers } from "../../../src/features/webhooks/handlers.ts";
-import { versionToken, type RegionInProcess } from "../replication/fleet-in-process.ts";
+import { versionToken } from "../replication/fleet-in-process.ts";
 import { allow, deny, from, ProtectedFleet } from "../replication/protected-fleet.ts";
 import { administrator, callerOf } from "../../core/services/service-node.ts";
 import { WebhookReceiver } from "../../support/webhook-receiver.ts";
 import { until } from "../../support/waiting.ts";
 import { later, systemClock } from "../../../src/base/clock.ts";
 import { webhookNames } from "../../../src/core/services/cluster/webhook-names.ts";
+import { RegionInProcess } from "../replication/region-in-process.ts";
 
 let regions: ProtectedFleet;
 let america: RegionInProcess;

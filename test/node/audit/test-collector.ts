@@ -9,7 +9,10 @@ export async function startCollector() {
   const { key, cert } = await loopbackCertificate();
   const server = createServer({ key, cert }, (request, response) => {
     const respond = (body: string): void => {
-      const status = request.headers.authorization === "Bearer t" ? collector.statusOf(body) : 401;
+      const isKnown = ["Bearer t", `Basic ${btoa("x:t")}`].includes(
+        request.headers.authorization ?? "",
+      );
+      const status = isKnown ? collector.statusOf(body) : 401;
       if (status === 204) collector.received += body;
       response.writeHead(status).end();
     };

@@ -30,7 +30,13 @@ import { describeOverServers, serveRegion, type RegionOptions } from "../../supp
 import { loopbackCertificate } from "../../support/test-certificates.ts";
 import { SetClock } from "../../support/set-clock.ts";
 import { bearer, PlainCalls } from "../../core/transport/grpc/plain-call.ts";
-import { FarEnd, fillUp, number32, opened, servePlain } from "../../core/transport/http2/far-end.ts";
+import {
+  FarEnd,
+  fillUp,
+  number32,
+  opened,
+  servePlain,
+} from "../../core/transport/http2/far-end.ts";
 import {
   signedRequest,
   wireBytes,

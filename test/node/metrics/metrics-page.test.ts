@@ -2,7 +2,10 @@
 import { describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { NodeMetrics } from "../../../src/core/observability/node-metrics.ts";
-import { metricsRoute, type MetricsRouteDeps } from "../../../src/core/transport/https/monitoring.ts";
+import {
+  metricsRoute,
+  type MetricsRouteDeps,
+} from "../../../src/core/transport/https/monitoring.ts";
 import { systemEntropy } from "../../../src/base/entropy.ts";
 import { administrator } from "../../core/transport/https/signed-request.ts";
 import { noProxies, testPipeline } from "../../support/test-pipeline.ts";

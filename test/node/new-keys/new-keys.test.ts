@@ -4,7 +4,6 @@ import { beforeEach, describe, it } from "mocha";
 import { textOf } from "../../../src/base/bytes.ts";
 import { requireKeyring } from "../../../src/core/services/deps.ts";
 import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
-import type { RegionInProcess } from "../../features/replication/fleet-in-process.ts";
 import {
   allow,
   from,
@@ -15,6 +14,7 @@ import {
 import { storedRows, underNewKeys } from "./under-new-keys.ts";
 import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 import { exposureProblem } from "../../../src/features/incidents/exposure-check.ts";
+import { RegionInProcess } from "../../features/replication/region-in-process.ts";
 
 const principal = "user/app";
 

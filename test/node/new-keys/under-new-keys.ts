@@ -21,14 +21,12 @@ import {
   rowKeyOf,
   type RowOfState,
 } from "../../../src/core/storage/state/stored-row.ts";
-import type {
-  FleetInProcess,
-  RegionInProcess,
-} from "../../features/replication/fleet-in-process.ts";
+import type { FleetInProcess } from "../../features/replication/fleet-in-process.ts";
 import type { KeptState } from "../../support/kept-state.ts";
 import { unsealKeyOf } from "../../core/services/service-node.ts";
 import { tablesOf } from "../../../src/core/feature/feature.ts";
 import { features } from "../../../src/node/features.ts";
+import { RegionInProcess } from "../../features/replication/region-in-process.ts";
 
 export function storedRows({ rows }: KeptState): SnapshotRow[] {
   return rows

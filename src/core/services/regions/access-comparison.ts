@@ -67,8 +67,9 @@ export function isAsStrict(rule: ApprovalRule, as: ApprovalRule): boolean {
 /** Whether joining the group can only take access away. */
 export function isDenyingGroup(records: RecordReader, name: string): boolean {
   const group = records.get(recordTables.group, name);
-  if (group === undefined || group.policies.length + group.attachedPolicies.length === 0)
+  if (group === undefined || group.policies.length + group.attachedPolicies.length === 0) {
     return false;
+  }
   const holder = holderNamed(records, `group/${name}`)?.id ?? "";
   return (
     group.policies.every(({ document }) => isWithin(document, undefined)) &&

@@ -1,10 +1,20 @@
 // The role of a leased secret in MySQL and MariaDB: what it lets a holder do, and what its members
 // need besides their membership.
 import { quoted } from "../../rotation/functions/login.ts";
-import { ignoreLasting, isLasting, misconfigured } from "../../rotation/functions/rotation-function.ts";
+import {
+  ignoreLasting,
+  isLasting,
+  misconfigured,
+} from "../../rotation/functions/rotation-function.ts";
 import { displayText } from "../../rotation/functions/target-failure.ts";
 import type { Definer } from "./leased-users.ts";
-import { definitionOf, itemsOf, masked, quotedAccount, setGrants } from "../../rotation/engines/mysql-accounts.ts";
+import {
+  definitionOf,
+  itemsOf,
+  masked,
+  quotedAccount,
+  setGrants,
+} from "../../rotation/engines/mysql-accounts.ts";
 import type { MysqlClient } from "../../rotation/engines/mysql-client.ts";
 
 /** A line of `SHOW GRANTS` with privileges. A REVOKE is an exception to a global privilege. */

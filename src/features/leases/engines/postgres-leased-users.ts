@@ -5,7 +5,12 @@ import type { LeasedUser, LeasedUsers, Survey } from "./leased-users.ts";
 import type { PostgresClient } from "../../rotation/engines/postgres-client.ts";
 import { ownsDatabase, requireSafeRole } from "./postgres-leased-role.ts";
 import { rollBackRoleChanges } from "./postgres-prepared.ts";
-import { missingClauses, transactionSettings, untimed, verifierMaker } from "../../rotation/engines/postgres-roles.ts";
+import {
+  missingClauses,
+  transactionSettings,
+  untimed,
+  verifierMaker,
+} from "../../rotation/engines/postgres-roles.ts";
 import { maxWaitMs, problemOf, untilNone, UserRemoval } from "./user-removal.ts";
 
 type Owners = readonly [dbname: string | null, owners: string[]][];

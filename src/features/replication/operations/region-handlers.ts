@@ -186,7 +186,7 @@ function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
     if (addresses.length === 0) {
       throw refuseCall("region_join_impossible", { reason: "not_listening" });
     }
-    const { clusterId, authority } = service;
+    const [clusterId, authority] = [service.clusterId, service.authority()];
     const { region } = identity;
     return {
       ticket: encodeToken({ region, clusterId, authority, addresses: [...addresses], token }),

@@ -25,8 +25,8 @@ export function healthSource(health: RegionHealth): HealthSource {
     },
 
     /**
-     * This region's health as a failover target. It cannot authorize the other region's caller, so a
-     * restricted check reports only that it has findings, without their details.
+     * This region's health as a failover target. It cannot authorize the other region's caller, so
+     * a restricted check reports only that it has findings, without their details.
      */
     async asTarget(call: Call): Promise<TargetHealth> {
       const reports = await health.reports(call);

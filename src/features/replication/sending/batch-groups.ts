@@ -6,7 +6,12 @@ import { historyReader } from "../../../core/machine/history-records.ts";
 import { queuedAt } from "../../../core/machine/journal.ts";
 import type { StateView } from "../../../core/machine/state-view.ts";
 import type { HistoryEntry } from "../../../core/secrets/history-entry.ts";
-import { isOwed, isReplica, isSameHomeEpoch, type RegionCopy } from "../../../core/secrets/placement.ts";
+import {
+  isOwed,
+  isReplica,
+  isSameHomeEpoch,
+  type RegionCopy,
+} from "../../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { responseIn } from "../../../core/services/secrets/batch-change.ts";
 import { isMatched, rulesFor } from "../stored-rules.ts";

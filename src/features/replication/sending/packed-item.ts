@@ -16,7 +16,12 @@ import {
   type Placement,
   type RegionCopy,
 } from "../../../core/secrets/placement.ts";
-import type { SealedValue, SecretRecord, VersionId, VersionRecord } from "../../../core/secrets/secret.ts";
+import type {
+  SealedValue,
+  SecretRecord,
+  VersionId,
+  VersionRecord,
+} from "../../../core/secrets/secret.ts";
 import { keySearch } from "../../../core/services/keys/find-key.ts";
 import { decryptingMaterial } from "../../../core/services/keys/key-material-of.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";

@@ -8,7 +8,12 @@ import { RefusedError, type Refusal } from "../../../contract/errors/errors.ts";
 import type { LinkCallReceived } from "../receiving/serve-link-call.ts";
 import type { PeerCertificates } from "../../../core/consensus/peers/peer-identity.ts";
 import type { LimitName, OnLimit } from "../../../contract/limit-names.ts";
-import { BodyBudget, CallerGone, checkBodyLength, readBody } from "../../../core/transport/https/request-body.ts";
+import {
+  BodyBudget,
+  CallerGone,
+  checkBodyLength,
+  readBody,
+} from "../../../core/transport/https/request-body.ts";
 import { hangUp } from "../../../core/transport/https/request-body.ts";
 import {
   defaultConnectionLimits,

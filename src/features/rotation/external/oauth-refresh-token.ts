@@ -2,7 +2,11 @@
 // one in doing so. Therefore createSecret does the exchange and stores the result immediately, and
 // no later step or attempt uses a token again: providers revoke the whole grant when that happens.
 import { setTimeout as pause } from "node:timers/promises";
-import { functionAddress, type HostRules, settingOf } from "../../../core/services/outbound-hosts.ts";
+import {
+  functionAddress,
+  type HostRules,
+  settingOf,
+} from "../../../core/services/outbound-hosts.ts";
 import { routeTo, post, type Post } from "./post.ts";
 import { findingsOf, inFourSteps, storePending, withinLimit } from "../functions/four-steps.ts";
 import { withStrings } from "../../../base/json-object.ts";

@@ -1,6 +1,10 @@
 // The history of a secret's last few rotations, each with its events, for operators. No decision
 // depends on it, and it holds no secret values.
-import type { PastRotation, RotationHistory, RotationNote } from "../../../generated/record-types.ts";
+import type {
+  PastRotation,
+  RotationHistory,
+  RotationNote,
+} from "../../../generated/record-types.ts";
 import type { EpochMs } from "../../../base/ids.ts";
 import type { RotationRun } from "../../../core/secrets/rotation.ts";
 

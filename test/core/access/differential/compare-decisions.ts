@@ -1,7 +1,11 @@
 // Asks the engine and the naive evaluator the same, request after request, and makes the policies
 // of the first on which they differ as few as they can be.
 import { compilePolicy } from "../../../../src/core/access/compiled-policy.ts";
-import { decide, type AccessPolicies, type AccessRequest } from "../../../../src/core/access/decide.ts";
+import {
+  decide,
+  type AccessPolicies,
+  type AccessRequest,
+} from "../../../../src/core/access/decide.ts";
 import { explainDecision } from "../../../../src/core/access/explain-decision.ts";
 import type { PolicyKind } from "../../../../src/core/access/policy-parse.ts";
 import { shrunk } from "../../../model/shrink.ts";

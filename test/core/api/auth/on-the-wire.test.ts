@@ -14,7 +14,11 @@ import {
 } from "../../../../cluster/local/certificates.ts";
 import { searchAudit } from "../../../../src/node/offline/audit-tools.ts";
 import { grpcFace } from "../../../conformance/grpc-face.ts";
-import { startWholeNode, untilServing, type WholeNode } from "../../../conformance/one-node-region.ts";
+import {
+  startWholeNode,
+  untilServing,
+  type WholeNode,
+} from "../../../conformance/one-node-region.ts";
 import { PlainCalls, type Streamed } from "../../transport/grpc/plain-call.ts";
 import { issueNamedLeaf } from "../../../support/named-leaf.ts";
 

@@ -4,8 +4,15 @@ import assert from "node:assert/strict";
 import type { Principal, Session } from "../../../../src/core/access/principal.ts";
 import { systemEntropy } from "../../../../src/base/entropy.ts";
 import { epochMs } from "../../../../src/base/ids.ts";
-import { regionCredentials, type CredentialStore } from "../../../../src/core/api/auth/credentials.ts";
-import { readSignatureClaim, verifySignature, readHeaders } from "../../../../src/core/api/auth/sigv4.ts";
+import {
+  regionCredentials,
+  type CredentialStore,
+} from "../../../../src/core/api/auth/credentials.ts";
+import {
+  readSignatureClaim,
+  verifySignature,
+  readHeaders,
+} from "../../../../src/core/api/auth/sigv4.ts";
 import { KnownPrincipals } from "../../../../src/core/services/authorization/known-principals.ts";
 import {
   sessionCredentials,

@@ -1,7 +1,11 @@
 import { describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { epochMs } from "../../../../src/base/ids.ts";
-import { formatSignedTime, parseSignedTime, skewReason } from "../../../../src/core/api/auth/signature.ts";
+import {
+  formatSignedTime,
+  parseSignedTime,
+  skewReason,
+} from "../../../../src/core/api/auth/signature.ts";
 
 const noon = Date.UTC(2026, 10, 22, 12, 0, 0);
 const minute = 60_000;

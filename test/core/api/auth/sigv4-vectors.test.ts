@@ -13,7 +13,11 @@ import {
   signingKey,
   stringToSign,
 } from "../../../../src/core/api/auth/signature.ts";
-import { readSignatureClaim, verifySignature, readHeaders } from "../../../../src/core/api/auth/sigv4.ts";
+import {
+  readSignatureClaim,
+  verifySignature,
+  readHeaders,
+} from "../../../../src/core/api/auth/sigv4.ts";
 import { Chance } from "../../../fuzz/chance.ts";
 import {
   accessKeyId,

@@ -11,7 +11,11 @@ import {
   signingKey,
   stringToSign,
 } from "../../../../src/core/api/auth/signature.ts";
-import { readSignatureClaim, verifySignature, readHeaders } from "../../../../src/core/api/auth/sigv4.ts";
+import {
+  readSignatureClaim,
+  verifySignature,
+  readHeaders,
+} from "../../../../src/core/api/auth/sigv4.ts";
 import {
   administrator,
   credentials,

@@ -20,7 +20,10 @@ import {
   type PeerHandlers,
   type PeerReply,
 } from "../../../../src/core/consensus/peers/peer-service.ts";
-import { PeerConnection, type Timeouts } from "../../../../src/core/consensus/peers/peer-connection.ts";
+import {
+  PeerConnection,
+  type Timeouts,
+} from "../../../../src/core/consensus/peers/peer-connection.ts";
 import {
   credentialsOf,
   nodeUri,

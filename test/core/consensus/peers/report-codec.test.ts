@@ -6,7 +6,10 @@ import {
   encodeReport,
   type PeerReport,
 } from "../../../../src/core/consensus/peers/peer-codec.ts";
-import { internal, MalformedBytesError } from "../../../../src/core/storage/codecs/internal-codec.ts";
+import {
+  internal,
+  MalformedBytesError,
+} from "../../../../src/core/storage/codecs/internal-codec.ts";
 
 const none = new Uint8Array();
 

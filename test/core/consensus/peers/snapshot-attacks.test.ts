@@ -10,7 +10,10 @@ import {
 } from "@grpc/grpc-js";
 import { after, afterEach, before, beforeEach, describe, it } from "mocha";
 import { nodeId, type NodeId } from "../../../../src/base/ids.ts";
-import { nodeUri, type PeerCertificates } from "../../../../src/core/consensus/peers/peer-identity.ts";
+import {
+  nodeUri,
+  type PeerCertificates,
+} from "../../../../src/core/consensus/peers/peer-identity.ts";
 import {
   peerService,
   type PeerClient,

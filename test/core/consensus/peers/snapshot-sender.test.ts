@@ -6,7 +6,10 @@ import {
   SnapshotSender,
   type SnapshotStream,
 } from "../../../../src/core/consensus/peers/snapshot-sender.ts";
-import type { SnapshotFrame, SnapshotReply } from "../../../../src/core/consensus/peers/peer-service.ts";
+import type {
+  SnapshotFrame,
+  SnapshotReply,
+} from "../../../../src/core/consensus/peers/peer-service.ts";
 import type { RaftState } from "../../../../src/core/raft/state.ts";
 import type { SnapshotSource } from "../../../../src/core/storage/snapshots/snapshot-source.ts";
 

@@ -3,7 +3,10 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { utf8 } from "../../../../src/base/bytes.ts";
 import { epochMs, logIndex, term } from "../../../../src/base/ids.ts";
 import type { Message } from "../../../../src/core/raft/input.ts";
-import { encodeEnvelope, UnknownCommandError } from "../../../../src/core/storage/codecs/command-codec.ts";
+import {
+  encodeEnvelope,
+  UnknownCommandError,
+} from "../../../../src/core/storage/codecs/command-codec.ts";
 import { CorruptionError } from "../../../../src/core/storage/codecs/corruption.ts";
 import {
   rootChain,

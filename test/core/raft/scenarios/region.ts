@@ -11,7 +11,11 @@ import { beforeLog, type LogPosition } from "../../../../src/core/raft/log-terms
 import { mayChangeMembership } from "../../../../src/core/raft/membership.ts";
 import type { MembershipChange } from "../../../../src/core/raft/membership-change.ts";
 import { holdsUpTo } from "../../../../src/core/raft/snapshot.ts";
-import { startAsFollower, type RaftSettings, type RaftState } from "../../../../src/core/raft/state.ts";
+import {
+  startAsFollower,
+  type RaftSettings,
+  type RaftState,
+} from "../../../../src/core/raft/state.ts";
 import { step } from "../../../../src/core/raft/step.ts";
 import { settings as usual } from "../one-node.ts";
 import { Member } from "./member.ts";

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { createSecret, type CreateSecret } from "../../../../src/core/secrets/commands/create-secret.ts";
+import {
+  createSecret,
+  type CreateSecret,
+} from "../../../../src/core/secrets/commands/create-secret.ts";
 import type { SecretRecord } from "../../../../src/core/secrets/secret.ts";
 import {
   arn,

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { epochMs } from "../../../../src/base/ids.ts";
-import { deleteSecret, type DeleteSecret } from "../../../../src/core/secrets/commands/delete-secret.ts";
+import {
+  deleteSecret,
+  type DeleteSecret,
+} from "../../../../src/core/secrets/commands/delete-secret.ts";
 import { dayMs } from "../../../../src/core/secrets/limits.ts";
 import { deletion, noon, otherArn, secretIn, target } from "../example-secret.ts";
 import { accepted, step, successor } from "../outcome-checks.ts";

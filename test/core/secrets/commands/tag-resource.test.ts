@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { tagResource, type TagResource } from "../../../../src/core/secrets/commands/tag-resource.ts";
+import {
+  tagResource,
+  type TagResource,
+} from "../../../../src/core/secrets/commands/tag-resource.ts";
 import type { Tag } from "../../../../src/core/secrets/secret.ts";
 import { deletion, limits, noon, otherArn, secretIn, target } from "../example-secret.ts";
 import { accepted, assertWritesNothing, step, successor } from "../outcome-checks.ts";

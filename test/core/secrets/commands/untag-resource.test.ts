@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { untagResource, type UntagResource } from "../../../../src/core/secrets/commands/tag-resource.ts";
+import {
+  untagResource,
+  type UntagResource,
+} from "../../../../src/core/secrets/commands/tag-resource.ts";
 import { deletion, noon, otherArn, secretIn, target } from "../example-secret.ts";
 import { accepted, assertWritesNothing, step, successor } from "../outcome-checks.ts";
 

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { updateSecret, type UpdateSecret } from "../../../../src/core/secrets/commands/update-secret.ts";
+import {
+  updateSecret,
+  type UpdateSecret,
+} from "../../../../src/core/secrets/commands/update-secret.ts";
 import {
   arn,
   deletion,

@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { secretFinder, type SecretFilter } from "../../../../src/core/secrets/queries/list-secrets.ts";
+import {
+  secretFinder,
+  type SecretFilter,
+} from "../../../../src/core/secrets/queries/list-secrets.ts";
 import type { SecretRecord } from "../../../../src/core/secrets/secret.ts";
 import { deletion, secretIn } from "../example-secret.ts";
 

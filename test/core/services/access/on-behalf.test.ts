@@ -7,10 +7,7 @@ import { RegionUnreachable } from "../../../../src/features/replication/region-w
 import { randomValue } from "../../../../src/features/rotation/functions/new-password.ts";
 import { dayMs } from "../../../../src/core/secrets/limits.ts";
 import { policyText } from "../../access/example-policy.ts";
-import {
-  FleetInProcess,
-  type RegionInProcess,
-} from "../../../features/replication/fleet-in-process.ts";
+import { FleetInProcess } from "../../../features/replication/fleet-in-process.ts";
 import {
   randomValueArn,
   RotatingNode,
@@ -19,6 +16,7 @@ import {
 import { freshToken, sealersOf, withKey } from "../keys/keyed-node.ts";
 import { assertRefused, serviceNode, type ServiceNode } from "../service-node.ts";
 import { addUser, changeUser } from "./known-user.ts";
+import { RegionInProcess } from "../../../features/replication/region-in-process.ts";
 
 const secretId = "db";
 const everything = { Effect: "Allow", Action: "*", Resource: "*" };

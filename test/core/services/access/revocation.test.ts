@@ -6,7 +6,10 @@ import {
   ConsoleCredentials,
   consoleHandlers,
 } from "../../../../src/features/sign-in/console-credentials.ts";
-import { openSession, sessionPrincipal } from "../../../../src/core/services/access/session-credentials.ts";
+import {
+  openSession,
+  sessionPrincipal,
+} from "../../../../src/core/services/access/session-credentials.ts";
 import { federatedPerson } from "../../../../src/core/services/authorization/outside-identity.ts";
 import { hasEndedWithCreator } from "../../../../src/core/services/cluster/join-tokens.ts";
 import { Dispatcher } from "../../../../src/core/services/dispatch/dispatcher.ts";

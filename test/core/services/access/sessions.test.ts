@@ -3,7 +3,10 @@ import { beforeEach, describe, it } from "mocha";
 import assert from "node:assert/strict";
 import type { Principal } from "../../../../src/core/access/principal.ts";
 import { KnownPrincipals } from "../../../../src/core/services/authorization/known-principals.ts";
-import { openSession, sessionPrincipal } from "../../../../src/core/services/access/session-credentials.ts";
+import {
+  openSession,
+  sessionPrincipal,
+} from "../../../../src/core/services/access/session-credentials.ts";
 import type { DraftOf, ResponseOf } from "../../../../src/contract/operations.ts";
 import { requireKeyring } from "../../../../src/core/services/deps.ts";
 import { policyText } from "../../access/example-policy.ts";

@@ -1,4 +1,5 @@
-// That policies decide what somebody may do to secrets; how they decide is tested in test/core/access.
+// That policies decide what somebody may do to secrets; how they decide is tested in
+// test/core/access.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../../src/core/access/principal.ts";

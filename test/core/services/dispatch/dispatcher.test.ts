@@ -58,12 +58,10 @@ describe("Dispatcher.call", () => {
       ...["RotateCa", "DescribeCa"],
       "CheckHealth",
       "CheckRotation",
-      "ListAuditHeads",
     ];
-    assert.deepEqual(
-      [...Object.keys(serviceHandlers), ...elsewhere].sort(),
-      [...publicOperationNames].sort(),
-    );
+    // Only nodes call these.
+    const served = Object.keys(serviceHandlers).filter((name) => !name.startsWith("Note"));
+    assert.deepEqual([...served, ...elsewhere].sort(), [...publicOperationNames].sort());
     const { GetSecretValue } = serviceHandlers;
     assert.ok(GetSecretValue);
     const lacking = new Dispatcher(node.parts, { GetSecretValue });

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { FleetInProcess, versionToken } from "../../../features/replication/fleet-in-process.ts";
-import { allow, deny, from, outcomeOf, ProtectedFleet } from "../../../features/replication/protected-fleet.ts";
+import {
+  allow,
+  deny,
+  from,
+  outcomeOf,
+  ProtectedFleet,
+} from "../../../features/replication/protected-fleet.ts";
 import { assertRefused } from "../service-node.ts";
 
 describe("RecreateSecret", () => {

@@ -9,7 +9,10 @@ import {
   valueRowKey,
 } from "../../../../src/core/storage/codecs/keys.ts";
 import type { ByteSource } from "../../../../src/core/storage/backups/backup-format.ts";
-import { BackupWriter, type RowSource } from "../../../../src/core/storage/backups/backup-writer.ts";
+import {
+  BackupWriter,
+  type RowSource,
+} from "../../../../src/core/storage/backups/backup-writer.ts";
 import {
   packRows,
   type SnapshotRow,

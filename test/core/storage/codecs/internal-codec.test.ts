@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { decodeAs, encodeAs, internal } from "../../../../src/core/storage/codecs/internal-codec.ts";
+import {
+  decodeAs,
+  encodeAs,
+  internal,
+} from "../../../../src/core/storage/codecs/internal-codec.ts";
 
 const { SecretRow } = internal;
 

@@ -1,7 +1,11 @@
 // Counts the rows of a closed store: those of state generations 1, 2 and later, and log entries.
 import { join } from "node:path";
 import { logIndex } from "../../../../src/base/ids.ts";
-import { allStateRows, entriesFrom, stateRowsOf } from "../../../../src/core/storage/codecs/keys.ts";
+import {
+  allStateRows,
+  entriesFrom,
+  stateRowsOf,
+} from "../../../../src/core/storage/codecs/keys.ts";
 import { openDatabase } from "../../../../src/core/storage/leveldb/database.ts";
 
 export async function rowsOnDisk(directory: string): Promise<{ state: number[]; entries: number }> {

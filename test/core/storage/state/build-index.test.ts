@@ -38,7 +38,9 @@ function secretsOf(store: NodeStore): readonly SecretRecord[] {
 
 /** A copy of the data that the first release left, in the state of its tests. */
 function copyOfFirstRelease(directory: string): void {
-  cpSync(join(packageFolder(), "test/core/storage/fixtures/data-v1"), directory, { recursive: true });
+  cpSync(join(packageFolder(), "test/core/storage/fixtures/data-v1"), directory, {
+    recursive: true,
+  });
   const database = join(directory, "db");
   for (const name of readdirSync(database)) {
     if (!name.endsWith(".wal")) continue;

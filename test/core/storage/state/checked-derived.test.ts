@@ -3,10 +3,18 @@ import { strict as assert } from "node:assert";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { CorruptionError } from "../../../../src/core/storage/codecs/corruption.ts";
-import { openDatabase, type Change, type Database } from "../../../../src/core/storage/leveldb/database.ts";
+import {
+  openDatabase,
+  type Change,
+  type Database,
+} from "../../../../src/core/storage/leveldb/database.ts";
 import { encodeProgress, readProgress } from "../../../../src/core/storage/state/derived-rows.ts";
 import { frame } from "../../../../src/core/storage/codecs/frame.ts";
-import { derivedRowsOf, firstGeneration, progressKey } from "../../../../src/core/storage/codecs/keys.ts";
+import {
+  derivedRowsOf,
+  firstGeneration,
+  progressKey,
+} from "../../../../src/core/storage/codecs/keys.ts";
 import { Pace, scrubRows } from "../../../../src/core/storage/scrub.ts";
 import { folderInMemory, type TemporaryFolder } from "../../../support/temporary-folder.ts";
 import { live, openStore } from "../example-data.ts";

@@ -6,7 +6,10 @@ import type { Envelope } from "../../../../src/core/machine/command.ts";
 import type { IndexedName, QueryView } from "../../../../src/core/machine/state-view.ts";
 import { votersOnly } from "../../../../src/core/raft/configuration.ts";
 import { beforeLog } from "../../../../src/core/raft/log-terms.ts";
-import { indexEntriesOf, type IndexName } from "../../../../src/core/secrets/queries/index-entries.ts";
+import {
+  indexEntriesOf,
+  type IndexName,
+} from "../../../../src/core/secrets/queries/index-entries.ts";
 import type { SecretRecord } from "../../../../src/core/secrets/secret.ts";
 import { decodeApplied } from "../../../../src/core/storage/codecs/meta-rows.ts";
 import { type Database, PendingBatch } from "../../../../src/core/storage/leveldb/database.ts";

@@ -8,7 +8,11 @@ import { after, before, describe, it, type Context } from "mocha";
 import { refuseCall } from "../../../../src/contract/errors/errors.ts";
 import { HoldfastClient } from "../../../../src/client/client.ts";
 import { grpcFace } from "../../../conformance/grpc-face.ts";
-import { startWholeNode, untilServing, type WholeNode } from "../../../conformance/one-node-region.ts";
+import {
+  startWholeNode,
+  untilServing,
+  type WholeNode,
+} from "../../../conformance/one-node-region.ts";
 import { requireProgram } from "../../../support/private-server.ts";
 
 const run = promisify(execFile);

@@ -14,7 +14,11 @@ import {
   administratorCredentials,
   type CredentialStore,
 } from "../../../../src/core/api/auth/credentials.ts";
-import { readSignatureClaim, verifySignature, readHeaders } from "../../../../src/core/api/auth/sigv4.ts";
+import {
+  readSignatureClaim,
+  verifySignature,
+  readHeaders,
+} from "../../../../src/core/api/auth/sigv4.ts";
 import { secretOperationNames } from "../../../../src/contract/operations.ts";
 import {
   accessKeyId,

@@ -9,7 +9,11 @@ import {
   type NodeHealth,
   type Readiness,
 } from "../../../../src/core/transport/https/monitoring.ts";
-import { listenHttps, unrouted, type HttpsLimits } from "../../../../src/core/transport/https/listen.ts";
+import {
+  listenHttps,
+  unrouted,
+  type HttpsLimits,
+} from "../../../../src/core/transport/https/listen.ts";
 import { logIndex, nodeId, term } from "../../../../src/base/ids.ts";
 import type { Caller } from "../../../../src/core/services/authorization/caller.ts";
 import { loopbackCertificate, type TestCertificate } from "../../../support/test-certificates.ts";

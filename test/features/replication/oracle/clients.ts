@@ -2,7 +2,10 @@
 // that applications hold.
 import { Command } from "commander";
 import type { Principal } from "../../../../src/core/access/principal.ts";
-import { administratorCredentials, regionCredentials } from "../../../../src/core/api/auth/credentials.ts";
+import {
+  administratorCredentials,
+  regionCredentials,
+} from "../../../../src/core/api/auth/credentials.ts";
 import { signingKey } from "../../../../src/core/api/auth/signature.ts";
 import { hasSameBytes, utf8 } from "../../../../src/base/bytes.ts";
 import { fromWire, toWire } from "../../../../src/base/message-shape.ts";
@@ -12,8 +15,8 @@ import { HoldfastError, type HoldfastClient } from "../../../../src/client/clien
 import { RefusedError } from "../../../../src/contract/errors/errors.ts";
 import { operations, publicOperationNames } from "../../../../src/contract/operations.ts";
 import { messageShapes } from "../../../../src/generated/public-contract.ts";
-import type { RegionInProcess } from "../fleet-in-process.ts";
 import { from } from "../protected-fleet.ts";
+import { RegionInProcess } from "../region-in-process.ts";
 
 /** A bearer token, or what an AWS SDK signs with. */
 export type Credential =

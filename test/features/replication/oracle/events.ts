@@ -7,13 +7,13 @@ import { readRecord } from "../../../../src/core/storage/codecs/record-table.ts"
 import { allWebhooks } from "../../../../src/features/webhooks/registry.ts";
 import { pageAfter, Sender } from "../../../../src/features/webhooks/sender.ts";
 import type { WebhookReceiver } from "../../../support/webhook-receiver.ts";
-import type { RegionInProcess } from "../fleet-in-process.ts";
 import { clientOf } from "./clients.ts";
 import type { Facts } from "./observe.ts";
 import { labelsOf } from "../../../../src/contract/undo/values.ts";
 import { rotatedName } from "./rotation-steps.ts";
 import { leasedName } from "./lease-steps.ts";
 import { webhookTables } from "../../../../src/features/webhooks/tables.ts";
+import { RegionInProcess } from "../region-in-process.ts";
 
 export const webhookName = "hook";
 

@@ -3,7 +3,6 @@
 import { secretsUnder } from "../../../../src/cli/changes/read-secrets.ts";
 import type { Change } from "../../../../src/cli/core/batches.ts";
 import type { HoldfastClient } from "../../../../src/client/client.ts";
-import type { RegionInProcess } from "../fleet-in-process.ts";
 import { to } from "../protected-fleet.ts";
 import { authenticate, clientOf, orCode, type Credential } from "./clients.ts";
 import { planUndo } from "./undo-plans.ts";
@@ -11,6 +10,7 @@ import { secretNames } from "./workload.ts";
 import { labelsOf } from "../../../../src/contract/undo/values.ts";
 import { rotatedName } from "./rotation-steps.ts";
 import { leasedName } from "./lease-steps.ts";
+import { RegionInProcess } from "../region-in-process.ts";
 
 export interface Fact {
   readonly value: string;

@@ -1,5 +1,5 @@
-// The disasters of a run, and an operator who follows docs/operate/multi-region.md and believes what the
-// product prints.
+// The disasters of a run, and an operator who follows docs/operate/multi-region.md and believes
+// what the product prints.
 import assert from "node:assert/strict";
 import type { HoldfastClient, ReplyFrom, RequestTo } from "../../../../src/client/client.ts";
 import { logIndex } from "../../../../src/base/ids.ts";

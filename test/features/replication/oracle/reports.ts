@@ -2,10 +2,11 @@
 import assert from "node:assert/strict";
 import { isReplica } from "../../../../src/core/secrets/placement.ts";
 import type { SecretRecord } from "../../../../src/core/secrets/secret.ts";
-import type { FleetInProcess, RegionInProcess } from "../fleet-in-process.ts";
+import type { FleetInProcess } from "../fleet-in-process.ts";
 import { from } from "../protected-fleet.ts";
 import { clientOf, orCode } from "./clients.ts";
 import { leasedName } from "./lease-steps.ts";
+import { RegionInProcess } from "../region-in-process.ts";
 
 function liveSecrets({ group }: RegionInProcess): readonly SecretRecord[] {
   return [...group.view.contents().secrets.values()].filter(({ deletion }) => !deletion);

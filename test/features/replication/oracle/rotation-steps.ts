@@ -5,9 +5,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { inFourSteps } from "../../../../src/features/rotation/functions/four-steps.ts";
 import { misconfigured } from "../../../../src/features/rotation/functions/rotation-function.ts";
 import { RotationScheduler } from "../../../../src/features/rotation/rotation-scheduler.ts";
-import type { RegionInProcess } from "../fleet-in-process.ts";
 import { clientOf } from "./clients.ts";
 import type { Step } from "./workload.ts";
+import { RegionInProcess } from "../region-in-process.ts";
 
 export const rotatedName = "app/rotated";
 const secretId = rotatedName;

@@ -8,7 +8,7 @@ import type { StateKind } from "../../../../src/contract/stored-state.ts";
 import { policyText } from "../../../core/access/example-policy.ts";
 import { someKeys } from "../../../core/services/access/known-identity.ts";
 import type { Chance } from "../../../simulation/chance.ts";
-import { versionToken, type RegionInProcess } from "../fleet-in-process.ts";
+import { versionToken } from "../fleet-in-process.ts";
 import { allow, deny, from, to } from "../protected-fleet.ts";
 import { authenticate, clientOf, type Credential } from "./clients.ts";
 import { leaseSteps, type Login } from "./lease-steps.ts";
@@ -16,6 +16,7 @@ import type { Operator } from "./operator.ts";
 import { regionalSteps } from "./regional-steps.ts";
 import type { RotatedAccount } from "./rotation-steps.ts";
 import { carryOutUndo } from "./undo-plans.ts";
+import { RegionInProcess } from "../region-in-process.ts";
 
 export interface StepContext {
   /** The region that serves the applications. */

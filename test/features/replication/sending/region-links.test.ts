@@ -3,7 +3,8 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { RegionLinks } from "../../../../src/features/replication/sending/region-links.ts";
 import { RegionUnreachable } from "../../../../src/features/replication/region-wire.ts";
 import { SetTimers } from "../../../support/set-timers.ts";
-import { FleetInProcess, versionToken, type RegionInProcess } from "../fleet-in-process.ts";
+import { FleetInProcess, versionToken } from "../fleet-in-process.ts";
+import { RegionInProcess } from "../region-in-process.ts";
 
 const [here, there] = ["us-east-1", "eu-west-1"];
 

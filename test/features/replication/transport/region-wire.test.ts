@@ -12,9 +12,15 @@ import {
   type LinkCallReceived,
   isCertificateOf,
 } from "../../../../src/features/replication/receiving/serve-link-call.ts";
-import { encodeLinkResponse, RegionUnreachable } from "../../../../src/features/replication/region-wire.ts";
+import {
+  encodeLinkResponse,
+  RegionUnreachable,
+} from "../../../../src/features/replication/region-wire.ts";
 import { listenForRegions } from "../../../../src/features/replication/transport/listen-regions.ts";
-import { RegionCaller, type RegionAddress } from "../../../../src/features/replication/transport/region-caller.ts";
+import {
+  RegionCaller,
+  type RegionAddress,
+} from "../../../../src/features/replication/transport/region-caller.ts";
 import { fairWeather, LinkProxy } from "../../../nemesis/link-proxy.ts";
 import { FleetInProcess } from "../fleet-in-process.ts";
 import { assertRefused } from "../../../core/services/service-node.ts";

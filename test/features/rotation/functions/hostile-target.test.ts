@@ -261,7 +261,10 @@ describe("a target that its driver is no match for", () => {
   it("holds nothing for good when the node is gone", async () => {
     const { meet, isCut } = answering(endless, () => node.kill("SIGKILL"));
     await using server = await target(meet);
-    const file = new URL("../../../../src/features/rotation/engines/target-process.js", import.meta.url);
+    const file = new URL(
+      "../../../../src/features/rotation/engines/target-process.js",
+      import.meta.url,
+    );
     const login = { host: "127.0.0.1", port: server.port, username: "app", password, tls: "off" };
     const program = `
       import(${JSON.stringify(file)}).then(async ({ inOwnProcess }) => {

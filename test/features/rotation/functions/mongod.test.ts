@@ -1,7 +1,11 @@
 // Against MongoDB itself: its own rules on who may change what, its own proofs of a password.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
-import { mongodReplicaSet, mongodServer, type MongodServer } from "../../../support/mongod-server.ts";
+import {
+  mongodReplicaSet,
+  mongodServer,
+  type MongodServer,
+} from "../../../support/mongod-server.ts";
 import { RotatedSecret, type Credential } from "./rotated-secret.ts";
 
 let server: MongodServer;

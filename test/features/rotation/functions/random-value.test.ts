@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { builtInFunction, builtInFunctionNames } from "../../../../src/features/rotation/function-at.ts";
+import {
+  builtInFunction,
+  builtInFunctionNames,
+} from "../../../../src/features/rotation/function-at.ts";
 import { randomValue } from "../../../../src/features/rotation/functions/new-password.ts";
 import type { RotationCall } from "../../../../src/features/rotation/functions/rotation-function.ts";
 import { MemorySecrets } from "../../../support/memory-secrets.ts";

@@ -1,5 +1,6 @@
 // What each operation requires, written from AWS's service authorization reference and
-// docs/reference/security.md. Nothing here reads the product's requirements, so dropping one fails a test.
+// docs/reference/security.md. Nothing here reads the product's requirements, so dropping one fails
+// a test.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { operations, publicOperationNames } from "../../../../../src/contract/operations.ts";

@@ -4,7 +4,12 @@ import type { Principal } from "../../../../../src/core/access/principal.ts";
 import { policyText } from "../../../access/example-policy.ts";
 import type { Chance } from "../../../../fuzz/chance.ts";
 import { announceOn } from "../../announced-members.ts";
-import { addProvider, outcomeOf, presentToken, signOn } from "../../../../features/people/company.ts";
+import {
+  addProvider,
+  outcomeOf,
+  presentToken,
+  signOn,
+} from "../../../../features/people/company.ts";
 import { token } from "../../service-node.ts";
 import { allowAll, iam, several } from "./random-policies.ts";
 import { emptyRegion, trusting, type Call, type Region } from "./region.ts";
