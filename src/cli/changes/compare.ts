@@ -123,20 +123,26 @@ interface Pair {
   readonly right: ListedSecret | undefined;
 }
 
-async function pairsOf(left: Location, right: Location, self: Command): Promise<readonly Pair[]> {
+async function pairsOf(
+  left: Location,
+  right: Location,
+  self: Command,
+): Promise<{ readonly pairs: readonly Pair[]; readonly isPartial: boolean }> {
   if (left.isPrefix !== right.isPrefix) {
     throw new UsageError(
       "One location is a prefix and the other is a name: end both with / or *, or neither",
     );
   }
   const [lefts, rights] = await Promise.all([secretsAt(left), secretsAt(right)]);
+  let isPartial = false;
   for (const { client, name } of left.isPrefix ? [left, right] : []) {
-    await warnIfPartial(client, name, self);
+    if (await warnIfPartial(client, name, self)) isPartial = true;
   }
 
-  return [...new Set([...lefts.keys(), ...rights.keys()])]
+  const pairs = [...new Set([...lefts.keys(), ...rights.keys()])]
     .sort()
     .map((suffix) => ({ suffix, left: lefts.get(suffix), right: rights.get(suffix) }));
+  return { pairs, isPartial };
 }
 
 function live(secret: ListedSecret | undefined): ListedSecret | undefined {
@@ -190,9 +196,8 @@ export async function diff(
 ): Promise<Output> {
   using left = await open(texts[0], self);
   using right = await open(texts[1], self);
-  const pairs = (await pairsOf(left, right, self)).filter(
-    (pair) => live(pair.left) ?? live(pair.right),
-  );
+  const { pairs: all, isPartial } = await pairsOf(left, right, self);
+  const pairs = all.filter((pair) => live(pair.left) ?? live(pair.right));
   if (pairs.length === 0) throw nothingAt(texts.join(" or "));
   const compare = async (one?: ListedSecret, other?: ListedSecret): Promise<Difference[]> => {
     const side = sideOf(one, other);
@@ -218,7 +223,7 @@ export async function diff(
     json: { Differences: rows },
     columns: ["Differences", "Name", "Key", "Difference", ...more],
     ...(rows.length === 0 && { text: "No differences." }),
-    isFailure: hasErrors || (exitCode === true && rows.length > 0),
+    isFailure: hasErrors || (exitCode === true && (rows.length > 0 || isPartial)),
   };
 }
 
@@ -265,7 +270,7 @@ export async function copy(
   if (from.clusterId === to.clusterId && from.region === to.region && isNested) {
     throw new UsageError("Cannot copy: the destination is the source, or lies inside it");
   }
-  const pairs = (await pairsOf(from, to, self)).flatMap(({ left, ...rest }) =>
+  const pairs = (await pairsOf(from, to, self)).pairs.flatMap(({ left, ...rest }) =>
     left === undefined || left.deletedDate !== undefined ? [] : [{ left, ...rest }],
   );
   if (pairs.length === 0) throw nothingAt(texts[0]);

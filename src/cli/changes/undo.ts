@@ -159,7 +159,7 @@ export async function restore(
   const prefix = options.prefix.replace(/\*$/, "");
   const { region } = await client.status();
   const secrets = await secretsUnder(client, prefix);
-  await warnIfPartial(client, prefix, self);
+  const isPartial = await warnIfPartial(client, prefix, self);
 
   const { purgedSecrets } = await allPages("purgedSecrets", (nextToken) =>
     client.listPurgedSecrets({ prefix, nextToken }),
@@ -177,5 +177,6 @@ export async function restore(
   );
   const lost = planPurged(purgedSecrets, options.at);
   const output = await applyPlan(client, [...planned.flat(), ...lost].sort(byName), options, self);
-  return { ...output, json: { At: isoDate(options.at), ...output.json } };
+  const json = { At: isoDate(options.at), ...output.json };
+  return { ...output, json, isFailure: isPartial || output.isFailure === true };
 }

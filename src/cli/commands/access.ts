@@ -113,7 +113,7 @@ export const commands = [
   ...(
     [
       ["add", "AddToGroup", "add a principal to a group", "is in"],
-      ["remove", "RemoveFromGroup", "remove a principal from a group", "is not in"],
+      ["remove", "RemoveFromGroup", "remove a principal from a group", "is no longer in"],
     ] as const
   ).map(([verb, method, description, state]) =>
     command(`access group ${verb}`, description, "payments user/alice")

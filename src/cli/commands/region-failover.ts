@@ -32,6 +32,9 @@ type FailoverFlags = MoveFlags & { readonly to: string; readonly from?: string }
 
 type FailbackFlags = MoveFlags & { readonly keepNew?: true; readonly takeNew?: true };
 
+const failbackHint =
+  "To undo a switchover of single secrets, run the failback in the region that has them now.\n";
+
 /** One call works for some seconds, and the next continues. */
 export const regionTimeout = { deadlineMs: 20_000 };
 
@@ -105,7 +108,8 @@ export const failoverCommands = [
       const moved = await move(flags, (scope) => client.failBack({ ...scope, keepNew, takeNew }));
       const isBack = moved.complete === true && flags.dryRun !== true && to.length > 0;
       const next = isBack ? `Run "holdfast doctor" in ${back}: it lists what is left to do.\n` : "";
-      const text = movedText(flags, moved, back) + problemsText(moved) + next;
+      const hint = to.length === 0 && moved.problems.length === 0 ? failbackHint : "";
+      const text = movedText(flags, moved, back) + problemsText(moved) + next + hint;
       return moveOutput("FailBackResponse", flags, { ...moved, to }, text);
     }, regionTimeout),
 ];

@@ -25,11 +25,13 @@ export async function partialListWarning(
   }
 }
 
+/** Returns whether it has warned. */
 export async function warnIfPartial(
   client: HoldfastClient,
   prefix: string | undefined,
   self: Command,
-): Promise<void> {
+): Promise<boolean> {
   const warning = await partialListWarning(client, prefix ?? "");
   if (warning !== undefined) printWarning(warning, self);
+  return warning !== undefined;
 }

@@ -44,6 +44,8 @@ export type ExposureSource = (
 ) => Promise<ExposurePage>;
 
 export const maxExamined = 1_000;
+/** Before every version. */
+const never = -1;
 
 function inTable<Content>(
   table: RecordTable<Content>,
@@ -103,11 +105,13 @@ export async function exposedSecrets(
   for (const { name } of names) {
     if (slices.isOver()) await slices.rest();
     const secret = deps.group.view.secret(name, "once");
-    if (secret === undefined || !wasRevealed(deps.group.view, secret)) continue;
-    const produced = kindOf(deps, secret)?.exposureOf(secret);
+    if (secret === undefined) continue;
+    // A secret that the stolen region never had is exposed only if it reuses a stolen value.
+    const isRevealed = wasRevealed(deps.group.view, secret);
+    const produced = isRevealed ? kindOf(deps, secret)?.exposureOf(secret) : undefined;
     if (produced !== undefined) exposures.push({ kind: produced, name });
     else if (hasStoredValue(secret)) {
-      const kind = await oldValueKind(deps, at, secret);
+      const kind = await oldValueKind(deps, isRevealed ? at : never, secret);
       if (kind !== undefined) exposures.push({ kind: isPlain(secret) ? "plain" : kind, name });
     }
   }
@@ -143,7 +147,7 @@ async function oldValueKind(
     return isKnown ? "secret" : states.find((state) => state === "plain");
   } catch (error) {
     // The key is disabled or the node is sealed, so the value cannot be shown to differ.
-    if (error instanceof RefusedError) return "secret";
+    if (error instanceof RefusedError) return at === never ? undefined : "secret";
     throw error;
   }
 }

@@ -6,10 +6,11 @@ import * as secretAccess from "./secret-access.ts";
 import * as summarizeAudit from "./summarize-audit.ts";
 import * as tracePermissions from "./trace-permissions.ts";
 import { handlersIn } from "../../core/services/handlers-in.ts";
-import { defineFeature } from "../../core/feature/feature.ts";
+import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
 import { grants } from "../grants/feature.ts";
 import { incidentRequirements } from "./requirements.ts";
 import { exposureChecks } from "./exposure-check.ts";
+import { startRecordingStolenValues } from "./record-stolen-values.ts";
 
 export const incidentHandlers = handlersIn(
   compareVersions,
@@ -24,5 +25,8 @@ export const incidents = defineFeature({
   name: "incidents",
   needs: [grants],
   requirements: incidentRequirements,
-  start: () => ({ handlers: incidentHandlers, checks: exposureChecks }),
+  start(node: NodeParts) {
+    const job = startRecordingStolenValues(node);
+    return { handlers: incidentHandlers, checks: exposureChecks, close: () => job.close() };
+  },
 });

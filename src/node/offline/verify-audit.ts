@@ -42,7 +42,7 @@ export async function verifyAudit(order: VerifyAuditOrder): Promise<Report> {
   const compared = heads === undefined ? `not compared: ${notAsked}` : "as committed";
   return {
     facts: [
-      ["heads", "With the region", compared],
+      ["heads", "Committed heads", compared],
       ["publicKey", "Signed by", publicKey ?? "not looked at: the region's key is not known"],
       ...[elsewhere(verified, heads).join(", ")]
         .filter(Boolean)

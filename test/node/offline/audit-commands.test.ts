@@ -114,7 +114,7 @@ describe("audit verify", () => {
     const { facts } = await verifyAudit({ ...order, paths: [folder.path], heads: [head] });
 
     assert.deepEqual(facts, [
-      ["heads", "With the region", "as committed"],
+      ["heads", "Committed heads", "as committed"],
       ["publicKey", "Signed by", "not looked at: the region's key is not known"],
       ["n1", "n1", "3 records in 1 files"],
     ]);

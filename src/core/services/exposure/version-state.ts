@@ -1,5 +1,6 @@
 // Whether the value of an earlier version is still in use. A new version does not prove a new
 // value: an undo or a deployment writes the old one again, and an edit changes one field.
+import type { Plaintext } from "../../../base/plaintext.ts";
 import { textOf } from "../../../base/bytes.ts";
 import { jsonIfAny } from "../../../base/json-object.ts";
 import { isSameSecret } from "../../../base/same-secret.ts";
@@ -56,25 +57,31 @@ function overlapOf(
   [seen, other = ""]: readonly [string, string | undefined],
 ): Overlap {
   if (seen === other) return { kept: "current" };
-  const open = (versionId: string) => {
-    const stored = deps.group.view.sealedValue(secret.name, versionId, "once");
-    const keyring = requireKeyring(deps.keys);
-    const under = decryptingMaterial(
-      keySearch(deps),
-      keyring,
-      secret.versions.get(versionId)?.keyRef ?? "",
-    );
-    return (
-      stored &&
-      keyring.openValueOnce({ arn: secret.arn, versionId, kind: stored.kind }, stored, under)
-    );
-  };
   if (!secret.versions.has(seen) || !secret.versions.has(other)) return { kept: "replaced" };
-  using before = open(seen);
-  using after = open(other);
+  using before = openVersion(deps, secret, seen);
+  using after = openVersion(deps, secret, other);
   if (before === undefined || after === undefined) return { kept: "replaced" };
   if (isSameSecret(before.reveal(), after.reveal())) return { kept: "current" };
   return fieldOverlap(secret, fieldsOf(before.reveal()), fieldsOf(after.reveal()));
+}
+
+/** Throws `decryption_failed` if the version's key is disabled or destroyed. */
+export function openVersion(
+  deps: ServiceDeps,
+  secret: SecretRecord,
+  versionId: string,
+): Plaintext | undefined {
+  const stored = deps.group.view.sealedValue(secret.name, versionId, "once");
+  const keyring = requireKeyring(deps.keys);
+  const under = decryptingMaterial(
+    keySearch(deps),
+    keyring,
+    secret.versions.get(versionId)?.keyRef ?? "",
+  );
+  return (
+    stored &&
+    keyring.openValueOnce({ arn: secret.arn, versionId, kind: stored.kind }, stored, under)
+  );
 }
 
 type Fields = readonly (readonly [name: string, value: string])[];
