@@ -49,6 +49,7 @@ export class Operator {
   /** The regions that no other reaches. */
   #away: readonly string[] = [];
   #problems: readonly string[] = [];
+  #isFollowingRestored = false;
   #backup: KeptState | undefined;
   #failover: ReplyFrom<"FailOver"> | undefined;
 
@@ -64,6 +65,11 @@ export class Operator {
   /** The region that the applications' DNS name points at. */
   get serving(): string {
     return this.state === "down" || this.state === "back" ? this.#heir : from;
+  }
+
+  /** Where the command line sends a change of identities. */
+  get identityHome(): string {
+    return this.#isFollowingRestored ? from : this.serving;
   }
 
   get #america(): HoldfastClient {
@@ -227,6 +233,7 @@ export class Operator {
         await this.#command(from, `region identities share ${this.#heir}`, shared);
         const followed = this.#survivor.followIdentities({ region: from });
         await this.#command(this.#heir, `region identities follow ${from}`, followed);
+        this.#isFollowingRestored = twist === "old theft";
       }
     }
     await this.replicate();
@@ -274,8 +281,9 @@ export class Operator {
       assert.ok(isBack, "the failback does not complete");
     }
     await checkFailback(this.#fleet);
-    [this.state, this.#heir] = ["healthy", to];
+    [this.state, this.#heir, this.#isFollowingRestored] = ["healthy", to, false];
     await this.replicate();
+    await this.#sweepForFourthRegion();
     const { regions } = await this.#america.listRegions({});
     if (regions.some(({ failed = 0 }) => failed > 0)) {
       await this.#withKeysEnabled(() => this.#compare());
@@ -290,6 +298,15 @@ export class Operator {
       ...(await this.#listed()),
       failover: recovery === "restart" ? undefined : this.#failover,
     };
+  }
+
+  /** The rules reach a returned secret with the next sweep, which a new leader starts at once. */
+  async #sweepForFourthRegion(): Promise<void> {
+    if (this.#fleet.regions.length < allRegions.length) return;
+    const { findings } = await this.#america.checkReadiness({ to: allRegions[3] });
+    if (!findings.some(({ kind }) => kind === "no_replica")) return;
+    await this.changeLeader(from);
+    await this.replicate();
   }
 
   /** The operator looks at a list only if `doctor` has a finding about it. */

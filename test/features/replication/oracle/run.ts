@@ -124,7 +124,9 @@ export class Run implements AsyncDisposable {
     }
     const operator = this.#operator;
     if (step.needs !== undefined) await operator.replicate();
-    const region = this.#fleet.region(operator.serving);
+    const region = this.#fleet.region(
+      entry.state === "grants" ? operator.identityHome : operator.serving,
+    );
     const isSigned = await this.#isSigned(step, via);
     const client = clientOf(region, isSigned ? signedAdministrator : undefined);
     const result = await orCode(

@@ -88,7 +88,9 @@ function arranged(part: readonly Entry[], disaster: Disaster, chance: Chance): r
   const indexOf = (phase: Phase) =>
     part.findIndex((each) => each.kind === "disaster" && each.phase === phase);
   const [cut, failover, back] = [indexOf("cut"), indexOf("failover"), indexOf("return")];
-  const lagAt = twist === "lag" ? Math.max(0, cut - 1 - chance.below(8)) : -1;
+  // The observation after an earlier failback expects every region to be in contact.
+  const start = part[0]?.kind === "observe" ? 1 : 0;
+  const lagAt = twist === "lag" ? Math.max(start, cut - 1 - chance.below(8)) : -1;
   const chainAt = twist === "chain" ? failover + 1 + chance.below(back - failover - 1) : -1;
   return part.flatMap((entry, at): Entry[] => {
     const phase = at === lagAt ? "lag" : "second failover";
