@@ -16,6 +16,14 @@ import { temporaryFolder, type TemporaryFolder } from "../support/temporary-fold
 
 const run = promisify(execFile);
 
+/** Each licence text follows the packages that have it, one on each line. */
+function noticesIn(notices: string) {
+  return notices.split(/^={100}\n/m).map((text) => {
+    const titles = text.slice(0, text.indexOf("\n\n"));
+    return { text, packages: titles.match(/^\S+ \d\S*(?= \()/gm) ?? [] };
+  });
+}
+
 describe("the package, installed from its tarball", () => {
   let installed: InstalledPackage;
   /** A project of these tests, with the installation's node_modules. */
@@ -68,10 +76,7 @@ describe("the package, installed from its tarball", () => {
       bomFormat: string;
       components: { name: string; version: string; purl: string }[];
     };
-    const noticed = Array.from(
-      read("THIRD-PARTY-NOTICES.txt").matchAll(/^={100}\n(\S+ \d\S*) \(/gm),
-      ([, each]) => each,
-    );
+    const noticed = noticesIn(read("THIRD-PARTY-NOTICES.txt")).flatMap(({ packages }) => packages);
 
     assert.equal(bomFormat, "CycloneDX");
     assert.ok(components.some(({ purl }) => purl.startsWith("pkg:npm/%40grpc/grpc-js@")));
@@ -93,8 +98,10 @@ describe("the package, installed from its tarball", () => {
       "zod",
       "@grpc/grpc-js",
     ]) {
-      const notice = notices.split(/^={100}\n/m).find((each) => each.startsWith(`${name} `));
-      assert.match(notice ?? `no notice for ${name}`, /Copyright|Apache License/);
+      const notice = noticesIn(notices).find(({ packages }) =>
+        packages.some((each) => each.startsWith(`${name} `)),
+      );
+      assert.match(notice?.text ?? `no notice for ${name}`, /Copyright|Apache License/);
     }
   });
 
@@ -201,7 +208,10 @@ describe("the package, installed from its tarball", () => {
     }).listen(0, "127.0.0.1");
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
-    const program = join(installed.folder, "dist/bundled/rotation/engines/target-process-main.js");
+    const program = join(
+      installed.folder,
+      "dist/bundled/features/rotation/engines/target-process-main.js",
+    );
     const child = fork(program, [`${process.pid}`], { execArgv: [] });
     try {
       for (const engine of enginesByName.keys()) {
