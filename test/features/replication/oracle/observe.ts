@@ -155,12 +155,10 @@ async function identityLists(client: HoldfastClient): Promise<Readonly<Record<st
   return {
     principals: await client.listPrincipals({}),
     groups: await client.listGroups({}),
-    grants: (await client.listGrants({})).grants.map((each) => ({
-      ...each,
-      createdDate: 0,
-      expiresDate: 0,
-      accessRequestId: "",
-    })),
+    // They are listed by their holders' random IDs.
+    grants: (await client.listGrants({})).grants
+      .map((each) => ({ ...each, createdDate: 0, expiresDate: 0, accessRequestId: "" }))
+      .sort((one, other) => `${one.holder}`.localeCompare(`${other.holder}`)),
     "approval rules": await client.listApprovalRules({}),
     policies: (await Promise.all(documents)).map(({ policy, policyDocument }) => [
       policy?.policyName,
