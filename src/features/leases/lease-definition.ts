@@ -23,6 +23,8 @@ export interface LeaseDefinition {
   readonly creator: string;
   /** Users that were revoked before their expiry, so that a replica knows them after a failover. */
   readonly revoked?: readonly string[] | undefined;
+  /** The time of another region's theft, once the logins from before it have been dropped. */
+  readonly clearedForTheft?: number | undefined;
 }
 
 export function isLeased(secret: Pick<SecretRecord, "tags">): boolean {

@@ -93,6 +93,12 @@ export class LeaseStore {
     return readRecord(this.deps.services.group.view, statuses, this.hash);
   }
 
+  /** As `exposedLoginsAt`, unless an earlier primary region has dropped those logins. */
+  get exposedAt(): number | undefined {
+    const at = exposedLoginsAt(this.deps.services.group.view, this.secret);
+    return at === undefined || at === this.definition.clearedForTheft ? undefined : at;
+  }
+
   /** The earliest expiry first. */
   leases(prefix = this.prefix): AsyncIterable<readonly [Lease, id: string]> {
     return contentsOf(this.deps.services.group.view, leases, prefix);
@@ -161,7 +167,9 @@ export class LeaseStore {
       const isChanged = settings !== undefined || before.counter <= above;
       if (!isChanged && !this.isOutdated()) return;
       const now = call.deps.clock.now();
-      const definition = { ...(settings ?? this.definition), revoked: await this.#revokedAt(now) };
+      const { clearedForTheft = this.definition.clearedForTheft } = settings ?? {};
+      const revoked = await this.#revokedAt(now);
+      const definition = { ...(settings ?? this.definition), revoked, clearedForTheft };
       const expiresAt = expiryAt(now, definition);
       // At least the time, so that a restored region does not use an ID for a second time.
       const raised = Math.max(before.counter + 1, Math.floor(now / 1_000));

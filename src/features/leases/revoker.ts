@@ -206,13 +206,20 @@ export class Revoker {
     });
   }
 
-  /** A replica drops no user, so it waits until those from before the new keys have expired. */
+  /** A replica drops no user, so it waits until the primary region has, or they have expired. */
   async #reportNewKeys(): Promise<void> {
     const store = this.#store;
     const { group, clock } = store.deps.services;
     const at = exposedLoginsAt(group.view, store.secret);
     if (at === undefined) return;
-    if (isReplica(store.secret) && clock.now() < expiryAt(at, store.definition)) return;
+    if (store.exposedAt !== undefined) {
+      const { definition } = store;
+      if (isReplica(store.secret) && clock.now() < expiryAt(at, definition)) return;
+      // The other survivors learn of it with the secret, and do not revoke later logins.
+      if (keyReplacement(group.view)?.region !== undefined) {
+        await store.advance({ settings: { ...definition, clearedForTheft: at } });
+      }
+    }
     await store.report({ clearedForKeys: at });
   }
 

@@ -5,13 +5,7 @@ import { isReplica } from "../../core/secrets/placement.ts";
 import { keyReplacement } from "../../core/services/exposure/key-replacement.ts";
 import { expiryIn, isLeasedName, wasGranted } from "./lease-names.ts";
 import { holderLookup } from "./holders.ts";
-import {
-  expiryAt,
-  inBatches,
-  revocationOf,
-  type LeaseStore,
-  exposedLoginsAt,
-} from "./lease-store.ts";
+import { expiryAt, inBatches, revocationOf, type LeaseStore } from "./lease-store.ts";
 import type { SuperuserSession } from "./superuser.ts";
 import { leaseTables } from "./tables.ts";
 
@@ -56,9 +50,8 @@ export async function sweep(store: LeaseStore, session: SuperuserSession): Promi
 }
 
 /** The last expiry of a login from before another region was stolen, until those are dropped. */
-function revealedLoginsUntil({ deps, secret, definition }: LeaseStore): number {
-  const { view } = deps.services.group;
-  const at = keyReplacement(view)?.region === undefined ? undefined : exposedLoginsAt(view, secret);
+function revealedLoginsUntil({ deps, secret, definition, exposedAt }: LeaseStore): number {
+  const at = keyReplacement(deps.services.group.view)?.region === undefined ? undefined : exposedAt;
   return at === undefined || isReplica(secret) ? -Infinity : expiryAt(at, definition);
 }
 
@@ -104,8 +97,7 @@ async function adopt(store: LeaseStore, unknown: Set<string>): Promise<void> {
   const holderIn = await holderLookup(services);
   const revoked = new Set(store.definition.revoked);
   // The backup's period and grace may not be those under which a later user was created.
-  const exposedUntil =
-    (exposedLoginsAt(services.group.view, store.secret) ?? -Infinity) + maxLifeMs;
+  const exposedUntil = (store.exposedAt ?? -Infinity) + maxLifeMs;
   for await (const batch of inBatches(unknown)) {
     await store.change((records) => {
       for (const username of batch) {
