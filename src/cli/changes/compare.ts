@@ -127,22 +127,22 @@ async function pairsOf(
   left: Location,
   right: Location,
   self: Command,
-): Promise<{ readonly pairs: readonly Pair[]; readonly isPartial: boolean }> {
+): Promise<{ readonly pairs: readonly Pair[]; readonly partial: readonly Location[] }> {
   if (left.isPrefix !== right.isPrefix) {
     throw new UsageError(
       "One location is a prefix and the other is a name: end both with / or *, or neither",
     );
   }
   const [lefts, rights] = await Promise.all([secretsAt(left), secretsAt(right)]);
-  let isPartial = false;
-  for (const { client, name } of left.isPrefix ? [left, right] : []) {
-    if (await warnIfPartial(client, name, self)) isPartial = true;
+  const partial: Location[] = [];
+  for (const side of left.isPrefix ? [left, right] : []) {
+    if (await warnIfPartial(side.client, side.name, self)) partial.push(side);
   }
 
   const pairs = [...new Set([...lefts.keys(), ...rights.keys()])]
     .sort()
     .map((suffix) => ({ suffix, left: lefts.get(suffix), right: rights.get(suffix) }));
-  return { pairs, isPartial };
+  return { pairs, partial };
 }
 
 function live(secret: ListedSecret | undefined): ListedSecret | undefined {
@@ -196,7 +196,8 @@ export async function diff(
 ): Promise<Output> {
   using left = await open(texts[0], self);
   using right = await open(texts[1], self);
-  const { pairs: all, isPartial } = await pairsOf(left, right, self);
+  const { pairs: all, partial } = await pairsOf(left, right, self);
+  const isPartial = partial.length > 0;
   const pairs = all.filter((pair) => live(pair.left) ?? live(pair.right));
   if (pairs.length === 0) throw nothingAt(texts.join(" or "));
   const compare = async (one?: ListedSecret, other?: ListedSecret): Promise<Difference[]> => {
@@ -222,7 +223,9 @@ export async function diff(
   return {
     json: { Differences: rows },
     columns: ["Differences", "Name", "Key", "Difference", ...more],
-    ...(rows.length === 0 && { text: "No differences." }),
+    ...(rows.length === 0 && {
+      text: isPartial ? "No differences in what you may see." : "No differences.",
+    }),
     isFailure: hasErrors || (exitCode === true && (rows.length > 0 || isPartial)),
   };
 }
@@ -270,7 +273,8 @@ export async function copy(
   if (from.clusterId === to.clusterId && from.region === to.region && isNested) {
     throw new UsageError("Cannot copy: the destination is the source, or lies inside it");
   }
-  const pairs = (await pairsOf(from, to, self)).pairs.flatMap(({ left, ...rest }) =>
+  const { pairs: all, partial } = await pairsOf(from, to, self);
+  const pairs = all.flatMap(({ left, ...rest }) =>
     left === undefined || left.deletedDate !== undefined ? [] : [{ left, ...rest }],
   );
   if (pairs.length === 0) throw nothingAt(texts[0]);
@@ -289,7 +293,8 @@ export async function copy(
       cannot(name, readProblem(error)),
     ]);
   });
-  return await applyPlan(to.client, items.flat(), options, self);
+  const output = await applyPlan(to.client, items.flat(), options, self);
+  return partial.includes(from) ? { ...output, isFailure: true } : output;
 }
 
 interface Route {
