@@ -1,8 +1,7 @@
 // Drops the revoked and expired users of one secret, in three steps:
 //
 //   review  revokes the logins whose holders have lost their access (review-holders.ts)
-//   sweep   compares the records with the database's users, and revokes what is left over
-// (sweep.ts)
+//   sweep   compares the records with the database's users, and revokes the rest (sweep.ts)
 //   pass    drops the revoked users that are due, and stores the outcome in the secret's status
 //
 // Passes run one at a time. The backlog stays on disk and is read a batch at a time, so its length
