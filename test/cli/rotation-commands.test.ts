@@ -76,7 +76,10 @@ describe("holdfast rotation", () => {
   it("lists what is due", async () => {
     const { stdout } = await holdfast("rotation list --failed --limit 5");
 
-    assert.deepEqual(requests, [["ListRotations", { failed: true, maxResults: 5 }]]);
+    assert.deepEqual(requests, [
+      ["ListRotations", { failed: true, maxResults: 5 }],
+      ["ListFolder", { maxResults: 0, prefix: "" }],
+    ]);
     assert.match(stdout, /prod\/db +│ true +│ failed +│ set .* The database did not answer\./);
   });
 

@@ -1,7 +1,7 @@
 // A user who lists only their own secrets must not take that list for the whole folder.
 import type { Command } from "commander";
-import { HoldfastError } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
+import { isCallError } from "./errors.ts";
 import { printWarning } from "./output.ts";
 
 /** Undefined if the caller sees every secret with the prefix. Call it after listing them. */
@@ -9,6 +9,7 @@ export async function partialListWarning(
   client: HoldfastClient,
   prefix: string,
 ): Promise<string | undefined> {
+  const where = prefix || "the region";
   try {
     const { isPartial, requestablePrefix } = await client.listFolder({ prefix, maxResults: 0 });
     if (isPartial !== true) return undefined;
@@ -17,11 +18,12 @@ export async function partialListWarning(
       folder === undefined
         ? "Ask an administrator for access."
         : `You may request access: holdfast access request read ${folder} --for 1h --reason TEXT`;
-    return `You may not see all secrets in ${prefix || "the region"}. ${advice}`;
+    return `You may not see all secrets in ${where}. ${advice}`;
   } catch (error) {
-    // It only decides a warning, and an older node lacks the operation.
-    if (error instanceof HoldfastError) return undefined;
-    throw error;
+    if (!isCallError(error)) throw error;
+    // A release without the operation has no partial lists.
+    if (error.code === "unknown_operation") return undefined;
+    return `It is not known whether you see all secrets in ${where}: ${error.message}`;
   }
 }
 
