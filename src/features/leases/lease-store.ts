@@ -63,6 +63,14 @@ export function revocationOf({ principals, person }: Holder): LeaseRevocation {
   return { principals, person, attempts: 0, nextAttemptAt: 0 };
 }
 
+interface PeriodChange {
+  /** Raises the counter above this. */
+  readonly above?: number;
+  readonly settings?: LeaseDefinition;
+  /** Records that the logins from before this theft are dropped. */
+  readonly theftAt?: number;
+}
+
 export class LeaseStore {
   readonly deps: ServiceJobDeps;
   readonly target: SecretTarget;
@@ -153,21 +161,19 @@ export class LeaseStore {
     return ahead < 0 || ahead > definition.periodSeconds * 1_000;
   }
 
-  /** Writes a version for a new period, to raise the counter `above` that, or for `settings`. */
-  advance(
-    change: { readonly above?: number; readonly settings?: LeaseDefinition } = {},
-  ): Promise<void> {
-    const { above = -1, settings } = change;
+  /** Writes a version for a new period, or for the change. */
+  advance(change: PeriodChange = {}): Promise<void> {
+    const { above = -1, settings, theftAt } = change;
     return this.#writes.run(async () => {
       const call = jobCall(this.deps);
       await call.deps.group.readBarrier(call.caller);
       const { secret, hash } = this;
       if (secret.deletion !== undefined || isReplica(secret)) return;
       const before = currentPeriod(secret);
-      const isChanged = settings !== undefined || before.counter <= above;
+      const isChanged = (settings ?? theftAt) !== undefined || before.counter <= above;
       if (!isChanged && !this.isOutdated()) return;
       const now = call.deps.clock.now();
-      const { clearedForTheft = this.definition.clearedForTheft } = settings ?? {};
+      const clearedForTheft = theftAt ?? this.definition.clearedForTheft;
       const revoked = await this.#revokedAt(now);
       const definition = { ...(settings ?? this.definition), revoked, clearedForTheft };
       const expiresAt = expiryAt(now, definition);

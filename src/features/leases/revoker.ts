@@ -212,12 +212,9 @@ export class Revoker {
     const at = exposedLoginsAt(group.view, store.secret);
     if (at === undefined) return;
     if (store.exposedAt !== undefined) {
-      const { definition } = store;
-      if (isReplica(store.secret) && clock.now() < expiryAt(at, definition)) return;
+      if (isReplica(store.secret) && clock.now() < expiryAt(at, store.definition)) return;
       // The other survivors learn of it with the secret, and do not revoke later logins.
-      if (keyReplacement(group.view)?.region !== undefined) {
-        await store.advance({ settings: { ...definition, clearedForTheft: at } });
-      }
+      if (keyReplacement(group.view)?.region !== undefined) await store.advance({ theftAt: at });
     }
     await store.report({ clearedForKeys: at });
   }
