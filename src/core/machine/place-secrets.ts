@@ -1,6 +1,7 @@
 // Changes secrets' replication state together with records, so that received documents and their
 // cursor commit in one batch.
 import { accept, refuse } from "../../contract/errors/errors.ts";
+import { isEmptied } from "../secrets/commands/delete-secret.ts";
 import { placeSecret, type PlacedSecret } from "../secrets/commands/place-secret.ts";
 import { moveEventOf } from "../secrets/secret-event.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
@@ -44,11 +45,24 @@ export function placeSecrets(
       changed.push(name);
       continue;
     }
-    changes.push(...changedRows({ name, before }, change, counters.lastAt));
+    const rows = changedRows({ name, before }, change, counters.lastAt);
+    changes.push(...(repeatsDeletion(view, placed) ? rows.map(asOfReplica) : rows));
     changes.push(...moveRows(view, before, placed));
     counted = countersAfter(counted, before, change.secret);
   }
   return { changes, counters: counted, outcome: accept(undefined, { changed }) };
+}
+
+/** Webhooks announced the deletion when it was first made, and the name may be in use again. */
+function repeatsDeletion(view: StateView, { change }: PlacedSecret): boolean {
+  const isTombstone = change.kind === "document" && isEmptied(change.secret);
+  return isTombstone && dataFeatureLevel(view) >= since.followUps;
+}
+
+function asOfReplica(change: RowChange): RowChange {
+  return change.row === "event"
+    ? { ...change, event: { ...change.event, isOfReplica: true } }
+    : change;
 }
 
 function moveRows(

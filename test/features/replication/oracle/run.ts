@@ -11,7 +11,7 @@ import { isLeftBehind, listedAsLost } from "./losses.ts";
 import { observe, type Facts } from "./observe.ts";
 import { Operator, type Listing } from "./operator.ts";
 import { checkExposed, checkReadiness, lootOf } from "./reports.ts";
-import { RotatedAccount } from "./rotation-steps.ts";
+import { RotatedAccount, rotatedName } from "./rotation-steps.ts";
 import type { Disaster, Entry, Phase } from "./script.ts";
 import { declined } from "./undo-plans.ts";
 import type { Step, StepContext } from "./workload.ts";
@@ -53,6 +53,8 @@ export class Run implements AsyncDisposable {
   #atRisk: EntryOf<"step">[] = [];
   /** Those that were acknowledged since the failover. */
   #duringOutage: EntryOf<"step">[] = [];
+  /** A restore brings their secrets back, as orphans. */
+  readonly #purges: EntryOf<"step">[] = [];
   /** Created there without the stand-in: the lost region's name and policies do not cover them. */
   readonly #survivorsOwn = new Set<string>();
   readonly #loot = new Set<string>();
@@ -157,6 +159,7 @@ export class Run implements AsyncDisposable {
 
   #record(entry: EntryOf<"step">, outcome: string): void {
     assert.ok(entry.state !== undefined || outcome === "ok", `${entry.step.text}: ${outcome}`);
+    if (isPurge(entry)) this.#purges.push(entry);
     const isCertain = !entry.step.changes.some((subject) => this.#inDoubt().has(subject));
     if (isCertain && outcome !== declined) this.outcomes.set(entry, outcome);
     else if (outcome !== "ok") this.replacements.set(entry, undefined);
@@ -180,15 +183,9 @@ export class Run implements AsyncDisposable {
     if (phase === "lag" || phase === "cut") await checkReadiness(this.#fleet);
     if (disaster.twist.endsWith("theft")) await this.#noteTheft(phase, disaster);
     const listing = await this.#operator.carryOut(phase, disaster);
-    // With a third region to tell, a restored one announces the deletions that it repeats.
-    const isRepeating =
-      phase === "return" && disaster.recovery === "restore" && this.#fleet.regions.length > 2;
-    if (isRepeating) this.#inGaps.add(`purges ${entry.at}`);
     // A deletion that waits for the lost region is announced when it is carried out.
     const deferred = this.#duringOutage.filter(
-      ({ step }) =>
-        step.text.includes("forceDeleteWithoutRecovery:true") &&
-        step.changes.some((subject) => this.#inDoubt().has(subject)),
+      (each) => isPurge(each) && each.step.changes.some((subject) => this.#inDoubt().has(subject)),
     );
     if (phase === "return" && deferred.length > 0) {
       for (const { at } of [...deferred, entry]) this.#inGaps.add(`purges ${at}`);
@@ -211,7 +208,18 @@ export class Run implements AsyncDisposable {
     }
   }
 
+  #checkOrphans({ orphans }: Listing): void {
+    const touched = [...this.#atRisk, ...this.#purges].flatMap(({ step }) =>
+      step.text.startsWith("Rotate app") ? [`secret ${rotatedName}`] : step.changes,
+    );
+    const needless = orphans
+      .map(({ name }) => name)
+      .filter((name) => !touched.includes(`secret ${name}`));
+    assert.equal(needless.join(), "", `${needless.join()} lost nothing, and has orphans`);
+  }
+
   #takeLosses(listing: Listing): void {
+    this.#checkOrphans(listing);
     for (const entry of this.#atRisk) {
       const { step, at } = entry;
       const lifting = this.#atRisk.find(
@@ -269,4 +277,8 @@ export class Run implements AsyncDisposable {
     const excused = new Set([...inDoubt, ...hidden, ...this.#inGaps]);
     this.observations.set(entry, { facts, excused });
   }
+}
+
+function isPurge({ step }: EntryOf<"step">): boolean {
+  return step.text.includes("forceDeleteWithoutRecovery:true");
 }

@@ -89,13 +89,14 @@ function arranged(part: readonly Entry[], disaster: Disaster, chance: Chance): r
     part.findIndex((each) => each.kind === "disaster" && each.phase === phase);
   const [cut, failover, back] = [indexOf("cut"), indexOf("failover"), indexOf("return")];
   // The observation after an earlier failback expects every region to be in contact.
-  const start = part[0]?.kind === "observe" ? 1 : 0;
+  const start = part.slice(0, cut).findIndex(({ kind }) => kind === "observe") + 1;
   const lagAt = twist === "lag" ? Math.max(start, cut - 1 - chance.below(8)) : -1;
   const chainAt = twist === "chain" ? failover + 1 + chance.below(back - failover - 1) : -1;
   return part.flatMap((entry, at): Entry[] => {
     const phase = at === lagAt ? "lag" : "second failover";
+    // The steps that are added after it need a second each.
     const before: Entry[] = [lagAt, chainAt].includes(at)
-      ? [{ at: entry.at - 1_000, kind: "disaster", phase, disaster }]
+      ? [{ at: entry.at - 5_000, kind: "disaster", phase, disaster }]
       : [];
     if (entry.kind === "disaster") return [...before, { ...entry, disaster }];
     if (entry.kind !== "step") return [...before, entry];
