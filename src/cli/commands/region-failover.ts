@@ -136,7 +136,10 @@ async function reportReadiness(
   );
 }
 
-async function failOver(client: HoldfastClient, flags: FailoverFlags): Promise<Output> {
+async function failOver(
+  client: HoldfastClient,
+  flags: FailoverFlags & { readonly isStolen?: true },
+): Promise<Output> {
   const { to, from } = flags;
   const preview = await client.failOver({ from, ...scopeOf(flags), dryRun: true });
   const consulted = consultedText(preview, "would be");
@@ -144,19 +147,20 @@ async function failOver(client: HoldfastClient, flags: FailoverFlags): Promise<O
   await confirm(flags, to, `${to} would take over. Secrets: ${preview.secrets ?? 0}.`);
   const moved = await move(flags, (scope) => client.failOver({ from, ...scope }));
   const after = consultedText(moved, flags.dryRun ? "would be" : "were") + problemsText(moved);
-  const text = movedText(flags, moved, to) + after + lossText(moved) + standInText(moved);
+  const losses = lossText(moved) + (flags.isStolen ? "" : orphansText(moved));
+  const text = movedText(flags, moved, to) + after + losses + standInText(moved);
   return moveOutput("FailOverResponse", flags, moved, text);
 }
 
 /** Fails over without a prompt, if that region is the primary of anything. */
-export async function failOverAll(
+export async function failOverFromStolen(
   client: HoldfastClient,
   from: string,
 ): Promise<Output | undefined> {
   const { identityHome, region: to = "" } = await client.listRegions({});
   const { secrets = 0 } = await client.failOver({ from, dryRun: true });
   if (secrets === 0 && identityHome !== from) return undefined;
-  return failOver(client, { to, from, yes: true, wait: defaultMoveWaitSeconds });
+  return failOver(client, { to, from, isStolen: true, yes: true, wait: defaultMoveWaitSeconds });
 }
 
 function consultedText(
@@ -221,10 +225,11 @@ function lossText({ announced, tornBatches, from = "" }: FailOverResponse): stri
     .map((name) => `Announced by ${from}, but not received: ${name}\n`)
     .join("");
   const torn = tornBatches.map((batch) => `${oneLine(describeTornBatch(batch))}\n`).join("");
-  return (
-    `${torn}${names}When ${from} is back, \`holdfast region orphans list\` there lists the writes that were not ` +
-    "replicated.\n"
-  );
+  return torn + names;
+}
+
+function orphansText({ from = "" }: FailOverResponse): string {
+  return `When ${from} is back, \`holdfast region orphans list\` there lists the writes that were not replicated.\n`;
 }
 
 function standInText({ region = "", from = "", standsIn }: FailOverResponse): string {

@@ -9,7 +9,7 @@ import { clientOptionsOf, connect } from "../core/connection.ts";
 import { CommandFailure } from "../core/errors.ts";
 import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
-import { failOverAll, regionTimeout } from "./region-failover.ts";
+import { failOverFromStolen, regionTimeout } from "./region-failover.ts";
 import { unlinkedFollowers } from "../../contract/region-moves.ts";
 
 export const forgetCommand = command(
@@ -54,7 +54,7 @@ async function forgetStolen(
   { region, plan }: { readonly region: string; readonly plan: ForgetRegionResponse },
   self: Command,
 ): Promise<Output> {
-  const failover = await failOverAll(client, region);
+  const failover = await failOverFromStolen(client, region);
   const untold = unlinkedFollowers(await client.listRegions({}));
   const { credential = "", arn = "" } = await client.whoAmI({});
   const description = `replaces admin.env after the theft of ${region}`;

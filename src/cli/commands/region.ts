@@ -86,7 +86,7 @@ export const commands = [
       ...message.undoneChanges.map((each) =>
         oneLine(`Undone. To repeat it in ${identityHome ?? region}: ${each}`),
       ),
-      ...replacedIdentities.map((each) => `Replaced: ${each}`),
+      ...replacedIdentities.map((each) => `Replaced by a later state: ${each}`),
     ];
     return reply("ListRegionsResponse", message, lines.join("\n"));
   }),

@@ -3,7 +3,6 @@
 import { regionOf } from "../../base/arn.ts";
 import { isReplica, originOf } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
-import type { IdentityHome } from "../../generated/record-types.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { type PlannedRecords, changeRecords } from "../../core/services/change-records.ts";
@@ -41,7 +40,7 @@ export function endTakeover(call: ProposingCall, from: string): Promise<void> {
 /** The region that has taken over this replica from this region, and has yet to return it. */
 export function borrowerOf(
   secret: SecretRecord,
-  home: IdentityHome | undefined,
+  expectsReturn: boolean | undefined,
 ): string | undefined {
   const { arn, placement } = secret;
   if (placement === undefined || !isReplica(secret)) return undefined;
@@ -50,7 +49,6 @@ export function borrowerOf(
     ? (originOf(placement) ?? placement.home)
     : originOf(placement);
   // A switchover of individual secrets may be permanent, so it does not call for a failback.
-  const isOnLoan =
-    grantedBy === primary || placement.began !== undefined || home?.expectsReturn === true;
+  const isOnLoan = grantedBy === primary || placement.began !== undefined || expectsReturn === true;
   return isOnLoan && origin === regionOf(arn) ? primary : undefined;
 }

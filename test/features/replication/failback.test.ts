@@ -52,6 +52,18 @@ describe("a failback", () => {
     assert.equal(await state(), "replaced");
   });
 
+  it("has a problem if a secret that it selects is to be returned by another region", async () => {
+    await america.call("SwitchOver", { to, name: "app/db" });
+    await regions.settle();
+
+    const { problems } = await america.call("FailBack", { name: "app/db" });
+
+    assert.match(problems?.join() ?? "", /Run "holdfast region failback" there/);
+    assert.deepEqual((await america.call("FailBack", {})).problems, []);
+    await assertSucceeds({ name: "app/db" });
+    await assertSucceeds({ name: "app/db" });
+  });
+
   for (const move of ["failover", "switchover"]) {
     it(`takes along on request what was created after the ${move}, and nothing older`, async () => {
       await (move === "failover"

@@ -47,12 +47,12 @@ interface Lender extends Takeover {
   readonly keys: Set<string>;
 }
 
-type NewSecrets = Pick<RequestOf<"FailBack">, "keepNew" | "takeNew">;
+type FailbackRequest = RequestOf<"FailBack">;
 
 export class FailbackReview {
   readonly #call: OperationCall;
   readonly #lenders: readonly Lender[];
-  readonly #newSecrets: NewSecrets;
+  readonly #request: FailbackRequest;
   readonly #home: IdentityHome | undefined;
   readonly #isVisible: (name: string) => boolean;
   /** New secrets, with the region that each goes to. */
@@ -65,22 +65,22 @@ export class FailbackReview {
   /** Regions that were forgotten and linked again, and whose secrets are no longer sent to them. */
   readonly #relinked = new Set<string>();
 
-  private constructor(call: OperationCall, lenders: readonly Lender[], newSecrets: NewSecrets) {
+  private constructor(call: OperationCall, lenders: readonly Lender[], request: FailbackRequest) {
     this.#call = call;
     this.#lenders = lenders;
-    this.#newSecrets = newSecrets;
+    this.#request = request;
     this.#isVisible = nameVisibleTo(call);
     this.#home = identityHome(call.deps.group.view);
   }
 
-  static async begin(call: OperationCall, newSecrets: NewSecrets): Promise<FailbackReview> {
+  static async begin(call: OperationCall, request: FailbackRequest): Promise<FailbackReview> {
     const { view } = call.deps.group;
     const lenders = (await knownRegions(view)).flatMap(({ region }): Lender[] => {
       const takeover = readRecord(view, recordTables.takeover, region);
 
       return takeover ? [{ ...takeover, region, functions: new Set(), keys: new Set() }] : [];
     });
-    return new FailbackReview(call, lenders, newSecrets);
+    return new FailbackReview(call, lenders, request);
   }
 
   get regions(): readonly string[] {
@@ -131,14 +131,14 @@ export class FailbackReview {
   #noteIfRelinked(secret: SecretRecord, before: string | undefined): void {
     if (before === undefined || isReplica(secret) || secret.deletion !== undefined) return;
     const known = readRecord(this.#call.deps.group.view, recordTables.region, before);
-    if (known !== undefined && this.#newSecrets.keepNew !== true) this.#relinked.add(before);
+    if (known !== undefined && this.#request.keepNew !== true) this.#relinked.add(before);
   }
 
   #leftBehind(): readonly string[] {
     const { count, names, region } = this.#left;
     if (count === 0) return [];
     const remedy =
-      this.#newSecrets.takeNew === true
+      this.#request.takeNew === true
         ? "They have replicas, a policy that names only this region, or you may not replicate them. " +
           `To move one, run "holdfast secret replicate NAME ${region}" and ` +
           `"holdfast region switchover --to ${region} --secret NAME".`
@@ -226,7 +226,10 @@ export class FailbackReview {
   }
 
   #noteReplica(secret: SecretRecord, copy: RegionCopy | undefined): void {
-    const borrower = borrowerOf(secret, this.#home);
+    // A caller who selects secrets expects those back, even from a switchover that could last.
+    const { name, prefix = "" } = this.#request;
+    const isExpected = name !== undefined || prefix !== "" || this.#home?.expectsReturn;
+    const borrower = borrowerOf(secret, isExpected);
     if (borrower !== undefined) this.#borrowers.add(borrower);
     this.#noteNeeds(secret, copy);
   }
@@ -256,7 +259,7 @@ export class FailbackReview {
 
   /** Whether to move a new secret. That changes which policies apply, so it needs `takeNew`. */
   #isTaken({ name, arn, placement }: SecretRecord, to: string): boolean {
-    if (this.#newSecrets.takeNew !== true || placement !== undefined) return false;
+    if (this.#request.takeNew !== true || placement !== undefined) return false;
     const call = this.#call;
     const policy = call.deps.group.view.resourcePolicy(name) ?? "";
     if (namesOnly(policy, { from: regionOf(arn), to })) return false;
@@ -265,7 +268,7 @@ export class FailbackReview {
   }
 
   #noteLeft({ name, deletion }: SecretRecord, region: string): void {
-    if (deletion !== undefined || this.#newSecrets.keepNew === true) return;
+    if (deletion !== undefined || this.#request.keepNew === true) return;
     this.#left.count += 1;
     this.#left.region = region;
     if (this.#left.names.length < maxNamed && this.#isVisible(name)) this.#left.names.push(name);

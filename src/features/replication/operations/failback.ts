@@ -19,10 +19,10 @@ import { isRebuilt, requireNotRebuilt } from "../peer-gaps.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
 
 export function failBack(wire: RegionWire): Handler<"FailBack"> {
-  return async (call, { keepNew, takeNew, ...scope }) => {
-    const options = optionsOf(scope);
+  return async (call, request) => {
+    const options = optionsOf(request);
     const isFollower = probing(call, wire);
-    const review = await FailbackReview.begin(call, { keepNew, takeNew });
+    const review = await FailbackReview.begin(call, request);
     const isFull = movesAll({ ...options, mode: "carry_out" });
     const lenders = isFull ? review.regions : [];
     for (const region of lenders) {
