@@ -50,7 +50,7 @@ function holdWarning(command: Command): (response: AnswerNote) => void {
       );
     }
     if (onHold !== true || holdNotices.has(command) || unaffectedByHold.includes(method)) return;
-    const notice = `The region at ${endpoint} is on hold after a recovery. What it returns may be out of date, and changes reach no other region, until "holdfast cluster resume" has run and its regions are linked again.`;
+    const notice = `The region at ${endpoint} is on hold after a recovery, or has not caught up with its other regions since. What it returns may be out of date. "holdfast doctor" names the next step.`;
     holdNotices.set(command, notice);
     printWarning(notice, command);
   };

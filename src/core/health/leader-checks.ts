@@ -8,6 +8,7 @@ import {
 } from "../../contract/health/finding.ts";
 import { followUpProblems } from "./follow-up-check.ts";
 import type { Checks, Evidence } from "../services/extensions.ts";
+import { isOnHold } from "../storage/recovery-hold.ts";
 import { dayMs } from "../secrets/limits.ts";
 
 export const coreChecks: Checks<"unsealing" | "audit" | "follow-ups"> = async ({
@@ -25,7 +26,12 @@ export const coreChecks: Checks<"unsealing" | "audit" | "follow-ups"> = async ({
     }),
     "No member fails to write its audit log.",
   ],
-  "follow-ups": [await followUpProblems(deps.group.view), noFollowUps],
+  "follow-ups": [
+    isOnHold(deps.group.view)
+      ? [notChecked("they are listed once the region is resumed")]
+      : await followUpProblems(deps.group.view),
+    noFollowUps,
+  ],
 });
 
 export const noFollowUps = "No recovery has left anything to do.";
