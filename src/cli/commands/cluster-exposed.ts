@@ -30,12 +30,14 @@ export const exposedCommand = command(
     const exposures: Exposure[] = [];
     let [count, plain] = [0, 0];
     const isListed = ({ kind }: Exposure): boolean => includePlain ?? kind !== "plain";
+    let gap: string | undefined;
     const known = new Set<string>();
     let page: ListExposuresResponse = { exposures: [] };
     for await (const each of pagesOf((nextToken) =>
       client.listExposures({ nextToken, includePlain: true }),
     )) {
       page = each;
+      gap ??= each.gap;
       const listed = page.exposures.filter(isListed);
       exposures.push(...listed.slice(0, limit - exposures.length));
       for (const exposure of listed) known.add(keyOf(exposure));
@@ -63,7 +65,7 @@ export const exposedCommand = command(
     return {
       ...output,
       json: { Count: count, Plain: plain, OtherRegions: others, ...output.json },
-      verdict: { findings, gaps },
+      verdict: { findings, gaps: gaps.concat(gap ?? []) },
       isFailure: failIfAny === true && findings > 0,
     };
   });
@@ -91,7 +93,12 @@ async function inOtherRegions(client: HoldfastClient, isCounted: (each: Exposure
       });
       return JSON.parse(response) as Partial<ListExposuresResponse>;
     });
-    for await (const { exposures = [] } of pages) count += exposures.filter(isCounted).length;
+    let gap: string | undefined;
+    for await (const page of pages) {
+      count += page.exposures?.filter(isCounted).length ?? 0;
+      gap ??= page.gap;
+    }
+    if (gap !== undefined) gaps.push(`${region}: ${gap}`);
     if (count > 0) others.push({ Region: region, Count: count });
   };
   const links = await client.listRegions({}).catch(asGap("The other regions"));

@@ -10,6 +10,7 @@ import {
   maxExamined,
   type ExposureSource,
 } from "./exposures.ts";
+import { pendingRecordId } from "./record-stolen-values.ts";
 import type { Checks } from "../../core/services/extensions.ts";
 
 /** By last change: unchanged secrets come first, and a rollback moves one behind the cursor. */
@@ -35,6 +36,8 @@ export async function exposureProblem(deps: ServiceDeps): Promise<Problem | unde
   if (!view.isIndexComplete()) return notChecked("the index is being rebuilt");
   const { count, hasMore } = await examine(deps, at);
   if (count === 0) {
+    if (pendingRecordId(view) !== undefined)
+      return notChecked("some stolen values are not recorded yet");
     return hasMore
       ? notChecked('the scan is incomplete; run "holdfast cluster exposed"')
       : undefined;

@@ -22,6 +22,7 @@ import { isPlain, versionState } from "../../core/services/exposure/version-stat
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { isBootstrapToken } from "../../core/access/principal.ts";
 import { kindOf } from "../../core/services/extensions.ts";
+import { pendingRecordId, unrecordedValues } from "./record-stolen-values.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 
 interface Exposure {
@@ -142,12 +143,11 @@ async function oldValueKind(
     const isOld = old.some(([id, { fingerprint }]) =>
       hasSameBytes(fingerprint, keyring.fingerprint({ name, versionId: id, kind }, value)),
     );
-    const isKnown =
-      isOld || (await isExposedValue(deps.group.view, valueDigests(keyring, secret, value)));
+    const isKnown = isOld || (await isExposedValue(deps, valueDigests(keyring, secret, value)));
     return isKnown ? "secret" : states.find((state) => state === "plain");
   } catch (error) {
     // The key is disabled or the node is sealed, so the value cannot be shown to differ.
-    if (error instanceof RefusedError) return at === never ? undefined : "secret";
+    if (error instanceof RefusedError) return "secret";
     throw error;
   }
 }
@@ -158,7 +158,8 @@ export const listExposures: Handler<"ListExposures"> = async (call, request) => 
   const listing = { operation: "ListExposures", query: "" } as const;
   // The cast is safe: only this function creates tokens for this listing.
   const [first, after] = (openPosition(call, listing, token) ?? [0]) as [number, string?];
-  const response = { keysReplacedAt: optionalTime(at), exposures: [] as Exposure[] };
+  const gap = pendingRecordId(call.deps.group.view) && unrecordedValues;
+  const response = { keysReplacedAt: optionalTime(at), exposures: [] as Exposure[], gap };
   if (at === undefined) return response;
   for (const [index, source] of [...credentialSources, secretsByOrder].entries()) {
     if (index < first) continue;

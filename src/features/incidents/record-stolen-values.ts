@@ -1,9 +1,12 @@
 // A restore with new keys records the values that the former keys reveal. A region that only hears
 // of the theft has no such step, so its leader records them from its own copies.
 import { RefusedError } from "../../contract/errors/errors.ts";
-import type { SecretRecord } from "../../core/secrets/secret.ts";
-import { hasStoredValue } from "../../core/secrets/owning-service.ts";
+import type { RecordWrite } from "../../core/machine/change-records.ts";
 import { supports } from "../../core/machine/feature-level.ts";
+import type { StateView } from "../../core/machine/state-view.ts";
+import { keyIdOf } from "../../core/secrets/data-keys.ts";
+import { hasStoredValue } from "../../core/secrets/owning-service.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
 import {
   BackgroundJob,
   jobCall,
@@ -11,58 +14,79 @@ import {
   type ServiceJobDeps,
 } from "../../core/services/background-job.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
-import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
-import { exposedValueIds, valueDigests } from "../../core/services/exposure/exposed-values.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
+import { exposedValueWrites, recordExposed } from "../../core/services/exposure/exposed-values.ts";
 import { keyReplacement, wasRevealed } from "../../core/services/exposure/key-replacement.ts";
 import { openVersion } from "../../core/services/exposure/version-state.ts";
+import { keySearch, keyWithId } from "../../core/services/keys/find-key.ts";
+import { materialWithRef } from "../../core/services/keys/key-material-of.ts";
 import { sharedSecrets } from "../../core/services/walk-secrets.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 const { exposedValue: table } = recordTables;
-const idsPerEntry = 500;
+const writesPerEntry = 500;
+const retryMs = 5_000;
+
+export const unrecordedValues =
+  "Some stolen values are not recorded yet, so one that is reused in another secret may be missed. If that lasts, they are under a disabled key: enable it until they are recorded.";
+
+/** The ID of the record that ends the work; undefined if there is none to do. */
+export function pendingRecordId(view: StateView): string | undefined {
+  const { region, at } = keyReplacement(view) ?? {};
+  const id = `recorded ${at}`;
+  return region && readRecord(view, table, id) === undefined ? id : undefined;
+}
 
 export function startRecordingStolenValues(deps: ServiceJobDeps): BackgroundJob {
   const { services } = deps;
   const { group } = services;
-  const put = (ids: readonly string[]): Promise<unknown> =>
-    changeRecords(jobCall(deps), (records) => {
-      for (const id of ids) records.put(table, id, {});
-    });
+  /** After a full pass: the secrets that a disabled key kept from being recorded. */
+  let left: { readonly id: string; readonly names: ReadonlySet<string> } | undefined;
   const job: BackgroundJob = new BackgroundJob(deps, {
     name: "stolen-values",
     conditions: { services, runsOn: "leader", needsKeys: true },
     watches: () => keyReplacement(group.view)?.at,
     async round() {
-      const { region, at = 0 } = keyReplacement(group.view) ?? {};
-      const done = `recorded ${at}`;
-      if (!region || readRecord(group.view, table, done) !== undefined) return Infinity;
+      const id = pendingRecordId(group.view);
+      if (id === undefined) return Infinity;
       if (!supports(group.view, "followUps")) return maxIntervalMs;
-      const ids: string[] = [];
-      for await (const secret of sharedSecrets(group.view, hasStoredValue)) {
+      const secrets =
+        left?.id === id
+          ? [...left.names].flatMap((name) => group.view.secret(name) ?? [])
+          : sharedSecrets(group.view, hasStoredValue);
+      const [writes, names] = [[] as RecordWrite[], new Set<string>()];
+      for await (const secret of secrets) {
         if (!job.mayGoOn()) return maxIntervalMs;
-        if (wasRevealed(group.view, secret)) ids.push(...idsUntil(services, secret, at));
-        while (ids.length >= idsPerEntry) await put(ids.splice(0, idsPerEntry));
+        if (wasRevealed(group.view, secret)) writes.push(...writesFor(services, secret, names));
+        if (writes.length >= writesPerEntry) await recordExposed(jobCall(deps), writes.splice(0));
       }
-      await put([...ids, done]);
+      await recordExposed(jobCall(deps), writes);
+      left = { id, names };
+      if (names.size > 0) return retryMs;
+      await changeRecords(jobCall(deps), (records) => {
+        records.put(table, id, {});
+      });
       return Infinity;
     },
   });
   return job;
 }
 
-function idsUntil(deps: ServiceDeps, secret: SecretRecord, at: number): readonly string[] {
-  const keyring = requireKeyring(deps.keys);
-  return [...secret.versions].flatMap(([versionId, { createdAt }]) => {
+/** Adds the secret to `blocked` if a disabled key keeps one of its stolen values from being read. */
+function writesFor(deps: ServiceDeps, secret: SecretRecord, blocked: Set<string>): RecordWrite[] {
+  const at = keyReplacement(deps.group.view)?.at ?? 0;
+  return [...secret.versions].flatMap(([versionId, { createdAt: writtenAt, keyRef }]) => {
     try {
-      using value = createdAt <= at ? openVersion(deps, secret, versionId) : undefined;
-      return value
-        ? exposedValueIds(valueDigests(keyring, secret, value), secret.name, versionId)
-        : [];
+      using plaintext = writtenAt <= at ? openVersion(deps, secret, versionId) : undefined;
+      return plaintext ? exposedValueWrites(deps, { secret, versionId, plaintext, writtenAt }) : [];
     } catch (error) {
-      // Its key is disabled. The secret itself is listed for as long as that lasts.
-      if (error instanceof RefusedError && error.refusal.code === "decryption_failed") return [];
-      throw error;
+      if (!(error instanceof RefusedError) || error.refusal.code !== "decryption_failed")
+        throw error;
+      // A destroyed key will never open it.
+      const key = keyWithId(keySearch(deps), keyIdOf(keyRef));
+      if (key && materialWithRef(key, keyRef)) blocked.add(secret.name);
+      return [];
     }
   });
 }

@@ -5,11 +5,11 @@ import { Plaintext } from "../../../base/plaintext.ts";
 import { digestOf } from "../../crypto/digest.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
 import { supports } from "../../machine/feature-level.ts";
-import type { QueryView } from "../../machine/state-view.ts";
+import { recordsOf } from "../all-records.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { changeRecords } from "../change-records.ts";
-import { requireKeyring } from "../deps.ts";
-import type { ProposingCall } from "../operation-call.ts";
+import type { RecordWrite } from "../../machine/change-records.ts";
+import { requireKeyring, type ServiceDeps } from "../deps.ts";
+import { propose, type ProposingCall } from "../operation-call.ts";
 import { revealedUntil } from "./key-replacement.ts";
 import { sensitiveFields } from "./version-state.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
@@ -20,6 +20,13 @@ const minSharedBytes = 16;
 const maxFields = 16;
 
 type Named = Pick<SecretRecord, "name" | "tags">;
+
+interface WrittenValue {
+  readonly secret: Named;
+  readonly versionId: string;
+  readonly plaintext: Plaintext;
+  readonly writtenAt: number;
+}
 
 /** Of the whole value, and then of each of its sensitive fields. */
 export function valueDigests(keyring: Keyring, secret: Named, value: Plaintext): readonly string[] {
@@ -46,30 +53,35 @@ export function exposedValueIds(
 }
 
 export async function isExposedValue(
-  view: QueryView,
+  deps: ServiceDeps,
   digests: readonly string[],
 ): Promise<boolean> {
+  const until = revealedUntil(deps) ?? -1;
   for (const digest of digests) {
-    const range = { table: table.name, prefix: `${digest} `, after: undefined, limit: 1 };
-    if ((await view.records(range)).length > 0) return true;
+    for await (const { content } of recordsOf(deps.group.view, table.name, `${digest} `)) {
+      if ((table.decode(content).writtenAt ?? 0) <= until) return true;
+    }
   }
   return false;
 }
 
-/** Call it before a value from `writtenAt` gets a new version, which has a later date. */
-export async function keepExposed(
+/** Empty if no former key reveals the value. Store them before it gets a version with a later date. */
+export function exposedValueWrites(
+  deps: ServiceDeps,
+  { secret, versionId, plaintext, writtenAt }: WrittenValue,
+): readonly RecordWrite[] {
+  if (writtenAt > (revealedUntil(deps) ?? -1) || !supports(deps.group.view, "followUps")) return [];
+  const digests = valueDigests(requireKeyring(deps.keys), secret, plaintext);
+  return exposedValueIds(digests, secret.name, versionId).map((id) => ({
+    table: table.name,
+    id,
+    content: table.encode({ writtenAt }),
+  }));
+}
+
+export async function recordExposed(
   call: ProposingCall,
-  { name, versionId }: Readonly<Record<"name" | "versionId", string>>,
-  { plaintext, writtenAt }: { readonly plaintext: Plaintext; readonly writtenAt: number },
+  writes: readonly RecordWrite[],
 ): Promise<void> {
-  const { group, keys } = call.deps;
-  if (writtenAt > (revealedUntil(call.deps) ?? -1) || !supports(group.view, "followUps")) return;
-  const digests = valueDigests(
-    requireKeyring(keys),
-    group.view.secret(name) ?? { name, tags: undefined },
-    plaintext,
-  );
-  await changeRecords(call, (records) => {
-    for (const id of exposedValueIds(digests, name, versionId)) records.put(table, id, {});
-  });
+  if (writes.length > 0) await propose(call, { kind: "change_records", expected: [], writes });
 }

@@ -25,7 +25,10 @@ import {
   type HandlersFor,
 } from "../../../core/services/operation-call.ts";
 import { storedOrphanId } from "./orphan-requirements.ts";
-import { keepExposed } from "../../../core/services/exposure/exposed-values.ts";
+import {
+  exposedValueWrites,
+  recordExposed,
+} from "../../../core/services/exposure/exposed-values.ts";
 import { sealFor } from "../../../core/services/secrets/request-value.ts";
 import { internal } from "../../../core/storage/codecs/internal-codec.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
@@ -110,7 +113,7 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
     if (dryRun === true) return { name, versionId };
     const value = { kind: kindOf(orphan), plaintext, writtenAt: orphan.writtenAt };
     const adopted = { secret, versionId, label, value };
-    await keepExposed(call, { name, versionId }, value);
+    await recordExposed(call, exposedValueWrites(call.deps, { secret, versionId, ...value }));
     await (isReplica(secret) ? adoptInPrimary(deps, call, adopted) : adoptHere(call, adopted));
     await discard(call, id);
     return { name, versionId };

@@ -41,6 +41,7 @@ import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { MalformedBytesError, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { textOr } from "../../../core/storage/codecs/message-fields.ts";
 import { markFrom, markTo } from "../../../core/storage/codecs/placement-row.ts";
+import { stolenValuesIn } from "./stolen-values.ts";
 import { mayReplace, type OverwriteDeps } from "./may-replace.ts";
 
 export interface ReceivedItem {
@@ -48,7 +49,7 @@ export interface ReceivedItem {
   readonly answer: ItemAnswer;
   /** Absent if the item changes nothing. */
   readonly placed?: PlacedSecret;
-  /** Must be stored before `placed` is committed. */
+  /** With the digests of stolen values. They must be stored before `placed` is committed. */
   readonly orphans: readonly RecordWrite[];
 }
 
@@ -157,13 +158,14 @@ function acceptDocument(
     return { name, answer: done, orphans: [] };
   }
   try {
+    const stolen = stolenValuesIn(context.services, document);
     const taken = takeDocument(context, local, document);
     if (taken === undefined) return { name, answer: again, orphans: [] };
     return {
       name,
       answer: taken.isWhole ? done : { outcome: outcomes.ITEM_OUTCOME_PARTIAL },
       placed: placedSecret(name, local, taken.change),
-      orphans: replacedBy(context, local, document),
+      orphans: [...replacedBy(context, local, document), ...stolen],
     };
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;

@@ -10,7 +10,10 @@ import { materialThatSeals } from "../../../core/services/keys/key-material-of.t
 import { propose, type OperationCall } from "../../../core/services/operation-call.ts";
 import { requireKeyring } from "../../../core/services/deps.ts";
 import { sealVersion } from "../../../core/services/secrets/request-value.ts";
-import { keepExposed } from "../../../core/services/exposure/exposed-values.ts";
+import {
+  exposedValueWrites,
+  recordExposed,
+} from "../../../core/services/exposure/exposed-values.ts";
 import { counterOf, present, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
 import { outcomes, type ItemAnswer } from "../region-wire.ts";
@@ -35,7 +38,10 @@ export async function takeAdoption(
     const home = { ...target, versionId: textOr(versionId), under };
     // An earlier release does not say when it was written.
     const writtenAt = counterOf(writtenAtMs, "the time of an orphan");
-    await keepExposed(call, home, { plaintext, writtenAt });
+    await recordExposed(
+      call,
+      exposedValueWrites(call.deps, { ...home, secret, plaintext, writtenAt }),
+    );
     return propose(call, {
       kind: "put_secret_value",
       ...target,
