@@ -149,5 +149,7 @@ function textOf(findings: readonly Finding[]): string {
     const { length } = findings.filter((finding) => finding.status === status);
     return `${length} ${status}${length === 1 ? "" : "s"}`;
   };
-  return `${findingLines(findings)}\n${count("error")}, ${count("warning")}.`;
+  const skipped = findings.filter(({ status }) => status === "skipped").length;
+  const rest = skipped === 0 ? "" : ` Checks that could not run: ${skipped}.`;
+  return `${findingLines(findings)}\n${count("error")}, ${count("warning")}.${rest}`;
 }

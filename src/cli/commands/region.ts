@@ -57,6 +57,9 @@ export const commands = [
       const message = await client.compareRegion({ region, decide });
       const lines = [
         `Replicas that differed: ${message.repaired ?? 0}`,
+        ...(message.repaired
+          ? ['They are being sent again. "holdfast region status" shows whether that fails.']
+          : []),
         ...message.stranded.map((each) => `Replica that receives no updates: ${each}`),
         ...message.undecided.map((each) => `No region can change it (see --decide): ${each}`),
       ];
@@ -86,6 +89,9 @@ export const commands = [
       ...message.undoneChanges.map((each) =>
         oneLine(`Undone. To repeat it in ${identityHome ?? region}: ${each}`),
       ),
+      ...(message.undoneChanges.length === 0
+        ? []
+        : ["Before you repeat a change that gives access, check in the audit log who made it."]),
       ...replacedIdentities.map((each) => `Replaced by a later state: ${each}`),
     ];
     return reply("ListRegionsResponse", message, lines.join("\n"));
