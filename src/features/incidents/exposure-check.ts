@@ -26,7 +26,12 @@ const secretsByChange: ExposureSource = async (deps, at, cursor) => {
 const cursorsOf = new WeakMap<QueryView, Map<ExposureSource, string>>();
 
 export const exposureChecks: Checks<"exposure"> = async ({ deps }) => ({
-  exposure: [[await exposureProblem(deps)], "No former key reveals a current value or credential."],
+  exposure: [
+    [await exposureProblem(deps)],
+    revealedUntil(deps) === undefined
+      ? "This region has its first keys, and knows of no theft."
+      : "No former key reveals a current value or credential.",
+  ],
 });
 
 export async function exposureProblem(deps: ServiceDeps): Promise<Problem | undefined> {

@@ -13,30 +13,46 @@ import { placeSecrets } from "../../core/services/secrets/place-secrets.ts";
 import { orphansOf, storeOrphans } from "./orphans.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import type { RecordWrite } from "../../core/machine/change-records.ts";
+import type { Fields } from "../../core/storage/codecs/internal-codec.ts";
+import { textOr } from "../../core/storage/codecs/message-fields.ts";
 import { recordsOf } from "../../core/services/all-records.ts";
 
-/** The family of the replicated secret with this name and suffix, if it was deleted permanently. */
-export async function deletedFamily(
+/** The last permanent deletion of the replicated secret with this name and suffix. */
+export async function lastDeletion(
   view: QueryView,
   name: string,
   suffix: string,
-): Promise<string | undefined> {
-  let family: string | undefined;
+): Promise<ReturnType<typeof decodePurged> | undefined> {
+  let last: ReturnType<typeof decodePurged> | undefined;
   for await (const record of recordsOf(view, purgedTable, `${name} `)) {
     const purged = decodePurged(record);
-    if (arnSuffix(storedSecretArn(purged.arn)) === suffix) family = purged.family;
+    if (arnSuffix(storedSecretArn(purged.arn)) === suffix) last = purged;
   }
-  return family;
+  return last;
 }
 
-/**
- * Whether the secret is unchanged since the backup that this region was last restored from. Only
- * such a secret is deleted again. Its history shows if it was recreated with its old ARN and dates.
- */
+/** Only its history shows that a secret was recreated with its old ARN and dates. */
+export function touchedAt(view: QueryView, secret: SecretRecord): number {
+  return Math.max(secret.changedAt, newestEntry(view, secret)?.at ?? 0);
+}
+
+/** Whether the secret is unchanged since the backup that this region was last restored from. */
 export function isFromBackup(view: QueryView, secret: SecretRecord): boolean {
   const backupAt = view.forgottenTimes().at(-1)?.after;
-  if (backupAt === undefined) return false;
-  return Math.max(secret.changedAt, newestEntry(view, secret)?.at ?? 0) <= backupAt;
+  return backupAt !== undefined && touchedAt(view, secret) <= backupAt;
+}
+
+/** Whether this region knows of a deletion that the sender lost in a restore, or never heard of. */
+export async function predatesDeletion(
+  view: QueryView,
+  { name, suffix, family, document }: Fields<"ParcelItem">,
+): Promise<boolean> {
+  const { fromBackup, touchedAtMs } = document ?? {};
+  const mayBeStale = Number(touchedAtMs ?? 0) > 0 && view.secret(textOr(name)) === undefined;
+  if (fromBackup !== true && !mayBeStale) return false;
+  const deletion = await lastDeletion(view, textOr(name), textOr(suffix));
+  if (deletion === undefined || deletion.family !== textOr(family)) return false;
+  return fromBackup === true || Number(touchedAtMs) < deletion.deletedAt;
 }
 
 /** Retains all versions and settings as orphans: the restore may have been to recover them. */

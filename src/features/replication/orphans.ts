@@ -13,6 +13,7 @@ import {
   explicitCopies,
   firstPlacement,
   isKnownTo,
+  isSameHomeEpoch,
   markOf,
   type DocumentMark,
   type Placement,
@@ -77,8 +78,7 @@ export function orphansOf(
       ];
     },
   );
-  const isKnown = !successor.isForgotten && isKnownTo(successor.placement, placement);
-  if (versions.length === 0 && (isKnown || lostOnlyReplicas(view, secret, successor))) return [];
+  if (versions.length === 0 && !lostSettings(view, secret, placement, successor)) return [];
   const settings = orphanWrite(undefined, {
     ...identityOf(secret, placement, now),
     writtenAt: secret.changedAt,
@@ -90,22 +90,39 @@ export function orphansOf(
   return [...versions, settings];
 }
 
-/** A former primary goes on applying its rules until it learns of the failover. */
-function lostOnlyReplicas(view: StateView, secret: SecretRecord, successor: Successor): boolean {
-  const { placement, changedAt, rotation } = secret;
+/** Replicas, rules and moves between regions also make a new document, but are no one's write. */
+function lostSettings(
+  view: StateView,
+  secret: SecretRecord,
+  placement: Placement,
+  { placement: next, isForgotten: mayBeForgotten }: Successor,
+): boolean {
+  const written = lastWrite(view, secret, placement);
+  if (!mayBeForgotten) return !isKnownTo(next, placement) && !isKnownTo(next, written);
+  // A restored region can issue its own marks again, but not an epoch that was handed to it.
+  const isHandedOver =
+    placement.grantedBy !== placement.home && !isSameHomeEpoch(written, placement);
+  return !isHandedOver || !isKnownTo(next, { ...placement, generation: 0 });
+}
+
+/** The mark of the last change that a client made, or else a later one. */
+function lastWrite(view: StateView, secret: SecretRecord, placement: Placement): DocumentMark {
   // An entry without a generation is from before the first replica.
   const { generation = 1, at = 0, latest = at } = newestEntry(view, secret) ?? {};
   // The history says nothing of a rotation's settings, or of the replicas that a client asks for.
-  if (
-    !placement ||
-    !supports(view, "sharedHistory") ||
-    rotation ||
-    explicitCopies(secret).length > 0
-  ) {
-    return false;
+  const isInHistory =
+    secret.placement !== undefined &&
+    supports(view, "sharedHistory") &&
+    secret.changedAt <= latest &&
+    !secret.rotation &&
+    explicitCopies(secret).length === 0;
+  const previous = placement.lineage.at(-1);
+  if (!isInHistory) {
+    const isFirstOfEpoch = previous?.generation === placement.generation - 1;
+    return isFirstOfEpoch && placement.grantedBy !== placement.home ? previous : placement;
   }
-  const isKnown = isKnownTo(successor.placement, { ...placement, generation });
-  return isKnown && changedAt <= latest && !successor.isForgotten;
+  const epoch = placement.lineage.find((mark) => generation <= mark.generation) ?? placement;
+  return { ...markOf(epoch), generation };
 }
 
 /** A former primary goes on writing periods until it learns of the failover. No one wrote those. */

@@ -45,9 +45,11 @@ describe("the survivor of a theft", () => {
     await client.putSecretValue({ secretId: "old", secretString: fresh });
     await client.createSecret({ name: "fresh", secretString: "a value that no thief has seen" });
     await client.createSecret({ name: "reused", secretString: stolen });
+    await client.createSecret({ name: "line", secretString: `${stolen}\n` });
+    await client.createSecret({ name: "field", secretString: JSON.stringify({ key: stolen }) });
 
     await until("the values are recorded", async () => !(await client.listExposures({})).gap);
-    assert.deepEqual(secretsIn(await client.listExposures({})), ["reused"]);
+    assert.deepEqual(secretsIn(await client.listExposures({})), ["reused", "line", "field"]);
   });
 
   it("is incomplete while a disabled key hides a stolen value", async () => {
@@ -75,6 +77,41 @@ describe("the survivor of a theft", () => {
 });
 
 describe("a region with new keys", () => {
+  it("tells the other region that an adopted orphan is stolen", async () => {
+    const regions = await ProtectedFleet.open();
+    const { fleet, europe } = regions;
+    const put = (region: typeof europe, secretString: string) =>
+      region.call("PutSecretValue", {
+        secretId: "old",
+        secretString,
+        clientRequestToken: randomUUID(),
+      });
+    await regions.protect();
+    await europe.call("SetStandIn", { region: from, enabled: true });
+    await regions.create("old", {
+      secretString: JSON.stringify({ username: "app", password: "first" }),
+    });
+    await regions.settle();
+    await put(regions.america, stolen);
+    const backup = regions.america.keep();
+    await europe.call("FailOver", {});
+    await europe.call("ForgetRegion", { region: from, stolen: true });
+    fleet.clock.advance(1_000);
+    await put(europe, fresh);
+    assert.deepEqual(secretsIn(await europe.call("ListExposures", {})), []);
+    const america = await underNewKeys(fleet, regions.america, backup);
+    await regions.relink();
+    await america.call("FollowIdentities", { region: to });
+    await regions.compare();
+    await regions.failBack();
+    const { orphans = [] } = await america.call("ListOrphans", {});
+
+    await america.call("AdoptOrphan", { id: orphans.find(({ versionId }) => versionId)?.id ?? "" });
+    await regions.settle();
+
+    assert.deepEqual(secretsIn(await europe.call("ListExposures", {})), ["old"]);
+  });
+
   it("recognizes a stolen value that its backup lacks, and no later one", async () => {
     const regions = await ProtectedFleet.open();
     const { fleet, europe } = regions;

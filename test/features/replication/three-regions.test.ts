@@ -50,6 +50,25 @@ describe("three regions", () => {
     await fleet.settle();
   });
 
+  it("keep a deletion from a first primary that returns before the region that made it", async () => {
+    await without(us);
+    await fleet.failOver(eu, { from: us });
+    await without(us);
+    await at(eu).call("DeleteSecret", { secretId: "app/gone", forceDeleteWithoutRecovery: true });
+    await without(us);
+    await without(us, eu);
+    await fleet.failOver(ap, { from: eu });
+
+    await without(eu);
+    await at(us).call("CompareRegion", { region: ap });
+    await without(eu);
+    assert.equal(at(ap).group.view.secret("app/gone"), undefined);
+
+    await without();
+    for (const region of [us, ap])
+      assert.equal(at(region).group.view.secret("app/gone"), undefined);
+  });
+
   describe("of which one was stolen", () => {
     const exposedIn = async (region: string) =>
       (await at(region).call("ListExposures", {})).exposures?.map(({ name }) => name);

@@ -10,7 +10,9 @@ import type { SecretRecord } from "../../secrets/secret.ts";
 import type { RecordWrite } from "../../machine/change-records.ts";
 import { requireKeyring, type ServiceDeps } from "../deps.ts";
 import { propose, type ProposingCall } from "../operation-call.ts";
-import { revealedUntil } from "./key-replacement.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
+import { keyReplacement, revealedUntil } from "./key-replacement.ts";
 import { sensitiveFields } from "./version-state.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 
@@ -28,18 +30,24 @@ interface WrittenValue {
   readonly writtenAt: number;
 }
 
-/** Of the whole value, and then of each of its sensitive fields. */
+/** Of the whole value, and of each of its sensitive fields. */
 export function valueDigests(keyring: Keyring, secret: Named, value: Plaintext): readonly string[] {
-  const digest = (name: string, part: Plaintext): string =>
-    hex(keyring.fingerprint({ name, versionId: "", kind: "string" }, part)).slice(0, 32);
-  const fields = sensitiveFields(secret, value.reveal()).slice(0, maxFields);
-  return [
-    digest(value.reveal().length < minSharedBytes ? secret.name : "", value),
-    ...fields.map((text) => {
-      using field = Plaintext.take(utf8(text));
-      return digest(secret.name, field);
-    }),
-  ];
+  const fields = sensitiveFields(secret, value.reveal()).slice(0, maxFields).map(utf8);
+  return [withoutLineEnd(value.reveal()), ...fields].map((bytes) => {
+    using part = Plaintext.take(bytes);
+    const name = bytes.length < minSharedBytes ? secret.name : "";
+    return hex(keyring.fingerprint({ name, versionId: "", kind: "string" }, part)).slice(0, 32);
+  });
+}
+
+/** Returns a copy. */
+function withoutLineEnd(bytes: Uint8Array): Uint8Array {
+  const last = bytes.findLastIndex((byte) => byte !== 0x0a && byte !== 0x0d);
+  return Uint8Array.from(bytes.subarray(0, last + 1));
+}
+
+function versionDigest(name: string, versionId: string): string {
+  return digestOf(`${name} ${versionId}`).slice(0, 16);
 }
 
 /** A value may occur in many versions, and a restore must not write one key twice. */
@@ -48,8 +56,17 @@ export function exposedValueIds(
   name: string,
   versionId: string,
 ): readonly string[] {
-  const version = digestOf(`${name} ${versionId}`).slice(0, 16);
-  return [...new Set(digests)].map((digest) => `${digest} ${version}`);
+  return [...new Set(digests)].map((digest) => `${digest} ${versionDigest(name, versionId)}`);
+}
+
+/** When the value of a version was first written, if it was recorded as exposed. */
+export function firstWrittenAt(
+  view: StateView,
+  name: string,
+  versionId: string,
+): number | undefined {
+  if (keyReplacement(view) === undefined) return undefined;
+  return readRecord(view, table, `version ${versionDigest(name, versionId)}`)?.writtenAt;
 }
 
 export async function isExposedValue(
@@ -72,7 +89,7 @@ export function exposedValueWrites(
 ): readonly RecordWrite[] {
   if (writtenAt > (revealedUntil(deps) ?? -1) || !supports(deps.group.view, "followUps")) return [];
   const digests = valueDigests(requireKeyring(deps.keys), secret, plaintext);
-  return exposedValueIds(digests, secret.name, versionId).map((id) => ({
+  return exposedValueIds([...digests, "version"], secret.name, versionId).map((id) => ({
     table: table.name,
     id,
     content: table.encode({ writtenAt }),

@@ -93,7 +93,10 @@ function fieldOverlap({ tags }: SecretRecord, before: Fields, after: Fields): Ov
   const kinds = new Set(kept.map(([name, value]) => sensitivity(name, value)));
   const [one, other] = [before, after].map((fields) => new Map(fields).get("username"));
   const rest = kinds.has("plain") ? "plain" : "replaced";
-  return { kept: kinds.has("sensitive") ? "partial" : rest, isOtherUser: one !== other };
+  return {
+    kept: kinds.has("sensitive") ? "partial" : rest,
+    isOtherUser: other !== undefined && one !== other,
+  };
 }
 
 /** The sensitive strings of a JSON object. */

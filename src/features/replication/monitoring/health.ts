@@ -21,6 +21,7 @@ import { knownRegions } from "../known-regions.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { type Scan, type Condition, isoTime } from "../../../core/services/conditions.ts";
+import { undoneSettings } from "./undone-settings.ts";
 import { lagOf } from "../sending/failed-replicas.ts";
 import { unlinkedFollowers } from "../../../contract/region-moves.ts";
 
@@ -46,7 +47,11 @@ export function replicationChecks({
       "follow-ups": [await unfinishedTakeovers(deps.group.view, deps.identity.region), noFollowUps],
       replication: [[...(links.regions ?? []).map(linkProblem), ...missingLinks(links)], noLinks],
       orphans: [
-        [...retainedOrphans(links), ...unknownOrphans(links)],
+        [
+          ...retainedOrphans(links),
+          ...(await undoneSettings(deps.group.view)),
+          ...unknownOrphans(links),
+        ],
         "No region retains an unreplicated write.",
       ],
       failover: [readinessProblems({ deps, links, protection }, "blocking"), noLinks],

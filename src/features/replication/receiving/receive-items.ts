@@ -60,7 +60,7 @@ export interface ReceiveContext extends Receiver, Pick<OverwriteDeps, "services"
   readonly forgotten: readonly ForgottenTime[];
   /** When this region was last restored from a backup. */
   readonly restoredAt: number | undefined;
-  /** Whether the item comes from the sender's backup and this region has recorded its deletion. */
+  /** Whether this region has recorded a deletion that is later than the item. */
   readonly isDeleted: boolean;
   /** Whether this region asked for it, and so accepts a third region's document. */
   readonly isFetched: boolean;
@@ -125,7 +125,7 @@ function isRevived(
 }
 
 /**
- * Rejects a deleted secret that a restore brought back. If its mark is not below that of the newer
+ * Rejects a deleted secret that its sender still has. If its mark is not below that of the newer
  * secret of the same family here, that secret starts a later epoch so that it wins.
  */
 function rejectRevived(
@@ -142,7 +142,7 @@ function rejectRevived(
 }
 
 const wasDeleted =
-  "The secret was deleted permanently after the backup from which this region was restored.";
+  "The secret was deleted permanently while this region was away, or after the backup from which it was restored.";
 
 const isReturning =
   "The replica was rotated after the backup from which this region was restored, and is sending " +

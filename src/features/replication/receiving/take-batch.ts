@@ -32,10 +32,10 @@ import {
   MalformedBytesError,
   type Fields,
 } from "../../../core/storage/codecs/internal-codec.ts";
-import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
+import { bytesOr } from "../../../core/storage/codecs/message-fields.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { storeOrphans } from "../orphans.ts";
-import { deletedFamily } from "../deleted-secrets.ts";
+import { predatesDeletion } from "../deleted-secrets.ts";
 import { receiveDeletion } from "./receive-deletion.ts";
 import { takeForcedDeletion } from "../sending/forced-deletions.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
@@ -165,10 +165,7 @@ async function receivedFrom(
     const received: ReceivedItem[] = [];
     for (const item of message.items) {
       if (slices.isOver()) await slices.rest();
-      const [name, suffix] = [textOr(item.name), textOr(item.suffix)];
-      const isDeleted =
-        item.document?.fromBackup === true &&
-        (await deletedFamily(group.view, name, suffix)) === textOr(item.family);
+      const isDeleted = await predatesDeletion(group.view, item);
       received.push(receiveItem({ ...context, isDeleted, keyring: requireKeyring(keys) }, item));
     }
     received.push(...message.deletions.map((item) => receiveDeletion(context, item)));

@@ -22,13 +22,14 @@ import type {
   VersionId,
   VersionRecord,
 } from "../../../core/secrets/secret.ts";
+import { firstWrittenAt } from "../../../core/services/exposure/exposed-values.ts";
 import { keySearch } from "../../../core/services/keys/find-key.ts";
 import { decryptingMaterial } from "../../../core/services/keys/key-material-of.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";
 import { internal, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { markTo } from "../../../core/storage/codecs/placement-row.ts";
 import { encodeSecret } from "../../../core/storage/codecs/row-codec.ts";
-import { isFromBackup } from "../deleted-secrets.ts";
+import { isFromBackup, touchedAt } from "../deleted-secrets.ts";
 
 export interface PackedItem extends Disposable {
   readonly secret: SecretRecord;
@@ -103,6 +104,7 @@ export function packedItem(
         overwrittenBy: copy.overwrittenBy,
         takenOver: deps.isTakenOver,
         fromBackup,
+        touchedAtMs: touchedAt(deps.services.group.view, secret),
         values: values.plain,
         valueless: values.valueless,
       },
@@ -200,7 +202,8 @@ function packedValue(
   if (value === undefined) return "unreadable";
   const kind = sealed.kind === "string" ? "VALUE_KIND_STRING" : "VALUE_KIND_BINARY";
   const keyId = isLinkedByRule(secret, deps.to) ? sharedKeyId(deps, version) : undefined;
-  return { versionId, kind: internal.ValueKind[kind], value, keyId };
+  const writtenAtMs = firstWrittenAt(view, name, versionId);
+  return { versionId, kind: internal.ValueKind[kind], value, keyId, writtenAtMs };
 }
 
 /** The ID of the version's own key, which may not be the secret's; empty for the default key. */

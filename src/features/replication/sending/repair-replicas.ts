@@ -24,7 +24,7 @@ import { findLostHandovers } from "../lost-handovers.ts";
 import { takenOver } from "../move-primaries.ts";
 import { pendingAgain } from "./failed-replicas.ts";
 import type { PushDeps } from "./push-documents.ts";
-import { deletedFamily } from "../deleted-secrets.ts";
+import { lastDeletion } from "../deleted-secrets.ts";
 import { deliverAlone } from "./deliver-batch.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
 import { outcomes } from "../region-wire.ts";
@@ -170,7 +170,7 @@ async function removeDeleted(
   const stranded: string[] = [];
   const removals: Fields<"ParcelItem">[] = [];
   for (const { name, suffix } of replicas) {
-    const family = await deletedFamily(group.view, textOr(name), textOr(suffix));
+    const { family } = (await lastDeletion(group.view, textOr(name), textOr(suffix))) ?? {};
     if (family === undefined) stranded.push(textOr(name));
     else removals.push({ name, suffix, family });
   }

@@ -21,6 +21,8 @@ export interface Listing {
   /** Only if the lost region's disks are gone: otherwise its own lists must be exact. */
   readonly failover: ReplyFrom<"FailOver"> | undefined;
   readonly orphans: readonly ReplyFrom<"GetOrphan">[];
+  /** The names of the secrets that have orphans in any region, also from earlier disasters. */
+  readonly orphaned: readonly string[];
   readonly replacedIdentities: readonly string[];
   /** Those of the failback that the operator accepted with `--keep-new`. */
   readonly problems: readonly string[];
@@ -319,7 +321,16 @@ export class Operator {
     );
     await this.#america.dismissFollowUp({ id: "undone" });
     const orphans = findings.includes("orphans") ? await this.#newOrphans() : [];
-    return { orphans, replacedIdentities: isUndone ? replaced : [], problems: this.#problems };
+    const lists = await Promise.all(
+      this.#fleet.regions.map((each) => clientOf(each).listOrphans({})),
+    );
+    const orphaned = lists.flatMap((list) => list.orphans.map(({ name = "" }) => name));
+    return {
+      orphans,
+      orphaned,
+      replacedIdentities: isUndone ? replaced : [],
+      problems: this.#problems,
+    };
   }
 
   /** Whether the command exits with 0, if need be with `--keep-new`. */

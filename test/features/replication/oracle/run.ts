@@ -53,11 +53,12 @@ export class Run implements AsyncDisposable {
   #atRisk: EntryOf<"step">[] = [];
   /** Those that were acknowledged since the failover. */
   #duringOutage: EntryOf<"step">[] = [];
-  /** A restore brings their secrets back, as orphans. */
-  readonly #purges: EntryOf<"step">[] = [];
+  /** What a step at risk has changed, and the purged secrets, which a restore brings back. */
+  readonly #mayBeOrphaned = new Set<string>();
   /** Created there without the stand-in: the lost region's name and policies do not cover them. */
   readonly #survivorsOwn = new Set<string>();
   readonly #loot = new Set<string>();
+  #newLoot: readonly string[] = [];
   /** The subjects of facts that an announced gap in the events covers, or a theft. */
   readonly #inGaps = new Set<string>();
 
@@ -159,7 +160,7 @@ export class Run implements AsyncDisposable {
 
   #record(entry: EntryOf<"step">, outcome: string): void {
     assert.ok(entry.state !== undefined || outcome === "ok", `${entry.step.text}: ${outcome}`);
-    if (isPurge(entry)) this.#purges.push(entry);
+    for (const change of isPurge(entry) ? entry.step.changes : []) this.#mayBeOrphaned.add(change);
     const isCertain = !entry.step.changes.some((subject) => this.#inDoubt().has(subject));
     if (isCertain && outcome !== declined) this.outcomes.set(entry, outcome);
     else if (outcome !== "ok") this.replacements.set(entry, undefined);
@@ -195,10 +196,12 @@ export class Run implements AsyncDisposable {
 
   /** The product says that sessions end, and logins. The older runbook disables access keys too. */
   async #noteTheft(phase: Phase, { twist }: Disaster): Promise<void> {
-    if (phase === "failover") {
-      for (const each of await lootOf(this.#fleet.region(from))) this.#loot.add(each);
-    }
     const isOld = twist === "old theft";
+    if (phase === "failover") this.#newLoot = await lootOf(this.#fleet.region(from));
+    // In the older runbook, the survivor is not told of the theft.
+    if (phase === (isOld ? "return" : "failover")) {
+      for (const each of this.#newLoot) this.#loot.add(each);
+    }
     if (phase === "failback" || (phase === "failover" && !isOld)) this.#leased.logins.clear();
     if (phase !== "failover" && !(isOld && phase === "return")) return;
     for (const holder of this.#wallet.keys()) {
@@ -208,14 +211,13 @@ export class Run implements AsyncDisposable {
     }
   }
 
-  #checkOrphans({ orphans }: Listing): void {
-    const touched = [...this.#atRisk, ...this.#purges].flatMap(({ step }) =>
-      step.text.startsWith("Rotate app") ? [`secret ${rotatedName}`] : step.changes,
-    );
-    const needless = orphans
-      .map(({ name }) => name)
-      .filter((name) => !touched.includes(`secret ${name}`));
-    assert.equal(needless.join(), "", `${needless.join()} lost nothing, and has orphans`);
+  #checkOrphans({ orphaned }: Listing): void {
+    for (const { step } of this.#atRisk) {
+      const changes = step.text.startsWith("Rotate app") ? [`secret ${rotatedName}`] : step.changes;
+      for (const change of changes) this.#mayBeOrphaned.add(change);
+    }
+    const needless = orphaned.filter((name) => !this.#mayBeOrphaned.has(`secret ${name}`)).join();
+    assert.equal(needless, "", `${needless} lost nothing, and has orphans`);
   }
 
   #takeLosses(listing: Listing): void {

@@ -1,0 +1,102 @@
+// The settings of a secret become an orphan only if a change was lost, and `doctor` names a lost
+// change that took access away.
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { beforeEach, describe, it } from "mocha";
+import type { KeptState } from "../../support/kept-state.ts";
+import { policyText } from "../../core/access/example-policy.ts";
+import { from, ProtectedFleet, to } from "./protected-fleet.ts";
+import type { RegionInProcess } from "./region-in-process.ts";
+
+const secretId = "app/db";
+let regions: ProtectedFleet;
+
+function backUp(): KeptState {
+  const backup = regions.america.keep();
+  regions.fleet.clock.advance(1_000);
+  return backup;
+}
+
+async function restore(backup: KeptState): Promise<void> {
+  regions.fleet.clock.advance(1_000);
+  await regions.fleet.restore(regions.america, backup);
+  regions.fleet.clock.advance(1_000);
+  await regions.relink();
+  await regions.compare();
+}
+
+async function orphans() {
+  const lists = await Promise.all(
+    regions.fleet.regions.map((each) => each.call("ListOrphans", {})),
+  );
+  return lists.flatMap((list) => list.orphans ?? []);
+}
+
+async function remedies(region: RegionInProcess) {
+  const { findings = [] } = await region.call("CheckHealth", {});
+  return findings.filter(({ secret }) => secret === secretId).map(({ remedy }) => remedy);
+}
+
+describe("the settings of a secret", () => {
+  beforeEach(async () => {
+    regions = await ProtectedFleet.open();
+    await regions.protect();
+    await regions.europe.call("SetStandIn", { region: from, enabled: true });
+  });
+
+  it("are no orphan at the first write after a failback to a restored region", async () => {
+    const backup = backUp();
+    await regions.create(secretId);
+    await regions.settle();
+    await regions.europe.call("FailOver", {});
+    await restore(backup);
+    await regions.failBack();
+
+    const write = { secretId, secretString: "next", clientRequestToken: randomUUID() };
+    await regions.america.call("PutSecretValue", write);
+    await regions.settle();
+
+    assert.deepEqual(await orphans(), []);
+  });
+
+  it("are no orphan if a restore loses only a switchover and its failback", async () => {
+    await regions.create(secretId);
+    await regions.settle();
+    const backup = backUp();
+    await regions.america.call("SwitchOver", { to });
+    await regions.settle();
+    await regions.failBack();
+
+    await restore(backup);
+
+    assert.deepEqual(await orphans(), []);
+  });
+
+  it("are named if a restore undoes a change of the policy, until that is repeated", async () => {
+    await regions.create(secretId);
+    const Principal = { AWS: "arn:aws:iam::000000000000:root" };
+    const resourcePolicy = policyText({ Effect: "Allow", Action: "*", Resource: "*", Principal });
+    await regions.america.call("PutResourcePolicy", { secretId, resourcePolicy });
+    await regions.settle();
+    const backup = backUp();
+    await regions.america.call("DeleteResourcePolicy", { secretId });
+    await regions.settle();
+
+    await restore(backup);
+
+    assert.match((await remedies(regions.europe)).join(), /holdfast secret policy delete app\/db/);
+    await regions.america.call("DeleteResourcePolicy", { secretId });
+    await regions.settle();
+    assert.deepEqual(await remedies(regions.europe), []);
+  });
+
+  it("are named if a failover undoes a deletion", async () => {
+    await regions.create(secretId);
+    await regions.settle();
+    await regions.america.call("DeleteSecret", { secretId });
+    await regions.europe.call("FailOver", {});
+    await regions.settle();
+
+    assert.match((await remedies(regions.america)).join(), /holdfast secret delete app\/db/);
+  });
+});
