@@ -90,6 +90,16 @@ describe("the settings of a secret", () => {
     assert.deepEqual(await remedies(regions.europe), []);
   });
 
+  it("are named if a failover undoes the removal of a tag", async () => {
+    await regions.create(secretId, { tags: [{ key: "team", value: "shop" }] });
+    await regions.settle();
+    await regions.america.call("UntagResource", { secretId, tagKeys: ["team"] });
+    await regions.europe.call("FailOver", {});
+    await regions.settle();
+
+    assert.match((await remedies(regions.america)).join(), /holdfast secret untag app\/db/);
+  });
+
   it("are named if a failover undoes a deletion", async () => {
     await regions.create(secretId);
     await regions.settle();

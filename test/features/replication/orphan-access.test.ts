@@ -85,17 +85,15 @@ describe("what was kept aside", () => {
     }
   });
 
-  it("loses its settings by nobody who could not take the policy and the tags away", async () => {
+  it("is discarded only by a caller who may change the secret's value, or its policy and tags", async () => {
     await deleteSecret();
     const node = { parts: america.parts, clock: fleet.clock };
     const discarding = { ...everything, Action: "holdfast:*" };
     const { principal } = await addUser(node, "tidy", { statements: [discarding] });
 
-    await assertRefused(
-      america.call("DiscardOrphan", { id: settings }, principal),
-      "access_denied",
-    );
-    await america.call("DiscardOrphan", { id: version }, principal);
-    await america.call("DiscardOrphan", { id: settings }, reader);
+    for (const id of [version, settings]) {
+      await assertRefused(america.call("DiscardOrphan", { id }, principal), "access_denied");
+      await america.call("DiscardOrphan", { id }, reader);
+    }
   });
 });

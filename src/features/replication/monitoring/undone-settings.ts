@@ -1,5 +1,7 @@
 // A failover or a restore may undo a change that took access to a secret away. The secret's orphaned
 // settings show that, until the change is repeated or the orphan is discarded.
+import { isDeepStrictEqual } from "node:util";
+import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { shellWord } from "../../../base/env-file.ts";
 import { warningOf, type Problem } from "../../../contract/health/finding.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
@@ -14,38 +16,45 @@ const maxNamed = 20;
 const maxExamined = 1_000;
 
 export async function undoneSettings(view: QueryView): Promise<Problem[]> {
-  const problems: Problem[] = [];
   const range = { table: table.name, prefix: "", after: undefined, limit: maxExamined };
-  for (const { id, content } of await view.records(range)) {
-    const orphan = table.decode(content);
-    const problem = problemOf(view, orphan, shellWord(id.trimEnd()));
-    if (problem && problems.push({ ...problem, secret: orphan.name }) === maxNamed) break;
+  return (await view.records(range))
+    .flatMap(({ id, content }) => problemsOf(view, table.decode(content), shellWord(id.trimEnd())))
+    .slice(0, maxNamed);
+}
+
+function problemsOf(
+  view: QueryView,
+  { name, arn, settings, policy }: Orphan,
+  id: string,
+): Problem[] {
+  const secret = settings && view.secret(name, "once");
+  if (!settings || secret?.arn !== arn || secret.deletion !== undefined) return [];
+  const undone = (change: string, command: string): Problem => ({
+    secret: name,
+    ...warningOf(
+      `A failover or a restore may have undone ${change} of ${name}.`,
+      `To repeat it in ${homeRegionOf(secret)}, run ${command}. Otherwise run "holdfast region orphans discard ${id}" here.`,
+    ),
+  });
+  const [kept, word] = [decodeSecret(settings), shellWord(name)];
+  if (kept.deletion !== undefined)
+    return [undone("the deletion", `"holdfast secret delete ${word}"`)];
+  const shown = `that "holdfast region orphans show ${id}" prints here`;
+  const problems: Problem[] = [];
+  if (policy !== view.resourcePolicy(name)) {
+    const command =
+      policy === undefined
+        ? `"holdfast secret policy delete ${word}"`
+        : `"holdfast secret policy put ${word}" with the policy ${shown}`;
+    problems.push(undone("a change of the resource policy", command));
+  }
+  if (!isDeepStrictEqual(tagsOf(kept), tagsOf(secret))) {
+    const command = `"holdfast secret untag ${word}" or "holdfast secret tag ${word}" until it has only the tags ${shown}`;
+    problems.push(undone("a change of the tags", command));
   }
   return problems;
 }
 
-function problemOf(
-  view: QueryView,
-  { name, arn, settings, policy }: Orphan,
-  id: string,
-): Problem | undefined {
-  const secret = settings && view.secret(name, "once");
-  if (!settings || secret?.arn !== arn || secret.deletion !== undefined) return undefined;
-  const remedy = (command: string): string =>
-    `To repeat it, run ${command} in ${homeRegionOf(secret)}. Otherwise run "holdfast region orphans discard ${id}".`;
-  if (decodeSecret(settings).deletion !== undefined) {
-    return warningOf(
-      `A failover or a restore has undone the deletion of ${name}.`,
-      remedy(`"holdfast secret delete ${shellWord(name)}"`),
-    );
-  }
-  if (policy === view.resourcePolicy(name)) return undefined;
-  return warningOf(
-    `A failover or a restore may have undone a change of the resource policy of ${name}.`,
-    remedy(
-      policy === undefined
-        ? `"holdfast secret policy delete ${shellWord(name)}"`
-        : `"holdfast secret policy put" with the policy that "holdfast region orphans show ${id}" prints`,
-    ),
-  );
+function tagsOf({ tags = [] }: SecretRecord): ReadonlyMap<string, string> {
+  return new Map(tags.map(({ key, value }) => [key, value]));
 }

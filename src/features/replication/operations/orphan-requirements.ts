@@ -96,7 +96,7 @@ export const orphanRequirements = {
   DiscardOrphan: onOrphan(
     (_scope, { settings }, onSecret) =>
       settings === undefined
-        ? []
+        ? onSecret("PutSecretValue")
         : [...onSecret("DeleteResourcePolicy"), ...onSecret("UntagResource")],
     "current",
   ),
