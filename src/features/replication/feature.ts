@@ -73,6 +73,7 @@ export const replication = defineFeature({
         const served = {
           ...service,
           onContact: links.onContact.bind(links),
+          onSuperseded: links.compareSoon.bind(links),
           dispatcher: node.dispatcher,
         };
         const serve = (received: LinkCallReceived): Promise<Uint8Array> =>

@@ -131,6 +131,8 @@ export interface RegionServiceDeps {
   readonly caller: (options: WaitOptions) => Caller;
   /** Called on each contact from another region. */
   readonly onContact: (region: string) => void;
+  /** A later primary has removed a secret, of which this region may have sent replicas meanwhile. */
+  readonly onSuperseded?: () => void;
   /** Serves relayed calls. */
   readonly dispatcher?: Pick<Dispatcher, "call">;
   /** Aborts when the calling region disconnects; read-only work may then stop. */

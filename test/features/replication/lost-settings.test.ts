@@ -17,12 +17,19 @@ function backUp(): KeptState {
   return backup;
 }
 
-async function restore(backup: KeptState): Promise<void> {
+async function restore(backup: KeptState, beforeRelink?: () => Promise<unknown>): Promise<void> {
   regions.fleet.clock.advance(1_000);
   await regions.fleet.restore(regions.america, backup);
   regions.fleet.clock.advance(1_000);
+  await beforeRelink?.();
   await regions.relink();
   await regions.compare();
+}
+
+async function recreate(secretString: string): Promise<void> {
+  regions.fleet.clock.advance(1_000);
+  await regions.america.call("DeleteSecret", { secretId, forceDeleteWithoutRecovery: true });
+  await regions.create(secretId, { secretString });
 }
 
 async function orphans() {
@@ -108,5 +115,39 @@ describe("the settings of a secret", () => {
     await regions.settle();
 
     assert.match((await remedies(regions.america)).join(), /holdfast secret delete app\/db/);
+  });
+});
+
+describe("a secret that was deleted and created again after the backup", () => {
+  let backup: KeptState;
+
+  beforeEach(async () => {
+    regions = await ProtectedFleet.open();
+    await regions.protect();
+    await regions.create(secretId);
+    await regions.settle();
+    backup = backUp();
+    await recreate("second");
+    await regions.settle();
+  });
+
+  const deleteAgain = () =>
+    regions.america.call("DeleteSecret", { secretId, forceDeleteWithoutRecovery: true });
+  for (const [what, change] of [
+    ["deletes", deleteAgain],
+    ["recreates", () => recreate("third")],
+  ] as const) {
+    it(`becomes an orphan if the restored region ${what} its predecessor`, async () => {
+      await restore(backup, change);
+
+      const id = (await orphans()).find(({ versionId }) => versionId)?.id ?? "";
+      assert.equal((await regions.europe.call("GetOrphan", { id })).secretString, "second");
+    });
+  }
+
+  it("is named if its predecessor comes back", async () => {
+    await restore(backup);
+
+    assert.match((await remedies(regions.europe)).join(), /holdfast secret delete app\/db/);
   });
 });

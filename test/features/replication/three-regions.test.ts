@@ -8,6 +8,12 @@ import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
 
 const [us, eu, ap] = ["us-east-1", "eu-west-1", "ap-south-1"] as const;
 const secretId = "app/db";
+const account = "000000000000";
+const administrator = {
+  arn: `arn:aws:iam::${account}:user/administrator`,
+  account,
+  kind: "administrator",
+} as const;
 
 describe("three regions", () => {
   let fleet: FleetInProcess;
@@ -67,6 +73,53 @@ describe("three regions", () => {
     await without();
     for (const region of [us, ap])
       assert.equal(at(region).group.view.secret("app/gone"), undefined);
+  });
+
+  describe("after two failovers", () => {
+    const name = "app/new";
+    const create = (region: string, value: string) =>
+      at(region).call(
+        "CreateSecret",
+        { name, ...written(value) },
+        { ...administrator, signedFor: us },
+      );
+
+    beforeEach(async () => {
+      await without(us);
+      await fleet.failOver(eu, { from: us });
+      await at(eu).call("ProtectRegion", { to: ap, prefix: "app/" });
+    });
+
+    it("remove a replica that the second primary sent before it learned of the deletion", async () => {
+      await create(eu, "deleted");
+      await without(us);
+      await without(us, eu);
+      await fleet.failOver(ap, { from: eu });
+      await at(ap).call("DeleteSecret", { secretId: name, forceDeleteWithoutRecovery: true });
+      await without(eu);
+      await without(ap);
+      assert.notEqual(at(us).group.view.secret(name), undefined);
+
+      await without();
+      await at(eu).call("CompareRegion", { region: us });
+
+      assert.equal(at(us).group.view.secret(name), undefined);
+    });
+
+    it("keep the later of two secrets that were created under one name", async () => {
+      await without(us, ap);
+      await create(eu, "earlier");
+      await without(us, eu);
+      await fleet.failOver(ap, { from: us });
+      await create(ap, "later");
+      await without(eu);
+      await at(ap).call("FailBack", {});
+      await without(eu);
+
+      await without();
+
+      assert.equal(await at(us).value(name), "later");
+    });
   });
 
   describe("of which one was stolen", () => {

@@ -28,7 +28,7 @@ function problemsOf(
   id: string,
 ): Problem[] {
   const secret = settings && view.secret(name, "once");
-  if (!settings || secret?.arn !== arn || secret.deletion !== undefined) return [];
+  if (!settings || !secret || secret.deletion !== undefined) return [];
   const undone = (change: string, command: string): Problem => ({
     secret: name,
     ...warningOf(
@@ -37,8 +37,13 @@ function problemsOf(
     ),
   });
   const [kept, word] = [decodeSecret(settings), shellWord(name)];
-  if (kept.deletion !== undefined)
+  // A secret that was created over the tombstone of another has its family.
+  const isSuccessor =
+    kept.createdAt > secret.createdAt && kept.placement?.family === secret.placement?.family;
+  if (secret.arn === arn ? kept.deletion !== undefined : isSuccessor) {
     return [undone("the deletion", `"holdfast secret delete ${word}"`)];
+  }
+  if (secret.arn !== arn) return [];
   const shown = `that "holdfast region orphans show ${id}" prints here`;
   const problems: Problem[] = [];
   if (policy !== view.resourcePolicy(name)) {

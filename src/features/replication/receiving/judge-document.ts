@@ -124,8 +124,9 @@ export function isCreatedAgain(
   if (local === undefined || origin === undefined || !isParticipant(view, from)) return false;
   if (local.placement?.family === placement.family) return false;
   if (origin === region) {
-    const isLost = message.takenOver === true && wasNeverStored(local, from);
-    return isLost && isMatched(rulesFor(view, from), local);
+    // After two failovers, another survivor may have returned a later secret of that name.
+    const isLater = local.placement?.returned === true && local.createdAt > secret.createdAt;
+    return message.takenOver === true && !isLater && wasNeverStored({ view, from }, local);
   }
   // A third region that the failover could not ask. Generation 0 was never written in the origin.
   const isStandIns = placement.lineage[0]?.generation === 0 && secret.createdAt > local.createdAt;
@@ -134,12 +135,32 @@ export function isCreatedAgain(
   );
 }
 
-function wasNeverStored(secret: SecretRecord, from: string): boolean {
+/** Like `isCreatedAgain`, for a new secret that has since been deleted permanently. */
+export function isDeletedAgain(
+  { view, from, region }: ReceiveContext,
+  local: SecretRecord | undefined,
+  { family, lineage: [first] }: Placement,
+): boolean {
+  if (local === undefined || local.placement?.family === family || local.placement?.returned)
+    return false;
+  const isStandIns = first?.home === region && first.generation === 0;
+  return isStandIns && isParticipant(view, from) && wasNeverStored({ view, from }, local);
+}
+
+/** Whether a rule was to replicate the secret to `from`, and has not. */
+function wasNeverStored(
+  { view, from }: Pick<ReceiveContext, "view" | "from">,
+  secret: SecretRecord,
+): boolean {
   const isLeft = ({ region, answered, failure }: RegionCopy): boolean =>
     region === from
       ? answered === undefined || failure !== undefined
       : isLinkedByRule(secret, region);
-  return !isReplica(secret) && (secret.placement?.copies ?? []).every(isLeft);
+  return (
+    !isReplica(secret) &&
+    (secret.placement?.copies ?? []).every(isLeft) &&
+    isMatched(rulesFor(view, from), secret)
+  );
 }
 
 // A primary region restored from a backup normally wins, and its replicas keep what they lose as

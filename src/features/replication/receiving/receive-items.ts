@@ -14,6 +14,7 @@ import {
   hasNewerCredential,
   returnedPlacement,
   isCreatedAgain,
+  isDeletedAgain,
 } from "./judge-document.ts";
 import { orphansOf, type Successor } from "../orphans.ts";
 import {
@@ -204,18 +205,20 @@ function receiveRemoval(
   const name = textOr(item.name);
   const isByHolder = local !== undefined && isHolder(local, context.from);
   const judged = judgeRemoval(local, { ...incomingSecret(context, local, item), isByHolder });
-  if (judged.kind !== "take" || local === undefined) {
-    return { name, answer: responseTo(judged, context, name), orphans: [] };
-  }
   const lineage = (item.lineage ?? []).map(markFrom);
   const placement = { ...markFrom(item.mark), family: textOr(item.family), lineage, copies: [] };
   const versions = offeredVersions(item);
+  const isTaken =
+    judged.kind === "take" || (versions.size === 0 && isDeletedAgain(context, local, placement));
+  if (!isTaken || local === undefined) {
+    return { name, answer: responseTo(judged, context, name), orphans: [] };
+  }
   // Newer versions under another ARN mean that the name was reused after a deletion. Older ones
   // come from a restored region.
   const isSucceeded =
     arnSuffix(local.arn) !== item.suffix &&
     [...versions.values()].every(({ createdAt }) => createdAt > local.createdAt);
-  const isDeleted = versions.size === 0 || isSucceeded;
+  const isDeleted = judged.kind === "take" && (versions.size === 0 || isSucceeded);
   const successor = { placement, versions: isDeleted ? undefined : versions };
   return {
     name,
@@ -341,18 +344,23 @@ function orphansLeftBehind(
   local: SecretRecord,
   successor: Pick<Successor, "placement" | "versions">,
 ): readonly RecordWrite[] {
+  const { home, grantedBy } = local.placement ?? {};
+  // A restored primary cannot have deleted a secret that it has never had.
+  const isUnknown =
+    home === from &&
+    grantedBy === from &&
+    isOfForgottenTime({ changedAt: local.createdAt }, forgotten);
+  const versions = successor.versions ?? (isUnknown ? new Map() : undefined);
   // A deletion does not orphan the writes that the primary lost in a restore.
   const isForgotten =
-    successor.versions !== undefined &&
-    local.placement?.home === from &&
-    isOfForgottenTime(local, forgotten);
+    versions !== undefined && home === from && isOfForgottenTime(local, forgotten);
   // A document that is sent back lacks the changes made here since the restore, whatever its mark.
   const isOverwritten =
     successor.placement.home === region &&
     !isReplica(local) &&
     local.changedAt >= (restoredAt ?? Infinity);
   return orphansOf(view, local, {
-    successor: { ...successor, maxVersions, isForgotten: isForgotten || isOverwritten },
+    successor: { ...successor, versions, maxVersions, isForgotten: isForgotten || isOverwritten },
     now,
   });
 }

@@ -80,6 +80,10 @@ export async function takeBatch(
   );
   const position = { sequence: place.sequence, previous: regionBatchDigest(place, sealed) };
   const changed = await commitBatch(call, { from, position, batches, identities }, received);
+  const here = deps.services.identity.region;
+  const isOwnRemoved = ({ placed }: ReceivedItem): boolean =>
+    placed?.change.kind === "removed" && placed.found?.placement?.home === here;
+  if (received.some(isOwnRemoved)) deps.onSuperseded?.();
   if (identities !== undefined) {
     deps.services.trail.record("ReceiveIdentities", { region: from.region });
   }

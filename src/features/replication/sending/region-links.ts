@@ -106,6 +106,10 @@ export class RegionLinks {
     return this.#linkTo(region).history.samples();
   }
 
+  compareSoon(): void {
+    for (const { comparison } of this.#links.values()) comparison.makeDue();
+  }
+
   onContact(region: string): void {
     this.#linkTo(region).heardAt = this.#deps.service.services.clock.now();
   }

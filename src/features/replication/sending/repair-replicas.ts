@@ -158,8 +158,8 @@ async function classifyReplicas(
 }
 
 /**
- * Removes replicas that a restore brought back in the other region although their secret was
- * deleted here. Returns the names of the replicas that remain stranded.
+ * Removes replicas that the other region has although their secret was deleted here. Returns the
+ * names of the replicas that remain stranded.
  */
 async function removeDeleted(
   deps: RepairDeps,
@@ -170,9 +170,10 @@ async function removeDeleted(
   const stranded: string[] = [];
   const removals: Fields<"ParcelItem">[] = [];
   for (const { name, suffix } of replicas) {
-    const { family } = (await lastDeletion(group.view, textOr(name), textOr(suffix))) ?? {};
+    const { family, deletedAt: deletedAtMs } =
+      (await lastDeletion(group.view, textOr(name), textOr(suffix))) ?? {};
     if (family === undefined) stranded.push(textOr(name));
-    else removals.push({ name, suffix, family });
+    else removals.push({ name, suffix, family, deletedAtMs });
   }
   for (let at = 0; at < removals.length; at += batchSize) {
     const items = removals.slice(at, at + batchSize);

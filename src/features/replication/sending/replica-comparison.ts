@@ -56,7 +56,12 @@ export class ReplicaComparison {
   }
 
   makeDue(): void {
-    this.#comparedAt = undefined;
+    const forget = (): void => {
+      this.#comparedAt = undefined;
+    };
+    forget();
+    // The comparison in progress may have passed the change.
+    void this.#inProgress?.then(forget);
   }
 
   /** Called when the backlog is empty. */
