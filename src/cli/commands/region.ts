@@ -6,8 +6,14 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { command, group } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
-import { confirmPlan, dryRunOption, planOptions, type PlanOptions } from "../core/input.ts";
-import { isStructured, reply } from "../core/output.ts";
+import {
+  confirm,
+  confirmPlan,
+  dryRunOption,
+  planOptions,
+  type PlanOptions,
+} from "../core/input.ts";
+import { isStructured, printWarning, reply } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { failoverCommands, regionTimeout } from "./region-failover.ts";
 import { forgetCommand } from "./region-forget.ts";
@@ -125,8 +131,7 @@ export const commands = [
           const plan = await followPlan(client, region);
           return { json: { Plan: plan }, text: plan.join("\n") };
         }
-        // Scripts written for 0.1.0 do not expect a prompt.
-        if (process.stdin.isTTY && process.stdout.isTTY && !isStructured(self)) {
+        if (isInteractive(self)) {
           await confirmPlan((await followPlan(client, region)).join("\n"), options);
         }
         const message = await client.followIdentities({ region, force: options.force });
@@ -157,9 +162,15 @@ export const commands = [
   )
     .argument(...orphanArgument)
     .option("--label <label>", "the new version's staging label; AWSCURRENT by default")
-    .addOption(dryRunOption)
-    .call(async (client, id: string, { label, dryRun }: PlanOptions & { label?: string }) => {
-      const message = await client.adoptOrphan({ id, label, dryRun });
+    .addOptions(planOptions)
+    .call(async (client, id: string, options: PlanOptions & { label?: string }, self: Command) => {
+      const { label, dryRun } = options;
+      const plan = await client.adoptOrphan({ id, label, dryRun: true });
+      for (const warning of plan.warnings) {
+        printWarning(`${warning} Repeat it first, or more callers may read this value.`, self);
+      }
+      if (plan.warnings.length > 0 && isInteractive(self)) await confirm(options, "yes");
+      const message = dryRun === true ? plan : await client.adoptOrphan({ id, label });
       const has = dryRun === true ? "would have" : "has";
       const text = `${message.name ?? ""} ${has} it as version ${message.versionId ?? ""}.`;
       return reply("AdoptOrphanResponse", message, text);
@@ -173,6 +184,11 @@ export const commands = [
       return reply("DiscardOrphanResponse", await client.discardOrphan({ id, dryRun }), text);
     }),
 ];
+
+/** Scripts written for earlier releases do not expect a prompt. */
+function isInteractive(self: Command): boolean {
+  return process.stdin.isTTY && process.stdout.isTTY && !isStructured(self);
+}
 
 function followedText(region: string): string {
   return (

@@ -41,8 +41,9 @@ export async function exposureProblem(deps: ServiceDeps): Promise<Problem | unde
   if (!view.isIndexComplete()) return notChecked("the index is being rebuilt");
   const { count, hasMore } = await examine(deps, at);
   if (count === 0) {
-    if (pendingRecordId(view) !== undefined)
+    if (pendingRecordId(view) !== undefined) {
       return notChecked("some stolen values are not recorded yet");
+    }
     return hasMore
       ? notChecked('the scan is incomplete; run "holdfast cluster exposed"')
       : undefined;

@@ -73,7 +73,7 @@ export function startRecordingStolenValues(deps: ServiceJobDeps): BackgroundJob 
   return job;
 }
 
-/** Adds the secret to `blocked` if a disabled key keeps one of its stolen values from being read. */
+/** Adds the secret to `blocked` if one of its stolen values is under a disabled key. */
 function writesFor(deps: ServiceDeps, secret: SecretRecord, blocked: Set<string>): RecordWrite[] {
   const at = keyReplacement(deps.group.view)?.at ?? 0;
   return [...secret.versions].flatMap(([versionId, { createdAt: writtenAt, keyRef }]) => {
@@ -81,8 +81,9 @@ function writesFor(deps: ServiceDeps, secret: SecretRecord, blocked: Set<string>
       using plaintext = writtenAt <= at ? openVersion(deps, secret, versionId) : undefined;
       return plaintext ? exposedValueWrites(deps, { secret, versionId, plaintext, writtenAt }) : [];
     } catch (error) {
-      if (!(error instanceof RefusedError) || error.refusal.code !== "decryption_failed")
+      if (!(error instanceof RefusedError) || error.refusal.code !== "decryption_failed") {
         throw error;
+      }
       // A destroyed key will never open it.
       const key = keyWithId(keySearch(deps), keyIdOf(keyRef));
       if (key && materialWithRef(key, keyRef)) blocked.add(secret.name);

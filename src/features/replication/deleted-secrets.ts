@@ -48,7 +48,7 @@ export async function predatesDeletion(
   { name, suffix, family, document }: Fields<"ParcelItem">,
 ): Promise<boolean> {
   const { fromBackup, touchedAtMs } = document ?? {};
-  const mayBeStale = Number(touchedAtMs ?? 0) > 0 && view.secret(textOr(name)) === undefined;
+  const mayBeStale = (touchedAtMs ?? 0) > 0 && view.secret(textOr(name)) === undefined;
   if (fromBackup !== true && !mayBeStale) return false;
   const deletion = await lastDeletion(view, textOr(name), textOr(suffix));
   if (deletion === undefined || deletion.family !== textOr(family)) return false;

@@ -131,7 +131,7 @@ export interface RegionServiceDeps {
   readonly caller: (options: WaitOptions) => Caller;
   /** Called on each contact from another region. */
   readonly onContact: (region: string) => void;
-  /** A later primary has removed a secret, of which this region may have sent replicas meanwhile. */
+  /** A later primary has removed a secret that this region may have replicated meanwhile. */
   readonly onSuperseded?: () => void;
   /** Serves relayed calls. */
   readonly dispatcher?: Pick<Dispatcher, "call">;

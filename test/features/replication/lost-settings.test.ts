@@ -101,10 +101,18 @@ describe("the settings of a secret", () => {
     await regions.create(secretId, { tags: [{ key: "team", value: "shop" }] });
     await regions.settle();
     await regions.america.call("UntagResource", { secretId, tagKeys: ["team"] });
+    await regions.america.call("PutSecretValue", {
+      secretId,
+      secretString: "not for the shop",
+      clientRequestToken: randomUUID(),
+    });
     await regions.europe.call("FailOver", {});
     await regions.settle();
 
     assert.match((await remedies(regions.america)).join(), /holdfast secret untag app\/db/);
+    const id = (await orphans()).find(({ versionId }) => versionId)?.id ?? "";
+    const { warnings } = await regions.america.call("AdoptOrphan", { id, dryRun: true });
+    assert.match(warnings?.join() ?? "", /undone a change of the tags of app\/db/);
   });
 
   it("are named if a failover undoes a deletion", async () => {

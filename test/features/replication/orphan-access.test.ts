@@ -91,6 +91,7 @@ describe("what was kept aside", () => {
     const discarding = { ...everything, Action: "holdfast:*" };
     const { principal } = await addUser(node, "tidy", { statements: [discarding] });
 
+    await assertRefused(america.call("DiscardOrphan", { id: version }, shutOut), "access_denied");
     for (const id of [version, settings]) {
       await assertRefused(america.call("DiscardOrphan", { id }, principal), "access_denied");
       await america.call("DiscardOrphan", { id }, reader);

@@ -71,8 +71,9 @@ describe("three regions", () => {
     assert.equal(at(ap).group.view.secret("app/gone"), undefined);
 
     await without();
-    for (const region of [us, ap])
+    for (const region of [us, ap]) {
       assert.equal(at(region).group.view.secret("app/gone"), undefined);
+    }
   });
 
   describe("after two failovers", () => {
@@ -104,6 +105,27 @@ describe("three regions", () => {
       await at(eu).call("CompareRegion", { region: us });
 
       assert.equal(at(us).group.view.secret(name), undefined);
+    });
+
+    it("keep the third region's secret, if the second has recreated it alone", async () => {
+      await without(us);
+      await without(us, ap);
+      await at(eu).call("DeleteSecret", { secretId, forceDeleteWithoutRecovery: true });
+      await at(eu).call(
+        "CreateSecret",
+        { name: secretId, ...written("lost") },
+        { ...administrator, signedFor: us },
+      );
+      await without(us, eu);
+      await fleet.failOver(ap, { from: eu });
+      await put(ap, "current");
+
+      await without();
+
+      for (const region of fleet.regions) assert.equal(await region.value(secretId), "current");
+      const { orphans = [] } = await at(eu).call("ListOrphans", {});
+      const id = orphans.find(({ versionId }) => versionId)?.id ?? "";
+      assert.equal((await at(eu).call("GetOrphan", { id })).secretString, "lost");
     });
 
     it("keep the later of two secrets that were created under one name", async () => {

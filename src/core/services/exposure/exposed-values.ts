@@ -82,7 +82,7 @@ export async function isExposedValue(
   return false;
 }
 
-/** Empty if no former key reveals the value. Store them before it gets a version with a later date. */
+/** Empty if no former key reveals the value. Store them before it gets a later version. */
 export function exposedValueWrites(
   deps: ServiceDeps,
   { secret, versionId, plaintext, writtenAt }: WrittenValue,

@@ -4,6 +4,7 @@
 import { arnIn, type SecretArn } from "../../../base/arn.ts";
 import {
   firstPlacement,
+  grown,
   isHolder,
   owedCopy,
   withNewHome,
@@ -71,7 +72,12 @@ export function takenFrom(
   const back = owedCopy({ region: origin, kmsKeyId: undefined }, "copy", deps.clock.now());
   const taken = { home: region, grantedBy: region, copies: [...others, back] };
   const regions = [region, ...others.map((copy) => copy.region)];
-  return { ...withNewHome(known, taken), protection: { origin, regions } };
+  // A new epoch would tie with that of a region that has taken over from this one meanwhile.
+  const next =
+    known.home === region
+      ? grown(known, deps.clock.now(), taken.copies)
+      : withNewHome(known, taken);
+  return { ...next, protection: { origin, regions } };
 }
 
 /** The fields of the AWS API that hold an ARN which this region translates, or a list of such. */

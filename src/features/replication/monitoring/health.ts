@@ -97,7 +97,7 @@ function retainedOrphans({ region: own, orphans = 0, regions = [] }: Links): Pro
       region,
       ...warningOf(
         `${region} retains unreplicated writes that a failover or a restore replaced.`,
-        `In ${region}, run "holdfast region orphans list", then "holdfast region orphans adopt ID" or "holdfast region orphans discard ID" for each.`,
+        `In ${region}, first repeat the changes that this check names there. Run "holdfast region orphans list", then "holdfast region orphans adopt ID" or "holdfast region orphans discard ID" for each.`,
       ),
     }),
   );

@@ -1,4 +1,4 @@
-// A failover or a restore may undo a change that took access to a secret away. The secret's orphaned
+// A failover or a restore may undo a change that took access to a secret away. Its orphaned
 // settings show that, until the change is repeated or the orphan is discarded.
 import { isDeepStrictEqual } from "node:util";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
@@ -15,8 +15,8 @@ const maxNamed = 20;
 /** The check of retained orphans warns as long as any is left. */
 const maxExamined = 1_000;
 
-export async function undoneSettings(view: QueryView): Promise<Problem[]> {
-  const range = { table: table.name, prefix: "", after: undefined, limit: maxExamined };
+export async function undoneSettings(view: QueryView, prefix = ""): Promise<Problem[]> {
+  const range = { table: table.name, prefix, after: undefined, limit: maxExamined };
   return (await view.records(range))
     .flatMap(({ id, content }) => problemsOf(view, table.decode(content), shellWord(id.trimEnd())))
     .slice(0, maxNamed);

@@ -34,6 +34,7 @@ import { internal } from "../../../core/storage/codecs/internal-codec.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { decodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
+import { undoneSettings } from "../monitoring/undone-settings.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 interface AdoptionDeps {
@@ -110,13 +111,15 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
     const isFree = orphan.versionId !== undefined && !secret.versions.has(orphan.versionId);
     const versionId = isFree ? orphan.versionId : call.deps.entropy.uuid();
     using plaintext = decryptOrphan(call, orphan);
-    if (dryRun === true) return { name, versionId };
+    const undone = await undoneSettings(call.deps.group.view, `${name} `);
+    const warnings = [...new Set(undone.map(({ message }) => message))];
+    if (dryRun === true) return { name, versionId, warnings };
     const value = { kind: kindOf(orphan), plaintext, writtenAt: orphan.writtenAt };
     const adopted = { secret, versionId, label, value };
     await recordExposed(call, exposedValueWrites(call.deps, { secret, versionId, ...value }));
     await (isReplica(secret) ? adoptInPrimary(deps, call, adopted) : adoptHere(call, adopted));
     await discard(call, id);
-    return { name, versionId };
+    return { name, versionId, warnings };
   };
 }
 

@@ -37,13 +37,14 @@ type OnSecret = (operation: OperationName, context?: Scope["context"]) => readon
 /** Requires the operation's action on `*` and on the secret, then whatever `further` yields. */
 function onOrphan(
   further: (scope: Scope, orphan: Orphan, onSecret: OnSecret) => Iterable<Permission>,
-  by: "current" | "both" = "both",
 ): Requirements<"GetOrphan", Promise<Iterable<Requirement>>> {
   return async (scope, { id }) => {
     const orphan = id === undefined ? undefined : scope.records.get(table, storedOrphanId(id));
     if (orphan === undefined) return [own(scope)];
     const all = await secretsOfOrphan(scope.deps.group.view, orphan);
-    const resources = by === "current" ? all.slice(0, 1) : all;
+    // Retained settings must not keep everyone from discarding them.
+    const isRemoved = scope.operation === "DiscardOrphan" && orphan.settings !== undefined;
+    const resources = isRemoved ? all.slice(0, 1) : all;
     return (function* () {
       yield own(scope);
       for (const resource of resources) yield own(scope, resource);
@@ -93,12 +94,10 @@ export const orphanRequirements = {
     yield* toEncrypt(scope, secret.kmsKeyId, { ...orphan, arn: secret.arn });
   }),
   // Retained settings protect the orphaned values, so discarding them removes that protection.
-  DiscardOrphan: onOrphan(
-    (_scope, { settings }, onSecret) =>
-      settings === undefined
-        ? onSecret("PutSecretValue")
-        : [...onSecret("DeleteResourcePolicy"), ...onSecret("UntagResource")],
-    "current",
+  DiscardOrphan: onOrphan((_scope, { settings }, onSecret) =>
+    settings === undefined
+      ? onSecret("PutSecretValue")
+      : [...onSecret("DeleteResourcePolicy"), ...onSecret("UntagResource")],
   ),
 };
 

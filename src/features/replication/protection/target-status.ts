@@ -130,8 +130,9 @@ export async function serveReadiness(
 async function borrowersOf(view: QueryView): Promise<string[]> {
   const home = identityHome(view);
   const borrowers = new Set<string | undefined>();
-  for await (const each of sharedSecrets(view, isReplica))
+  for await (const each of sharedSecrets(view, isReplica)) {
     borrowers.add(borrowerOf(each, home?.expectsReturn));
+  }
   return [...borrowers].filter((region) => region !== undefined);
 }
 

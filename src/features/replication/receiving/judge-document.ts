@@ -141,8 +141,9 @@ export function isDeletedAgain(
   local: SecretRecord | undefined,
   { family, lineage: [first] }: Placement,
 ): boolean {
-  if (local === undefined || local.placement?.family === family || local.placement?.returned)
+  if (local === undefined || local.placement?.family === family || local.placement?.returned) {
     return false;
+  }
   const isStandIns = first?.home === region && first.generation === 0;
   return isStandIns && isParticipant(view, from) && wasNeverStored({ view, from }, local);
 }

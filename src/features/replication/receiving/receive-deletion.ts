@@ -18,7 +18,7 @@ export function receiveDeletion(
   const local = view.secret(name);
   const isMeant = local && arnSuffix(local.arn) === suffix && local.placement?.family === family;
   const isOlder =
-    local && (isFromBackup(view, local) || touchedAt(view, local) < Number(deletedAtMs ?? 0));
+    local && (isFromBackup(view, local) || touchedAt(view, local) < (deletedAtMs ?? 0));
   if (!isMeant || homeRegionOf(local) !== from || !isOlder) {
     return { name, answer: { outcome: outcomes.ITEM_OUTCOME_FAILED }, orphans: [] };
   }

@@ -18,8 +18,7 @@ export function stolenValuesIn(
   if (!keyReplacement(view) || !hasStoredValue(secret) || !wasRevealed(view, secret)) return [];
   return (message.values ?? []).flatMap((value) => {
     const versionId = textOr(value.versionId);
-    const writtenAt =
-      Number(value.writtenAtMs ?? 0) || (secret.versions.get(versionId)?.createdAt ?? Infinity);
+    const writtenAt = value.writtenAtMs ?? secret.versions.get(versionId)?.createdAt ?? Infinity;
     using plaintext = Plaintext.take(Uint8Array.from(bytesOr(value.value)));
     return exposedValueWrites(services, { secret, versionId, plaintext, writtenAt });
   });
