@@ -9,6 +9,8 @@ import {
   type PrimaryState,
 } from "../replication/primary-states.ts";
 import type { RegionWire } from "../replication/region-wire.ts";
+import { decodePurged, purgedTable } from "../../core/machine/history.ts";
+import { recordsOf } from "../../core/services/all-records.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
 import { currentLabel } from "../../core/secrets/secret.ts";
@@ -92,6 +94,16 @@ export class MovedSecrets {
     if (clock.monotonicMs() - this.#failoverMs < failoverMs) return undefined;
     this.#failoverMs = clock.monotonicMs();
     return "gap";
+  }
+
+  /** A new replica may have a namesake, whose later deletion this region has announced. */
+  async noteArrival(arrival: IndexedEvent): Promise<void> {
+    const { view } = this.#deps.services.group;
+    const { name } = arrival.event;
+    const createdAt = view.secret(name)?.createdAt ?? Infinity;
+    for await (const record of recordsOf(view, purgedTable, `${name} `)) {
+      if (decodePurged(record).deletedAt > createdAt) this.doubt(arrival);
+    }
   }
 
   /** Whether the change may be lost, or another region may have announced a later one. */

@@ -9,7 +9,7 @@ import type { EventPage, IndexedEvent, QueryView } from "../../core/machine/stat
 import type { Log } from "../../core/observability/log.ts";
 import type { RegionWire } from "../replication/region-wire.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
-import { isMove } from "../../core/secrets/secret-event.ts";
+import { isMove, type SecretEvent } from "../../core/secrets/secret-event.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { changeEvents, eventId, restatedEvent, type ChangeEvent } from "./events.ts";
@@ -121,7 +121,7 @@ export class Sender {
   async #sendPage(page: EventPage): Promise<void> {
     const changes = changeEvents(page).filter((event) => this.#subscription.matches(event));
     const moves = page.events.filter(
-      ({ event }) => isMove(event) && this.#subscription.follows(event),
+      ({ event }) => (isMove(event) || isArrival(event)) && this.#subscription.follows(event),
     );
     const steps = [...changes, ...moves].sort((one, other) => one.index - other.index);
     if (steps.length === 0) return;
@@ -133,6 +133,7 @@ export class Sender {
       // Hold the cursor while restatements are pending, so that a new leader finds them again.
       if (this.#moved.doubts.size === 0) this.#update({ cursor: step.index - 1 });
       if (!("event" in step)) await this.#sendChange(step);
+      else if (isArrival(step.event)) await this.#moved.noteArrival(step);
       else if (this.#moved.note(step) === "gap") this.#countFailover();
     }
     await this.#restate();
@@ -311,6 +312,10 @@ export class Sender {
     this.stopIfObsolete();
     this.#stopped.signal.throwIfAborted();
   }
+}
+
+function isArrival({ kind, isOfReplica }: SecretEvent): boolean {
+  return kind === "created" && isOfReplica === true;
 }
 
 /** The changes after `cursor`. If this node no longer stores them, the oldest that it has. */
