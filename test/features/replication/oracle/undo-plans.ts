@@ -45,6 +45,9 @@ export async function planUndo(client: HoldfastClient, undo: Undo): Promise<Undo
 }
 
 export async function carryOutUndo(client: HoldfastClient, undo: Undo): Promise<unknown> {
-  if ((await planUndo(client, undo)).isUnsure) return declined;
+  const { isUnsure, changes } = await planUndo(client, undo);
+  if (isUnsure) return declined;
+  // A region knows only the purged secrets that it has held. Either way, nothing is restored.
+  if (undo.at !== undefined && changes === "secret_not_found") return undefined;
   return runUndo(client, undo, { yes: true });
 }
