@@ -54,7 +54,7 @@ export const mutants: readonly Mutant[] = [
     find: "region !== this.#lost &&",
     replace: "false &&",
     seed: 19,
-    finding: /with disasters|the failback does not complete/,
+    finding: /with disasters|lost nothing, and has orphans|the failback does not complete/,
     hasTwists: true,
   },
   {
