@@ -21,7 +21,7 @@ import { knownRegions } from "../known-regions.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { type Scan, type Condition, isoTime } from "../../../core/services/conditions.ts";
-import { undoneSettings } from "./undone-settings.ts";
+import { undoneSettings } from "../undone-settings.ts";
 import { lagOf } from "../sending/failed-replicas.ts";
 import { unlinkedFollowers } from "../../../contract/region-moves.ts";
 

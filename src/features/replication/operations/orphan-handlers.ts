@@ -34,7 +34,7 @@ import { internal } from "../../../core/storage/codecs/internal-codec.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { decodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
-import { undoneSettings } from "../monitoring/undone-settings.ts";
+import { undoneSettings } from "../undone-settings.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 interface AdoptionDeps {

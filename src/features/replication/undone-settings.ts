@@ -1,14 +1,14 @@
 // A failover or a restore may undo a change that took access to a secret away. Its orphaned
 // settings show that, until the change is repeated or the orphan is discarded.
 import { isDeepStrictEqual } from "node:util";
-import type { SecretRecord } from "../../../core/secrets/secret.ts";
-import { shellWord } from "../../../base/env-file.ts";
-import { warningOf, type Problem } from "../../../contract/health/finding.ts";
-import type { QueryView } from "../../../core/machine/state-view.ts";
-import { homeRegionOf } from "../../../core/secrets/placement.ts";
-import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
-import { decodeSecret } from "../../../core/storage/codecs/row-codec.ts";
-import type { Orphan } from "../../../generated/record-types.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { shellWord } from "../../base/env-file.ts";
+import { warningOf, type Problem } from "../../contract/health/finding.ts";
+import type { QueryView } from "../../core/machine/state-view.ts";
+import { homeRegionOf } from "../../core/secrets/placement.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { decodeSecret } from "../../core/storage/codecs/row-codec.ts";
+import type { Orphan } from "../../generated/record-types.ts";
 
 const { orphan: table } = recordTables;
 const maxNamed = 20;
