@@ -142,7 +142,7 @@ describe("holdfast region", () => {
     assert.match(status.stdout, /us-east-1 .* 2 /);
     assert.match(
       compared.stdout,
-      /^Replicas that differed: 1\nThey are being sent again.*\nNo region can change it.*: db\nVerdict: 2 findings\n$/,
+      /^Replicas that differed: 1\nThey are being repaired.*\nNo region can change it.*: db\nVerdict: 2 findings\n$/,
     );
     assert.equal(compared.exitCode, 1);
     assert.deepEqual(requests.at(-1), ["CompareRegion", { region: "us-east-1", decide: true }]);

@@ -64,7 +64,7 @@ export const commands = [
       const lines = [
         `Replicas that differed: ${message.repaired ?? 0}`,
         ...(message.repaired
-          ? ['They are being sent again. "holdfast region status" shows whether that fails.']
+          ? ['They are being repaired. "holdfast region status" shows whether that fails.']
           : []),
         ...message.stranded.map((each) => `Replica that receives no updates: ${each}`),
         ...message.undecided.map((each) => `No region can change it (see --decide): ${each}`),

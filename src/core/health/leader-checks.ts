@@ -27,9 +27,12 @@ export const coreChecks: Checks<"unsealing" | "audit" | "follow-ups"> = async ({
     "No member fails to write its audit log.",
   ],
   "follow-ups": [
-    isOnHold(deps.group.view)
-      ? [notChecked("they are listed once the region is resumed")]
-      : await followUpProblems(deps.group.view),
+    [
+      ...(await followUpProblems(deps.group.view)),
+      isOnHold(deps.group.view)
+        ? notChecked("more are listed once the region is resumed")
+        : undefined,
+    ],
     noFollowUps,
   ],
 });

@@ -12,7 +12,7 @@ import type { Orphan } from "../../generated/record-types.ts";
 
 const { orphan: table } = recordTables;
 const maxNamed = 20;
-/** The check of retained orphans warns as long as any is left. */
+/** Later orphans are examined as earlier ones are adopted or discarded. */
 const maxExamined = 1_000;
 
 export async function undoneSettings(view: QueryView, prefix = ""): Promise<Problem[]> {
