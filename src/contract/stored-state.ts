@@ -44,9 +44,11 @@ export const storedState = {
   secrets: {
     title: "Secrets: values, labels, tags, policies, rotation settings",
     scope: "secret",
-    failover: "The replica becomes the primary. Unreplicated writes become orphans",
+    failover:
+      "The replica becomes the primary. Unreplicated writes become orphans; those that took access away are repeated",
     failback: "Returned. Those created meanwhile return too, or are named",
-    restore: "A region that took over wins; otherwise the backup does, and leaves orphans",
+    restore:
+      "A region that took over wins; otherwise the backup does, and leaves orphans. Changes that took access away are repeated",
     emptyRegion: "Received from the survivor",
     olderRelease: "Replicated. 0.1.0 has no rules",
   },
@@ -62,9 +64,11 @@ export const storedState = {
   deletions: {
     title: "Deletions",
     scope: "secret",
-    failover: "A replicated deletion holds. An unreplicated one is undone, and leaves an orphan",
+    failover:
+      "A replicated deletion holds. An unreplicated one is repeated with a recovery window when the region returns",
     failback: "Scheduled deletions return with their date",
-    restore: "A later permanent deletion wins; the restored values become orphans",
+    restore:
+      "A later deletion is repeated. After a permanent one, the restored values become orphans",
     emptyRegion: "Scheduled deletions are received",
     olderRelease: "With 0.2.0 or earlier, a restore can undo a permanent deletion",
   },

@@ -79,7 +79,7 @@ export interface DecidingStatement {
  * The matching budget, in characters compared, so that every node decides alike under any load. An
  * ordinary decision needs some hundreds; the whole budget takes a few milliseconds.
  */
-const matchingBudget = 250_000;
+export const matchingBudget = 250_000;
 
 /** A request, prepared for matching against statements. */
 export interface StatementQuestion

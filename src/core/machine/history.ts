@@ -7,11 +7,13 @@
 import { textOf, utf8 } from "../../base/bytes.ts";
 import type { EpochMs } from "../../base/ids.ts";
 import { isEmptied } from "../secrets/commands/delete-secret.ts";
-import type {
-  HistoryEntry,
-  HistoryUpdate,
-  LabelChange,
-  PurgedSecret,
+import {
+  type HistoryEntry,
+  type HistoryUpdate,
+  type LabelChange,
+  type PurgedSecret,
+  type PurgedRecord,
+  purgedName,
 } from "../secrets/history-entry.ts";
 import { compareMarks, isReplica } from "../secrets/placement.ts";
 import type { SecretRecord, Tag } from "../secrets/secret.ts";
@@ -140,11 +142,11 @@ function changeRows(
   const placed = command.kind === "place_secrets" ? command.secrets : [];
   const updates = new Map(placed.map(({ name, history }) => [name, history]));
   const rows: RowChange[] = [];
-  const purged: QueuedRecord[] = [];
+  const purged = receivedRecords(view, command.kind === "place_secrets" ? command.purged : []);
   const lastPolicies: QueuedRecord[] = [];
   for (const { name, ended, before, after, hasNewPolicy } of transitions) {
     const update = updates.get(name);
-    purged.push(...purgedRecords(view, { name, ended, update }, stamp));
+    purged.push(...purgedRecords(view, { ended, update }, stamp));
     if (ended !== undefined) {
       lastPolicies.push(...lastPolicyRecord(view, ended));
       rows.push(...removalRows(view, name));
@@ -323,7 +325,6 @@ function differences(
 }
 
 interface Ending {
-  readonly name: string;
   readonly ended: SecretRecord | undefined;
   readonly update: HistoryUpdate | undefined;
 }
@@ -334,15 +335,23 @@ interface Ending {
  */
 function purgedRecords(
   view: StateView,
-  { name, ended, update }: Ending,
+  { ended, update }: Ending,
   stamp: Stamp,
 ): readonly QueuedRecord[] {
   const received = update?.purged ?? [];
   const isOwn = ended && !isReplica(ended) && !received.some(({ arn }) => arn === ended.arn);
+  return receivedRecords(view, received).concat(
+    isOwn === true ? [purgedRecord(view, ended, stamp)] : [],
+  );
+}
+
+function receivedRecords(view: StateView, received: readonly PurgedRecord[] = []): QueuedRecord[] {
   return received
     .filter(({ id }) => view.record({ table: purgedTable, id }) === undefined)
-    .map(({ id, ...rest }) => ({ id, content: utf8(JSON.stringify({ name, ...rest })) }))
-    .concat(isOwn === true ? [purgedRecord(view, ended, stamp)] : []);
+    .map(({ id, ...rest }) => ({
+      id,
+      content: utf8(JSON.stringify({ name: purgedName(id), ...rest })),
+    }));
 }
 
 function purgedRecord(view: StateView, secret: SecretRecord, stamp: Stamp): QueuedRecord {
@@ -358,7 +367,14 @@ function purgedRecord(view: StateView, secret: SecretRecord, stamp: Stamp): Queu
       : { name, arn, createdAt, deletedAt: byClock(deletion.requestedAt), by };
   const id = `${name} ${stamp.latest ?? stamp.at} ${secret.order}`;
   const family = isShared(view) ? secret.placement?.family : undefined;
-  return { id, content: utf8(JSON.stringify({ ...purged, family, batch: stamp.batch })) };
+  const regions = dataFeatureLevel(view) >= since.followUps ? holdersOf(secret) : undefined;
+  return { id, content: utf8(JSON.stringify({ ...purged, family, regions, batch: stamp.batch })) };
+}
+
+function holdersOf({ placement }: SecretRecord): readonly string[] | undefined {
+  if (placement === undefined) return undefined;
+  const primaries = [placement, ...placement.lineage].map(({ home }) => home);
+  return [...new Set([...primaries, ...placement.copies.map(({ region }) => region)])].sort();
 }
 
 /** The atomic batch that left this tombstone, if one did. */

@@ -12,11 +12,14 @@ import { isSealedInTime } from "./data-keys.ts";
 import { dataFeatureLevel } from "./feature-level.ts";
 import type { Counters, RowChange, StateView } from "./state-view.ts";
 import { since } from "../../contract/feature-levels.ts";
+import type { PurgedRecord } from "../secrets/history-entry.ts";
 
 export interface PlaceSecrets extends Pick<ChangeRecords, "expected" | "writes"> {
   readonly kind: "place_secrets";
   /** At most one item for each secret name. */
   readonly secrets: readonly PlacedSecret[];
+  /** Records of deletions under other names than those of `secrets`. From feature level 15. */
+  readonly purged?: readonly PurgedRecord[];
 }
 
 export interface PlaceSecretsReply {

@@ -39,6 +39,8 @@ export interface PurgedSecret {
   readonly by: string;
   /** `Placement.family`. A replica that became standalone keeps the ARN suffix, but not this. */
   readonly family?: string | undefined;
+  /** The regions that held it. From feature level 15. */
+  readonly regions?: readonly string[] | undefined;
   /** As in `HistoryEntry`. */
   readonly batch?: number | undefined;
 }
@@ -47,8 +49,15 @@ export interface PurgedSecret {
 export interface HistoryUpdate extends History {
   /** The digest of the entry that `entries` follow. Empty: they replace the history. */
   readonly after: string;
-  /** Earlier secrets of the name, with the IDs of their records. */
-  readonly purged: readonly (Omit<PurgedSecret, "name"> & { readonly id: string })[];
+  /** Earlier secrets of the name. */
+  readonly purged: readonly PurgedRecord[];
+}
+
+/** The ID is the same in every region: the secret's name, a time and a number. */
+export type PurgedRecord = Omit<PurgedSecret, "name"> & { readonly id: string };
+
+export function purgedName(id: string): string | undefined {
+  return /^(\S+) \d{1,16} \d{1,16}$/.exec(id)?.[1];
 }
 
 /** Whether a node made the change: a rotation, or a document that came without its history. */

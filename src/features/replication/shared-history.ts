@@ -21,6 +21,7 @@ import {
   type History,
   type HistoryEntry,
   type HistoryUpdate,
+  purgedName,
 } from "../../core/secrets/history-entry.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { historyFrom, historyTo } from "../../core/storage/codecs/history-fields.ts";
@@ -39,6 +40,16 @@ interface PackedHistory {
 
 function entryDigest({ at, by, changes, versions, labels, generation }: HistoryEntry): string {
   return digestOf(JSON.stringify([at, by, changes, versions, labels, generation])).slice(0, 24);
+}
+
+/** The entries of `own` after the last one that `other` has too; undefined if they share none. */
+export function entriesAfterFork(
+  own: History,
+  other: History,
+): readonly HistoryEntry[] | undefined {
+  const known = new Set(other.entries.map(entryDigest));
+  const fork = own.entries.findLastIndex((entry) => known.has(entryDigest(entry)));
+  return fork === -1 ? undefined : own.entries.slice(fork + 1);
 }
 
 /** The digest of the newest history entry: empty if there is none, undefined if unsupported. */
@@ -109,8 +120,7 @@ export function withHistory(
 
 function requireValid(name: string, update: HistoryUpdate): HistoryUpdate {
   const { entries, purged } = update;
-  const isOfName = (id: string): boolean => id.replace(/ \d{1,16} \d{1,16}$/, " ") === `${name} `;
-  const ids = new Set(purged.map(({ id }) => id).filter(isOfName));
+  const ids = new Set(purged.map(({ id }) => id).filter((id) => purgedName(id) === name));
   if (entries.length <= maxEntries && purged.length <= maxPurged && ids.size === purged.length) {
     return update;
   }

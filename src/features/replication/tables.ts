@@ -10,6 +10,8 @@ export const replicationTables = {
     "cluster",
     "keep",
   ),
+  // It names its secret by a keyed digest.
+  lostRestriction: recordTable("lost-restriction", "LostRestriction", "orphans", "drop"),
   // The region generates it again when it first needs it.
   "region-identity": recordTable("region-identity", "RegionIdentity", "cluster", "drop"),
 };

@@ -1,5 +1,5 @@
-// A failover or a restore may undo a change that took access to a secret away. Its orphaned
-// settings show that, until the change is repeated or the orphan is discarded.
+// Orphaned settings show which changes of a deletion, a resource policy or tags a failover or a
+// restore has undone. Each is named until it is repeated or the orphan is discarded.
 import { isDeepStrictEqual } from "node:util";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { shellWord } from "../../base/env-file.ts";
@@ -8,56 +8,132 @@ import type { QueryView } from "../../core/machine/state-view.ts";
 import { homeRegionOf } from "../../core/secrets/placement.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { decodeSecret } from "../../core/storage/codecs/row-codec.ts";
-import type { Orphan } from "../../generated/record-types.ts";
+import { contentsOf } from "../../core/services/all-records.ts";
+import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
+import { historyOf } from "../../core/machine/history-records.ts";
+import { isByNode } from "../../core/secrets/history-entry.ts";
+import { without } from "../../base/objects.ts";
+import { isWithin } from "../../core/access/policy-overlap.ts";
 
 const { orphan: table } = recordTables;
 const maxNamed = 20;
-/** Later orphans are examined as earlier ones are adopted or discarded. */
-const maxExamined = 1_000;
 
-export async function undoneSettings(view: QueryView, prefix = ""): Promise<Problem[]> {
-  const range = { table: table.name, prefix, after: undefined, limit: maxExamined };
-  return (await view.records(range))
-    .flatMap(({ id, content }) => problemsOf(view, table.decode(content), shellWord(id.trimEnd())))
-    .slice(0, maxNamed);
+interface Undone extends Problem {
+  /** Whether callers may have access that the orphaned settings did not give them. */
+  readonly mayBeWider: boolean;
 }
 
-function problemsOf(
-  view: QueryView,
-  { name, arn, settings, policy }: Orphan,
-  id: string,
-): Problem[] {
-  const secret = settings && view.secret(name, "once");
-  if (!settings || !secret || secret.deletion !== undefined) return [];
-  const undone = (change: string, command: string): Problem => ({
-    secret: name,
-    ...warningOf(
-      `A failover or a restore may have undone ${change} of ${name}.`,
-      `To repeat it in ${homeRegionOf(secret)}, run ${command}. Otherwise run "holdfast region orphans discard ${id}" here.`,
-    ),
-  });
-  const [kept, word] = [decodeSecret(settings), shellWord(name)];
+export async function undoneSettings(view: QueryView): Promise<Problem[]> {
+  const named: Problem[] = [];
+  let more = 0;
+  for await (const each of undoneIn(view, "")) {
+    if (named.length < maxNamed) named.push(without(each, "mayBeWider"));
+    else more += 1;
+  }
+  if (more === 0) return named;
+  const message = `A failover or a restore has affected ${more} more changes of secrets.`;
+  return [...named, warningOf(message, "They are named as you deal with the others.")];
+}
+
+/** Why more callers may read an orphaned value once it is adopted. */
+export async function adoptionWarnings(view: QueryView, name: string): Promise<string[]> {
+  const warnings = new Set<string>();
+  for await (const { message, mayBeWider } of undoneIn(view, `${name} `)) {
+    if (mayBeWider) warnings.add(message);
+  }
+  return [...warnings];
+}
+
+async function* undoneIn(view: QueryView, prefix: string): AsyncGenerator<Undone> {
+  for await (const [{ name, settings, policy }, stored] of contentsOf(view, table, prefix)) {
+    const secret = settings && view.secret(name, "once");
+    if (!settings || !secret || isEmptied(secret)) continue;
+    const id = shellWord(stored.trimEnd());
+    const pair = { view, secret, kept: decodeSecret(settings), word: shellWord(name), id };
+    for (const [message, step, mayBeWider] of differences(pair, policy)) {
+      const remedy = `In ${homeRegionOf(secret)}, ${step}. Then, or to leave it as it is, run "holdfast region orphans discard ${id}" here.`;
+      yield {
+        secret: name,
+        ...warningOf(`A failover or a restore ${message}.`, remedy),
+        mayBeWider,
+      };
+    }
+  }
+}
+
+interface Pair {
+  readonly view: QueryView;
+  readonly secret: SecretRecord;
+  /** The orphaned settings. */
+  readonly kept: SecretRecord;
+  /** The secret's name and the orphan's ID, quoted for a shell. */
+  readonly word: string;
+  readonly id: string;
+}
+
+type Difference = readonly [message: string, step: string, mayBeWider: boolean];
+
+function* differences(pair: Pair, policy: string | undefined): Generator<Difference> {
+  const { secret, kept, word, id } = pair;
+  const { name } = secret;
+  const deletion = `run "holdfast secret delete ${word}"`;
+  if (secret.deletion !== undefined) {
+    if (kept.deletion === undefined || !wasRepeated(pair, "deleted")) return;
+    const message = `had undone the deletion of ${name}, so it was repeated with a recovery window`;
+    yield [message, `run "holdfast secret restore ${word}" if you want to keep the secret`, false];
+    return;
+  }
   // A secret that was created over the tombstone of another has its family.
   const isSuccessor =
     kept.createdAt > secret.createdAt && kept.placement?.family === secret.placement?.family;
-  if (secret.arn === arn ? kept.deletion !== undefined : isSuccessor) {
-    return [undone("the deletion", `"holdfast secret delete ${word}"`)];
+  if (secret.arn !== kept.arn && !isSuccessor) return;
+  if (kept.deletion !== undefined) {
+    yield [`may have undone the deletion of ${name}`, deletion, true];
+    return;
   }
-  if (secret.arn !== arn) return [];
+  if (secret.arn !== kept.arn) {
+    const message = `has brought back ${name} as it was before it was deleted and created again`;
+    yield [message, `adopt the later value, or ${deletion} and create the secret again`, false];
+  }
   const shown = `that "holdfast region orphans show ${id}" prints here`;
-  const problems: Problem[] = [];
-  if (policy !== view.resourcePolicy(name)) {
-    const command =
-      policy === undefined
-        ? `"holdfast secret policy delete ${word}"`
-        : `"holdfast secret policy put ${word}" with the policy ${shown}`;
-    problems.push(undone("a change of the resource policy", command));
-  }
+  yield* policyDifference(pair, policy, shown);
   if (!isDeepStrictEqual(tagsOf(kept), tagsOf(secret))) {
-    const command = `"holdfast secret untag ${word}" or "holdfast secret tag ${word}" until it has only the tags ${shown}`;
-    problems.push(undone("a change of the tags", command));
+    const step = `run "holdfast secret untag ${word}" or "holdfast secret tag ${word}" until it has only the tags ${shown}`;
+    yield [`may have undone a change of the tags of ${name}`, step, true];
   }
-  return problems;
+}
+
+function policyDifference(
+  pair: Pair,
+  lost: string | undefined,
+  shown: string,
+): readonly Difference[] {
+  const { view, secret, word } = pair;
+  const own = view.resourcePolicy(secret.name);
+  if (lost === own) return [];
+  const change = `a change of the resource policy of ${secret.name}`;
+  const put = `"holdfast secret policy put ${word}"`;
+  if (wasRepeated(pair, "policy")) {
+    const step = `compare it with the policy ${shown}, and put the policy that you want with ${put}`;
+    return [
+      [
+        `had undone ${change}. The policy now allows only what both versions allow, so a grant may be missing`,
+        step,
+        false,
+      ],
+    ];
+  }
+  const command =
+    lost === undefined
+      ? `"holdfast secret policy delete ${word}"`
+      : `${put} with the policy ${shown}`;
+  return [[`may have undone ${change}`, `run ${command}`, !isWithin(own, lost)]];
+}
+
+/** Whether the last change of that kind was made by a node and not by a client. */
+function wasRepeated({ view, secret }: Pair, kind: "deleted" | "policy"): boolean {
+  const last = historyOf(view, secret).entries.findLast(({ changes }) => changes.includes(kind));
+  return last !== undefined && isByNode(last);
 }
 
 function tagsOf({ tags = [] }: SecretRecord): ReadonlyMap<string, string> {

@@ -212,6 +212,7 @@ describe("a failback", () => {
     await writing(america, "app/db");
     await europe.call("FailOver", {});
     await assertSucceeds();
+    await america.call("DeleteResourcePolicy", { secretId: "app/db" });
 
     const id = await america.orphanWith("app/db", "next");
     await assertRefused(america.call("GetOrphan", { id }, dev), "access_denied");

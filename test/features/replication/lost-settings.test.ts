@@ -1,11 +1,11 @@
 // The settings of a secret become an orphan only if a change was lost, and `doctor` names a lost
-// change that took access away.
+// change that was not repeated.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
 import type { KeptState } from "../../support/kept-state.ts";
 import { policyText } from "../../core/access/example-policy.ts";
-import { from, ProtectedFleet, to } from "./protected-fleet.ts";
+import { deny, from, ProtectedFleet, to } from "./protected-fleet.ts";
 import type { RegionInProcess } from "./region-in-process.ts";
 
 const secretId = "app/db";
@@ -79,10 +79,10 @@ describe("the settings of a secret", () => {
     assert.deepEqual(await orphans(), []);
   });
 
-  it("are named if a restore undoes a change of the policy, until that is repeated", async () => {
+  it("are named if a restore undoes a wider policy, until that is repeated", async () => {
     await regions.create(secretId);
     const Principal = { AWS: "arn:aws:iam::000000000000:root" };
-    const resourcePolicy = policyText({ Effect: "Allow", Action: "*", Resource: "*", Principal });
+    const resourcePolicy = policyText({ ...deny("secretsmanager:GetSecretValue"), Principal });
     await regions.america.call("PutResourcePolicy", { secretId, resourcePolicy });
     await regions.settle();
     const backup = backUp();
@@ -97,7 +97,7 @@ describe("the settings of a secret", () => {
     assert.deepEqual(await remedies(regions.europe), []);
   });
 
-  it("are named if a failover undoes the removal of a tag", async () => {
+  it("are named if a failover undoes the removal of a tag that no policy tests", async () => {
     await regions.create(secretId, { tags: [{ key: "team", value: "shop" }] });
     await regions.settle();
     await regions.america.call("UntagResource", { secretId, tagKeys: ["team"] });
@@ -115,14 +115,22 @@ describe("the settings of a secret", () => {
     assert.match(warnings?.join() ?? "", /undone a change of the tags of app\/db/);
   });
 
-  it("are named if a failover undoes a deletion", async () => {
-    await regions.create(secretId);
+  it("are counted if there are too many to name", async () => {
+    const names = Array.from({ length: 23 }, (_, n) => `app/${n}`);
+    for (const name of names) await regions.create(name);
     await regions.settle();
-    await regions.america.call("DeleteSecret", { secretId });
+    for (const name of names) {
+      await regions.america.call("TagResource", {
+        secretId: name,
+        tags: [{ key: "a", value: "" }],
+      });
+    }
     await regions.europe.call("FailOver", {});
     await regions.settle();
 
-    assert.match((await remedies(regions.america)).join(), /holdfast secret delete app\/db/);
+    const { findings = [] } = await regions.america.call("CheckHealth", {});
+    assert.equal(findings.filter(({ secret }) => secret !== undefined).length, 20);
+    assert.match(findings.map(({ message }) => message).join(), /3 more changes/);
   });
 });
 

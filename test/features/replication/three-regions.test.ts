@@ -91,7 +91,7 @@ describe("three regions", () => {
       await at(eu).call("ProtectRegion", { to: ap, prefix: "app/" });
     });
 
-    it("remove a replica that the second primary sent before it learned of the deletion", async () => {
+    it("reject a replica that the second primary sends before it learned of the deletion", async () => {
       await create(eu, "deleted");
       await without(us);
       await without(us, eu);
@@ -99,12 +99,11 @@ describe("three regions", () => {
       await at(ap).call("DeleteSecret", { secretId: name, forceDeleteWithoutRecovery: true });
       await without(eu);
       await without(ap);
-      assert.notEqual(at(us).group.view.secret(name), undefined);
+      assert.equal(at(us).group.view.secret(name), undefined);
 
       await without();
-      await at(eu).call("CompareRegion", { region: us });
 
-      assert.equal(at(us).group.view.secret(name), undefined);
+      for (const { group } of fleet.regions) assert.equal(group.view.secret(name), undefined);
     });
 
     it("keep the third region's secret, if the second has recreated it alone", async () => {

@@ -42,6 +42,7 @@ import { rotationFrom, rotationTo } from "./rotation-fields.ts";
 
 import { placedFrom, placedTo } from "./placement-fields.ts";
 import { placementFrom, placementTo } from "./placement-row.ts";
+import { purgedTo, purgedFrom } from "./history-fields.ts";
 
 /** Format numbers only increase, and are never reused. */
 export const commandFormat = 1;
@@ -239,7 +240,11 @@ const codecs: { readonly [Kind in CommandKind]: CommandCodec<Kind> } = {
   change_records: { encode: (command) => ({ changeRecords: recordsTo(command) }) },
   place_secrets: {
     encode: (command) => ({
-      placeSecrets: { ...recordsTo(command), secrets: placedTo(command.secrets) },
+      placeSecrets: {
+        ...recordsTo(command),
+        secrets: placedTo(command.secrets),
+        purged: command.purged?.map(purgedTo),
+      },
     }),
   },
 };
@@ -402,5 +407,6 @@ const decoders: Readonly<Record<Field, (message: Decoded) => Command>> = {
     kind: "place_secrets",
     ...recordsFrom(placeSecrets),
     secrets: placedFrom(placeSecrets?.secrets),
+    ...(placeSecrets?.purged?.length ? { purged: placeSecrets.purged.map(purgedFrom) } : {}),
   }),
 };

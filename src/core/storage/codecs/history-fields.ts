@@ -1,5 +1,5 @@
 // Encodes the history that accompanies a replicated secret, between regions and in a command.
-import type { HistoryEntry, HistoryUpdate } from "../../secrets/history-entry.ts";
+import type { HistoryEntry, HistoryUpdate, PurgedRecord } from "../../secrets/history-entry.ts";
 import { counterOf, type Fields } from "./internal-codec.ts";
 import { textOr } from "./message-fields.ts";
 
@@ -23,14 +23,27 @@ export function historyTo({
       earliestMs: entry.earliest,
       latestMs: entry.latest,
     })),
-    purged: purged.map(({ id, arn, createdAt, deletedAt, by, family }) => ({
-      id,
-      arn,
-      createdAtMs: createdAt,
-      deletedAtMs: deletedAt,
-      by,
-      family,
-    })),
+    purged: purged.map(purgedTo),
+  };
+}
+
+export function purgedTo(record: PurgedRecord): Fields<"PurgedItem"> {
+  const { id, arn, createdAt, deletedAt, by, family, regions = [] } = record;
+  const times = { createdAtMs: createdAt, deletedAtMs: deletedAt };
+  return { id, arn, ...times, by, family, regions: [...regions] };
+}
+
+/** Throws `MalformedBytesError`. */
+export function purgedFrom(field: Fields<"PurgedItem">): PurgedRecord {
+  const regions = unlessEmpty(field.regions);
+  return {
+    id: textOr(field.id),
+    arn: textOr(field.arn),
+    createdAt: numberOf(field.createdAtMs),
+    deletedAt: numberOf(field.deletedAtMs),
+    by: textOr(field.by),
+    family: field.family ?? undefined,
+    ...(regions && { regions }),
   };
 }
 
@@ -40,14 +53,7 @@ export function historyFrom(field: Fields<"HistoryUpdate">): HistoryUpdate {
     after: textOr(field.after),
     since: numberOf(field.sinceMs),
     entries: (field.entries ?? []).map(entryFrom),
-    purged: (field.purged ?? []).map(({ id, arn, createdAtMs, deletedAtMs, by, family }) => ({
-      id: textOr(id),
-      arn: textOr(arn),
-      createdAt: numberOf(createdAtMs),
-      deletedAt: numberOf(deletedAtMs),
-      by: textOr(by),
-      family: family ?? undefined,
-    })),
+    purged: (field.purged ?? []).map(purgedFrom),
   };
 }
 

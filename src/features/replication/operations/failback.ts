@@ -17,6 +17,7 @@ import { isReplica, originOf } from "../../../core/secrets/placement.ts";
 import { identityHome } from "../identity-source.ts";
 import { isRebuilt, requireNotRebuilt } from "../peer-gaps.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
+import { sendPurged } from "../purged-records.ts";
 
 export function failBack(wire: RegionWire): Handler<"FailBack"> {
   return async (call, request) => {
@@ -38,7 +39,7 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
     const complete = moved.isComplete && isConfirmed && !(movesAll(options) && review.hasDeletions);
     const unmet = complete && isFull ? await review.checkRegions(wire, isFollower) : [];
     const problems = [...review.problems(moved.to), ...unmet];
-    if (complete && movesAll(options)) await finish(call, lenders, problems);
+    if (complete && movesAll(options)) await finish(call, wire, { lenders, problems });
     return {
       to: [...new Set(moved.to.length > 0 ? moved.to : lenders)].sort(),
       secrets: moved.secrets,
@@ -103,10 +104,11 @@ async function returnSecrets(
 /** Keeps the takeover records if there are problems, so a repeated failback reports them too. */
 async function finish(
   call: OperationCall,
-  regions: readonly string[],
-  problems: readonly string[],
+  wire: RegionWire,
+  { lenders, problems }: Readonly<Record<"lenders" | "problems", readonly string[]>>,
 ): Promise<void> {
-  for (const region of regions) {
+  for (const region of lenders) {
+    await reached(() => sendPurged(call.deps.group.view, wire, requireKnown(call, region)));
     await (problems.length === 0 ? endTakeover : closeTakeover)(call, region);
   }
 }

@@ -34,7 +34,7 @@ import { internal } from "../../../core/storage/codecs/internal-codec.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { decodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
-import { undoneSettings } from "../undone-settings.ts";
+import { adoptionWarnings } from "../undone-settings.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 interface AdoptionDeps {
@@ -111,8 +111,7 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
     const isFree = orphan.versionId !== undefined && !secret.versions.has(orphan.versionId);
     const versionId = isFree ? orphan.versionId : call.deps.entropy.uuid();
     using plaintext = decryptOrphan(call, orphan);
-    const undone = await undoneSettings(call.deps.group.view, `${name} `);
-    const warnings = [...new Set(undone.map(({ message }) => message))];
+    const warnings = await adoptionWarnings(call.deps.group.view, name);
     if (dryRun === true) return { name, versionId, warnings };
     const value = { kind: kindOf(orphan), plaintext, writtenAt: orphan.writtenAt };
     const adopted = { secret, versionId, label, value };

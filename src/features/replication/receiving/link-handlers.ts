@@ -31,6 +31,7 @@ import { copyDigest, storeCopy } from "../rules-copy.ts";
 import { cursorOf, prepareLeaderCall, takeBatch, type LeaderCall } from "./take-batch.ts";
 import { serveFetch, serveSurvey } from "../sending/serve-survey.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { takePurged } from "../purged-records.ts";
 
 /** Serves one call. `from`: the region that the caller's certificate names. */
 export type LinkHandler<Call extends LinkCall> = (
@@ -57,6 +58,7 @@ export const linkHandlers: {
       await noteAnnounced(call, from.region, [...missing]);
       await noteRelease(call, from, offer);
     }
+    await takePurged(call, from.region, offer);
     const cursor = cursorOf(deps, from.region);
     return {
       sequence: cursor.sequence,

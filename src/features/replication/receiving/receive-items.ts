@@ -4,7 +4,6 @@ import { arnSuffix } from "../../../base/arn.ts";
 import { describeRefusal, RefusedError } from "../../../contract/errors/errors.ts";
 import type { RecordWrite } from "../../../core/machine/change-records.ts";
 import type { ForgottenTime } from "../../../core/machine/state-view.ts";
-import { isOfForgottenTime } from "../forgotten-times.ts";
 import { missingVersions, offeredVersions, offerOf } from "../offered-secret.ts";
 import {
   judgeDocument,
@@ -16,7 +15,6 @@ import {
   isCreatedAgain,
   isDeletedAgain,
 } from "./judge-document.ts";
-import { orphansOf, type Successor } from "../orphans.ts";
 import {
   bringsKnownValue,
   incomingDocument,
@@ -44,6 +42,9 @@ import { textOr } from "../../../core/storage/codecs/message-fields.ts";
 import { markFrom, markTo } from "../../../core/storage/codecs/placement-row.ts";
 import { stolenValuesIn } from "./stolen-values.ts";
 import { mayReplace, type OverwriteDeps } from "./may-replace.ts";
+import { historyFrom } from "../../../core/storage/codecs/history-fields.ts";
+import { replacedBy, orphansLeftBehind } from "./replaced-writes.ts";
+import { lostRestrictions } from "../restrictions/find-lost.ts";
 
 export interface ReceivedItem {
   readonly name: string;
@@ -52,6 +53,8 @@ export interface ReceivedItem {
   readonly placed?: PlacedSecret;
   /** With the digests of stolen values. They must be stored before `placed` is committed. */
   readonly orphans: readonly RecordWrite[];
+  /** Lost restrictions. They must be committed with `placed`, or they would look repeated. */
+  readonly lost?: readonly RecordWrite[];
 }
 
 export interface ReceiveContext extends Receiver, Pick<OverwriteDeps, "services" | "account"> {
@@ -88,7 +91,9 @@ function receiveDocument(
   const document = incomingDocument(item.document ?? {});
   requireAnnounced(context, item, document);
   if (isRevived(context, local, document)) return rejectRevived(context, local, document);
-  if (isCreatedAgain(context, local, document)) return acceptDocument(context, local, document);
+  if (isCreatedAgain(context, local, document)) {
+    return acceptDocument(context, local, document, item);
+  }
   const isByHolder = isFromHolder(context, local, document);
   const judged = judgeDocument(local, { ...incomingSecret(context, local, item), isByHolder });
   if (local?.placement !== undefined && hasNewerCredential(context, local, { document, judged })) {
@@ -101,7 +106,7 @@ function receiveDocument(
   if (judged.kind !== "take") {
     return { name, answer: responseTo(judged, context, name), orphans: [] };
   }
-  return acceptDocument(context, local, document);
+  return acceptDocument(context, local, document, item);
 }
 
 function keepCredential(
@@ -153,6 +158,7 @@ function acceptDocument(
   context: ReceiveContext,
   local: SecretRecord | undefined,
   document: IncomingDocument,
+  item: Fields<"ParcelItem">,
 ): ReceivedItem {
   const { name } = document.secret;
   if (local !== undefined && hasAll(local, document.secret)) {
@@ -162,11 +168,15 @@ function acceptDocument(
     const stolen = stolenValuesIn(context.services, document);
     const taken = takeDocument(context, local, document);
     if (taken === undefined) return { name, answer: again, orphans: [] };
+    const history = item.history && !item.history.after ? historyFrom(item.history) : undefined;
+    const orphans = replacedBy(context, local, document, history);
+    const winner = { secret: document.secret, history };
     return {
       name,
+      lost: local && orphans.length > 0 ? lostRestrictions(context.view, local, winner) : [],
       answer: taken.isWhole ? done : { outcome: outcomes.ITEM_OUTCOME_PARTIAL },
       placed: placedSecret(name, local, taken.change),
-      orphans: [...replacedBy(context, local, document), ...stolen],
+      orphans: [...orphans, ...stolen],
     };
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;
@@ -182,19 +192,6 @@ function isFromHolder(
 ): boolean {
   if (local === undefined) return false;
   return isHolder(local, context.from) || bringsKnownValue(context, local, document);
-}
-
-function replacedBy(
-  context: ReceiveContext,
-  local: SecretRecord | undefined,
-  { placement, secret }: IncomingDocument,
-): readonly RecordWrite[] {
-  if (local === undefined) return [];
-  // A newer secret of the same family means that the local one was deleted and its name reused.
-  const isDeleted =
-    local.placement?.family === placement.family && secret.createdAt > local.createdAt;
-  const versions = isDeleted ? undefined : secret.versions;
-  return orphansLeftBehind(context, local, { placement, versions });
 }
 
 function receiveRemoval(
@@ -219,7 +216,7 @@ function receiveRemoval(
     arnSuffix(local.arn) !== item.suffix &&
     [...versions.values()].every(({ createdAt }) => createdAt > local.createdAt);
   const isDeleted = judged.kind === "take" && (versions.size === 0 || isSucceeded);
-  const successor = { placement, versions: isDeleted ? undefined : versions };
+  const successor = { placement, versions: isDeleted ? undefined : versions, isForgotten: false };
   return {
     name,
     answer: done,
@@ -330,37 +327,11 @@ function hasAll(local: SecretRecord, incoming: SecretRecord): boolean {
   return missingVersions(local, offerOf(incoming)).length === 0;
 }
 
-function placedSecret(
+export function placedSecret(
   name: string,
   local: SecretRecord | undefined,
   change: PlacementChange,
 ): PlacedSecret {
   const found = local && { arn: local.arn, placement: local.placement };
   return { name, found, change };
-}
-
-function orphansLeftBehind(
-  { view, now, from, region, maxVersions, forgotten, restoredAt }: ReceiveContext,
-  local: SecretRecord,
-  successor: Pick<Successor, "placement" | "versions">,
-): readonly RecordWrite[] {
-  const { home, grantedBy } = local.placement ?? {};
-  // A restored primary cannot have deleted a secret that it has never had.
-  const isUnknown =
-    home === from &&
-    grantedBy === from &&
-    isOfForgottenTime({ changedAt: local.createdAt }, forgotten);
-  const versions = successor.versions ?? (isUnknown ? new Map() : undefined);
-  // A deletion does not orphan the writes that the primary lost in a restore.
-  const isForgotten =
-    versions !== undefined && home === from && isOfForgottenTime(local, forgotten);
-  // A document that is sent back lacks the changes made here since the restore, whatever its mark.
-  const isOverwritten =
-    successor.placement.home === region &&
-    !isReplica(local) &&
-    local.changedAt >= (restoredAt ?? Infinity);
-  return orphansOf(view, local, {
-    successor: { ...successor, versions, maxVersions, isForgotten: isForgotten || isOverwritten },
-    now,
-  });
 }

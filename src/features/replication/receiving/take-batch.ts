@@ -39,6 +39,9 @@ import { predatesDeletion } from "../deleted-secrets.ts";
 import { receiveDeletion } from "./receive-deletion.ts";
 import { takeForcedDeletion } from "../sending/forced-deletions.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import type { PurgedRecord } from "../../../core/secrets/history-entry.ts";
+import { unknownPurged } from "../purged-records.ts";
+import { receiveRestrictions } from "./receive-restrictions.ts";
 
 type Service = Omit<RegionServiceDeps, "onContact">;
 /** `fetched`: this region asked for it, so it may have any primary's documents. */
@@ -73,18 +76,18 @@ export async function takeBatch(
   const content = decrypted(() =>
     decryptRegionBatch(place, { own: keys, sender: publicKeysOf(from) }, sealed),
   );
-  const { received, batches, identities, alone } = await receivedFrom(call, from, content, kind);
+  const { received, alone, ...rest } = await receivedFrom(call, from, content, kind);
   await storeOrphans(
     call,
     received.flatMap(({ orphans }) => orphans),
   );
   const position = { sequence: place.sequence, previous: regionBatchDigest(place, sealed) };
-  const changed = await commitBatch(call, { from, position, batches, identities }, received);
+  const changed = await commitBatch(call, { from, position, ...rest }, received);
   const here = deps.services.identity.region;
   const isOwnRemoved = ({ placed }: ReceivedItem): boolean =>
     placed?.change.kind === "removed" && placed.found?.placement?.home === here;
   if (received.some(isOwnRemoved)) deps.onSuperseded?.();
-  if (identities !== undefined) {
+  if (rest.identities !== undefined) {
     deps.services.trail.record("ReceiveIdentities", { region: from.region });
   }
   auditReceived(deps.services, from.region, received, changed);
@@ -128,6 +131,8 @@ interface Received {
   readonly received: readonly ReceivedItem[];
   readonly batches: readonly Fields<"BatchPart">[];
   readonly identities: PlannedRecords | undefined;
+  /** From the removals of replicas that this region does not have. */
+  readonly purged?: readonly PurgedRecord[];
   /** The answer to an adoption or to a forced deletion, which come alone. */
   readonly alone?: ItemAnswer;
 }
@@ -172,12 +177,18 @@ async function receivedFrom(
       const isDeleted = await predatesDeletion(group.view, item);
       received.push(receiveItem({ ...context, isDeleted, keyring: requireKeyring(keys) }, item));
     }
+    const idle = message.items.filter(({ removed }, at) => removed && !received[at]?.placed);
+    const purged = await unknownPurged(
+      context,
+      idle.flatMap(({ history }) => history?.purged ?? []),
+    );
+    received.push(...(await receiveRestrictions(services, message.restrictions)));
     received.push(...message.deletions.map((item) => receiveDeletion(context, item)));
     requireOnce(received);
     const identityContext = { ...context, keyring: requireKeyring(keys) };
     const identities =
       message.identities && (await takeIdentities(identityContext, from, message.identities));
-    return { received, batches: message.batches, identities: identities ?? undefined };
+    return { received, batches: message.batches, identities: identities ?? undefined, purged };
   } finally {
     content.fill(0);
   }
@@ -194,7 +205,7 @@ function requireOnce(received: readonly ReceivedItem[]): void {
   }
 }
 
-interface AppliedBatch extends Pick<Received, "batches" | "identities"> {
+interface AppliedBatch extends Pick<Received, "batches" | "identities" | "purged"> {
   readonly from: KnownRegion;
   readonly position: Pick<RegionCursor, "sequence" | "previous">;
 }
@@ -205,7 +216,7 @@ interface AppliedBatch extends Pick<Received, "batches" | "identities"> {
  */
 async function commitBatch(
   call: LeaderCall["call"],
-  { from, position, batches, identities }: AppliedBatch,
+  { from, position, batches, identities, purged = [] }: AppliedBatch,
   received: readonly ReceivedItem[],
 ): Promise<readonly string[]> {
   const { group, clock } = call.deps;
@@ -222,7 +233,9 @@ async function commitBatch(
       { ...place, content: table.encode({ ...position, heardAt: clock.now() }) },
       ...stillAnnounced(call, from.region, received, batches),
       ...(identities?.writes ?? []),
+      ...received.flatMap(({ lost = [] }) => lost),
     ],
+    ...(purged.length > 0 && { purged }),
     secrets: received.flatMap(({ placed }) => placed ?? []),
   });
   return changed;

@@ -30,6 +30,7 @@ import { noteContact } from "../../../core/services/follow-ups.ts";
 import { sendForcedDeletion } from "./forced-deletions.ts";
 import { groupOf, stillPending } from "./batch-groups.ts";
 import { counterOf } from "../../../core/storage/codecs/internal-codec.ts";
+import { sendRestrictions } from "./send-restrictions.ts";
 
 export interface PushDeps {
   readonly call: Pick<OperationCall, "deps" | "caller">;
@@ -82,6 +83,16 @@ export async function pushRound(
   deps: PushDeps,
   to: KnownRegion,
   after?: IndexPlace,
+): Promise<PushRound> {
+  const hasRepeated = await sendRestrictions(deps, to);
+  const round = await pushBacklog(deps, to, after);
+  return hasRepeated ? { ...round, hasMore: true } : round;
+}
+
+async function pushBacklog(
+  deps: PushDeps,
+  to: KnownRegion,
+  after: IndexPlace | undefined,
 ): Promise<PushRound> {
   const offer = await offerSecrets(deps, to, after);
   const { position, remote } = offer;

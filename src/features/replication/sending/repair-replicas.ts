@@ -30,6 +30,7 @@ import { ownLinkKeys } from "./own-link-keys.ts";
 import { outcomes } from "../region-wire.ts";
 import { noteContact } from "../../../core/services/follow-ups.ts";
 import { requireKeyring } from "../../../core/services/deps.ts";
+import { sendPurged } from "../purged-records.ts";
 
 /** Secrets in one Raft entry. */
 const batchSize = 200;
@@ -87,6 +88,7 @@ export async function repairReplicas(
       pendingAgain(secret, to.region),
     );
   }
+  await sendPurged(view, deps.wire, to);
   await noteContact(deps.call, to.region, "compared");
   if (remote.tellsReads) await fetchReads(deps.call, deps.wire, to);
   const repaired = different.length + taken + remote.stranded.length - stranded.length;

@@ -1,5 +1,6 @@
 // The oracle: a script is run with its disasters, and again without them and without the steps that
-// the product listed as lost. Clients must not be able to tell the two runs apart.
+// the product listed as lost, except where it repeated them. Clients must not be able to tell the
+// two runs apart.
 import type { StateKind } from "../../../../src/contract/stored-state.ts";
 import { from, to } from "../protected-fleet.ts";
 import { Run, type Observation } from "./run.ts";
@@ -36,7 +37,10 @@ export async function judge(script: readonly Entry[]): Promise<Verdict> {
   }
   counts.lost = stricken.lost;
   const isOmitted = (entry: Entry) => replacements.has(entry) && !replacements.get(entry);
-  const kept = script.filter((entry) => entry.kind !== "disaster" && !isOmitted(entry));
+  const kept = script.flatMap((entry) => [
+    ...(entry.kind === "disaster" || isOmitted(entry) ? [] : [entry]),
+    ...(stricken.repeats.get(entry) ?? []).toSorted((one, other) => one.at - other.at),
+  ]);
   await calm.play(kept, replacements);
   const [differences = []] = kept
     .map((entry) => differencesAt(entry, [stricken, calm], counts))

@@ -10,6 +10,7 @@ import { checkLogins } from "./lease-steps.ts";
 import { isLeftBehind, listedAsLost } from "./losses.ts";
 import { observe, type Facts } from "./observe.ts";
 import { Operator, type Listing } from "./operator.ts";
+import { repeatsIn, type Repeat } from "./repeats.ts";
 import { checkExposed, checkReadiness, lootOf } from "./reports.ts";
 import { RotatedAccount, rotatedName } from "./rotation-steps.ts";
 import type { Disaster, Entry, Phase } from "./script.ts";
@@ -42,6 +43,8 @@ export class Run implements AsyncDisposable {
    * or was listed as lost, and those changes of a batch that were listed.
    */
   readonly replacements = new Map<Entry, Step | undefined>();
+  /** What the product has repeated of the lost steps, after each entry. */
+  readonly repeats = new Map<Entry, readonly Repeat[]>();
   /** How many steps were listed as lost. */
   lost = 0;
   readonly #receiver: WebhookReceiver;
@@ -98,6 +101,16 @@ export class Run implements AsyncDisposable {
     }
   }
 
+  #noteRepeats(entry: Entry): void {
+    const repeats = repeatsIn(this.#fleet.region(this.#operator.serving), entry.at);
+    for (const { step } of repeats) {
+      this.#log(entry, step.text);
+      const isExpected = step.changes.every((change) => this.#inDoubt().has(change));
+      assert.ok(isExpected, `nothing was lost, but ${step.text}`);
+    }
+    this.repeats.set(entry, repeats);
+  }
+
   #log({ at }: Entry, line: string): void {
     this.trace.push(`${new Date(at).toISOString().slice(11, 16)} ${line}`);
   }
@@ -140,6 +153,7 @@ export class Run implements AsyncDisposable {
     this.#log(entry, `${region.name}: ${step.text} -> ${outcome}${notes}`);
     this.#record(entry, outcome);
     if (!lags || step.needs !== undefined) await operator.replicate();
+    this.#noteRepeats(entry);
   }
 
   /** Whether a write in the survivor goes through the stand-in. */
@@ -184,6 +198,7 @@ export class Run implements AsyncDisposable {
     if (phase === "lag" || phase === "cut") await checkReadiness(this.#fleet);
     if (disaster.twist.endsWith("theft")) await this.#noteTheft(phase, disaster);
     const listing = await this.#operator.carryOut(phase, disaster);
+    this.#noteRepeats(entry);
     // A deletion that waits for the lost region is announced when it is carried out.
     const deferred = this.#duringOutage.filter(
       (each) => isPurge(each) && each.step.changes.some((subject) => this.#inDoubt().has(subject)),

@@ -45,9 +45,6 @@ export async function planUndo(client: HoldfastClient, undo: Undo): Promise<Undo
 }
 
 export async function carryOutUndo(client: HoldfastClient, undo: Undo): Promise<unknown> {
-  const { isUnsure, changes } = await planUndo(client, undo);
-  if (isUnsure) return declined;
-  // A region knows only the purged secrets that it has held. Either way, nothing is restored.
-  if (undo.at !== undefined && changes === "secret_not_found") return undefined;
+  if ((await planUndo(client, undo)).isUnsure) return declined;
   return runUndo(client, undo, { yes: true });
 }

@@ -1,0 +1,127 @@
+// The primary region repeats lost changes as far as they take access away, and never gives any. The
+// sender is trusted: it has a replica, so it could fail over and make the change itself.
+import { arnSuffix } from "../../../base/arn.ts";
+import { epochMs, type EpochMs } from "../../../base/ids.ts";
+import { withinBoth } from "../../../core/access/policy-overlap.ts";
+import { parseResourcePolicy } from "../../../core/access/policy-parse.ts";
+import { historyOf } from "../../../core/machine/history-records.ts";
+import type { StateView } from "../../../core/machine/state-view.ts";
+import { withoutPolicy } from "../../../core/secrets/change.ts";
+import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
+import type { PlacementChange } from "../../../core/secrets/commands/place-secret.ts";
+import { isByNode, type HistoryEntry } from "../../../core/secrets/history-entry.ts";
+import { explicitCopies, grown, isReplica } from "../../../core/secrets/placement.ts";
+import type { SecretRecord } from "../../../core/secrets/secret.ts";
+import type { LostRestriction } from "../../../generated/record-types.ts";
+import { effectOf, identityTagUses, tagUsesIn, type TagUse } from "./tag-uses.ts";
+import type { ServiceDeps } from "../../../core/services/deps.ts";
+import { recoveryWindowDays, dayMs } from "../../../core/secrets/limits.ts";
+import { principalsNamedIn } from "../../../core/services/named-principals.ts";
+import { PlannedRecords } from "../../../core/services/change-records.ts";
+
+/** Returns undefined if there is nothing to change. */
+type Repeat = (secret: SecretRecord, lost: LostRestriction) => PlacementChange | undefined;
+
+interface Context {
+  readonly view: StateView;
+  readonly now: EpochMs;
+  readonly maxTags: number;
+  readonly uses: readonly TagUse[];
+}
+
+export function isAbout(
+  secret: SecretRecord | undefined,
+  { suffix, family }: LostRestriction,
+): secret is SecretRecord {
+  if (secret === undefined || isEmptied(secret)) return false;
+  return arnSuffix(secret.arn) === suffix && secret.placement?.family === family;
+}
+
+/** Returns the planner for these restrictions. */
+export async function repeatOf(
+  { group: { view }, clock, limits }: ServiceDeps,
+  all: readonly LostRestriction[],
+): Promise<Repeat> {
+  const hasTags = all.some(({ tags }) => tags.length > 0);
+  const uses = hasTags ? await identityTagUses(view) : [];
+  return (secret, lost) => {
+    const now = epochMs(Math.max(clock.now(), view.counters().lastAt));
+    const context = { view, now, uses, maxTags: limits.secret.tags };
+    return isAbout(secret, lost) && !isReplica(secret)
+      ? restricted(context, secret, lost)
+      : undefined;
+  };
+}
+
+function restricted(
+  context: Context,
+  secret: SecretRecord,
+  lost: LostRestriction,
+): PlacementChange | undefined {
+  const { view, now } = context;
+  const byClients = historyOf(view, secret).entries.filter((entry) => !isByNode(entry));
+  const [narrowed, policy] = withPolicy(view, secret, lost);
+  const uses = [...context.uses, ...tagUsesIn(policy, "resource")];
+  const tagged = withTags({ ...context, uses }, narrowed, lost, byClients);
+  const { deletedAt, recoveryMs } = lost;
+  // Applications may depend on a secret that a client has changed since.
+  const isDeleted =
+    deletedAt !== undefined &&
+    secret.deletion === undefined &&
+    explicitCopies(secret).length === 0 &&
+    byClients.every(({ at }) => at <= deletedAt);
+  if ((tagged === secret && !isDeleted) || secret.placement === undefined) return undefined;
+  const { least, most } = recoveryWindowDays;
+  const windowMs = Math.min(Math.max(recoveryMs, least * dayMs), most * dayMs);
+  const deletion = { requestedAt: now, scheduledFor: epochMs(now + windowMs) };
+  const placement = grown(secret.placement, now);
+  const changed = { ...tagged, ...(isDeleted && { deletion }), changedAt: now, placement };
+  return { kind: "document", secret: changed, values: [], policy };
+}
+
+/** Only what both policies allow remains. */
+function withPolicy(
+  view: StateView,
+  secret: SecretRecord,
+  { policy: lost }: LostRestriction,
+): readonly [SecretRecord, string | undefined] {
+  const own = view.resourcePolicy(secret.name);
+  if (lost === undefined || !isValid(lost.document)) return [secret, own];
+  const both = withinBoth(own, lost.document);
+  if (both === own || !isValid(both)) return [secret, own];
+  if (both === undefined) return [withoutPolicy(secret), both];
+  const named =
+    secret.policyPrincipals ??
+    principalsNamedIn(new PlannedRecords(view), both, "resource").uniqueIds;
+  const policyPrincipals = [...new Set([...named, ...lost.principals])].sort();
+  return [{ ...secret, hasResourcePolicy: true, policyPrincipals }, both];
+}
+
+function isValid(policy: string | undefined): boolean {
+  return policy === undefined || parseResourcePolicy(policy).ok;
+}
+
+/** If a new value gives access as well, removing the tag may take it without giving any. */
+function withTags(
+  { uses, maxTags }: Context,
+  secret: SecretRecord,
+  lost: LostRestriction,
+  byClients: readonly HistoryEntry[],
+): SecretRecord {
+  const tags = new Map(secret.tags?.map(({ key, value }) => [key, value]));
+  let isChanged = false;
+  for (const { key, value, at } of lost.tags) {
+    const own = tags.get(key);
+    const isOverruled = byClients.some((each) => each.at > at && each.tagKeys?.includes(key));
+    const { takes, gives } = effectOf(uses, key, [own, value]);
+    if (!takes || isOverruled) continue;
+    const hasRoom = own !== undefined || tags.size < maxTags;
+    if (value !== undefined && !gives && hasRoom) tags.set(key, value);
+    else if (own !== undefined && !effectOf(uses, key, [own, undefined]).gives) tags.delete(key);
+    else continue;
+    isChanged = true;
+  }
+  return isChanged
+    ? { ...secret, tags: [...tags].map(([key, value]) => ({ key, value })) }
+    : secret;
+}
