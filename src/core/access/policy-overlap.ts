@@ -8,9 +8,16 @@ type Statement = Readonly<Record<string, unknown>>;
 const lists = ["Action", "Resource", "Principal"] as const;
 type List = (typeof lists)[number];
 
+const currentVersion = "2012-10-17";
+
 /** The text must be a valid policy. An absent one has no statements. */
 function statementsOf(policy: string | undefined, effect: "Allow" | "Deny"): readonly Statement[] {
-  const { Statement = [] } = JSON.parse(policy?.trim() ?? "{}") as {
+  const text = policy?.trim() ?? "{}";
+  // An earlier version has no variables, so its text is escaped as the current one requires.
+  const { Version } = JSON.parse(text) as { Version?: string };
+  const escaped = (_key: string, each: unknown): unknown =>
+    typeof each === "string" ? each.replaceAll("${", () => "${$}{") : each;
+  const { Statement = [] } = JSON.parse(text, Version === currentVersion ? undefined : escaped) as {
     Statement?: Statement | Statement[];
   };
   const all: readonly Statement[] = Array.isArray(Statement) ? Statement : [Statement];
@@ -128,7 +135,5 @@ export function withinBoth(one: string | undefined, other: string | undefined): 
     canonical({ ...each, Sid: undefined }),
   );
   if (all.length === 0) return undefined;
-  // Without a version, a policy has no variables.
-  const hasVariables = [one, other].some((each) => each?.includes("2012-10-17"));
-  return `{${hasVariables ? '"Version":"2012-10-17",' : ""}"Statement":[${[...new Set(all)].join()}]}`;
+  return `{"Version":"${currentVersion}","Statement":[${[...new Set(all)].join()}]}`;
 }

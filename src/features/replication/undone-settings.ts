@@ -1,6 +1,5 @@
 // Orphaned settings show which changes of a deletion, a resource policy or tags a failover or a
 // restore has undone. Each is named until it is repeated or the orphan is discarded.
-import { isDeepStrictEqual } from "node:util";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { shellWord } from "../../base/env-file.ts";
 import { warningOf, type Problem } from "../../contract/health/finding.ts";
@@ -11,7 +10,7 @@ import { decodeSecret } from "../../core/storage/codecs/row-codec.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
 import { historyOf } from "../../core/machine/history-records.ts";
-import { isByNode } from "../../core/secrets/history-entry.ts";
+import { isByNode, type HistoryEntry } from "../../core/secrets/history-entry.ts";
 import { without } from "../../base/objects.ts";
 import { isWithin } from "../../core/access/policy-overlap.ts";
 
@@ -24,12 +23,15 @@ interface Undone extends Problem {
 }
 
 export async function undoneSettings(view: QueryView): Promise<Problem[]> {
-  const named: Problem[] = [];
-  let more = 0;
+  let first: Undone[] = [];
+  let count = 0;
   for await (const each of undoneIn(view, "")) {
-    if (named.length < maxNamed) named.push(without(each, "mayBeWider"));
-    else more += 1;
+    count += 1;
+    first = [...first, each]
+      .sort((one, other) => Number(other.mayBeWider) - Number(one.mayBeWider))
+      .slice(0, maxNamed);
   }
+  const [named, more] = [first.map((each) => without(each, "mayBeWider")), count - first.length];
   if (more === 0) return named;
   const message = `A failover or a restore has affected ${more} more changes of secrets.`;
   return [...named, warningOf(message, "They are named as you deal with the others.")];
@@ -97,10 +99,21 @@ function* differences(pair: Pair, policy: string | undefined): Generator<Differe
   }
   const shown = `that "holdfast region orphans show ${id}" prints here`;
   yield* policyDifference(pair, policy, shown);
-  if (!isDeepStrictEqual(tagsOf(kept), tagsOf(secret))) {
-    const step = `run "holdfast secret untag ${word}" or "holdfast secret tag ${word}" until it has only the tags ${shown}`;
-    yield [`may have undone a change of the tags of ${name}`, step, true];
-  }
+  const [lost, own] = [tagsOf(kept), tagsOf(secret)];
+  const later = laterByClients(pair).flatMap(({ tagKeys = [] }) => tagKeys);
+  const keys = [...new Set([...lost.keys(), ...own.keys()])].filter(
+    (key) => lost.get(key) !== own.get(key) && !later.includes(key),
+  );
+  if (keys.length === 0) return;
+  const step = `run "holdfast secret untag ${word}" or "holdfast secret tag ${word}" until ${keys.map(shellWord).join(", ")} match the tags ${shown}`;
+  yield [`may have undone a change of the tags of ${name}`, step, true];
+}
+
+/** Changes since the orphaned settings. They are deliberate, and must not be undone by a remedy. */
+function laterByClients({ view, secret, kept }: Pair): readonly HistoryEntry[] {
+  return historyOf(view, secret).entries.filter(
+    (each) => each.at > kept.changedAt && !isByNode(each),
+  );
 }
 
 function policyDifference(
@@ -113,21 +126,21 @@ function policyDifference(
   if (lost === own) return [];
   const change = `a change of the resource policy of ${secret.name}`;
   const put = `"holdfast secret policy put ${word}"`;
+  const compare = `compare it with the policy ${shown}, and put the policy that you want with ${put}`;
   if (wasRepeated(pair, "policy")) {
-    const step = `compare it with the policy ${shown}, and put the policy that you want with ${put}`;
-    return [
-      [
-        `had undone ${change}. The policy now allows only what both versions allow, so a grant may be missing`,
-        step,
-        false,
-      ],
-    ];
+    const merged = "The policy now allows only what both versions allow, so a grant may be missing";
+    return [[`had undone ${change}. ${merged}`, compare, false]];
+  }
+  const isWider = !isWithin(own, lost);
+  if (laterByClients(pair).some(({ changes }) => changes.includes("policy"))) {
+    const message = `has left an earlier resource policy of ${secret.name}, which allows less than the current one`;
+    return isWider ? [[message, compare, true]] : [];
   }
   const command =
     lost === undefined
       ? `"holdfast secret policy delete ${word}"`
       : `${put} with the policy ${shown}`;
-  return [[`may have undone ${change}`, `run ${command}`, !isWithin(own, lost)]];
+  return [[`may have undone ${change}`, `run ${command}`, isWider]];
 }
 
 /** Whether the last change of that kind was made by a node and not by a client. */

@@ -60,3 +60,14 @@ describe("two versions of a policy", () => {
     assert.match(withinBoth(trusting("a", "b"), trusting("b", "c")) ?? "", /"AWS":\["b"\]/);
   });
 });
+
+describe("policies of different versions", () => {
+  const Statement = { Effect: "Allow", Action: "*", Resource: "arn:aws:s3:::${aws:username}" };
+  const [literal, variable] = ["2008-10-17", "2012-10-17"].map((Version) =>
+    JSON.stringify({ Version, Statement }),
+  );
+
+  it("have nothing in common where only one of them has variables", () => {
+    assert.equal(withinBoth(literal, variable), undefined);
+  });
+});

@@ -180,6 +180,37 @@ describe("a change of a secret that takes access away", () => {
         );
       });
 
+      it("does not advise undoing a later change if only a value was lost", async () => {
+        await strike(write, async (region) => {
+          await untag(region);
+          await region.call("DeleteResourcePolicy", { secretId });
+        });
+
+        assert.equal(await findings(), "");
+      });
+
+      it("does not remove a tag that hides another which differs in case", async () => {
+        await tag("Team", "bank")(regions.america);
+        await regions.settle();
+        tick();
+
+        await strike(untag);
+
+        assert.deepEqual(await readers(), ["named", "all"]);
+      });
+
+      it("does not let in a principal that was created again under an allowed name", async () => {
+        await putPolicy([allow(read), "named"], [allow(read), "other"])(regions.america);
+        await regions.america.call("DeletePrincipal", { principal: "user/named" });
+        users["named"] = await regions.user("named", allow("secretsmanager:GetRandomPassword"));
+        await regions.settle();
+        tick();
+
+        await strike(putPolicy([allow(read), "named"]));
+
+        assert.deepEqual(await readers(), ["shop", "all"]);
+      });
+
       it("leaves a wider policy alone if only a value was lost", async () => {
         await strike(write, putPolicy([allow(read), "named"], [allow(read), "other"]));
 

@@ -90,10 +90,12 @@ function withPolicy(
   const both = withinBoth(own, lost.document);
   if (both === own || !isValid(both)) return [secret, own];
   if (both === undefined) return [withoutPolicy(secret), both];
-  const named =
-    secret.policyPrincipals ??
-    principalsNamedIn(new PlannedRecords(view), both, "resource").uniqueIds;
-  const policyPrincipals = [...new Set([...named, ...lost.principals])].sort();
+  const { uniqueIds } = principalsNamedIn(new PlannedRecords(view), own ?? both, "resource");
+  // A name in the policy here goes on meaning the principal that had it when the policy was put.
+  const added = lost.principals.filter((id) => !uniqueIds.includes(id));
+  const policyPrincipals = [
+    ...new Set([...(secret.policyPrincipals ?? uniqueIds), ...added]),
+  ].sort();
   return [{ ...secret, hasResourcePolicy: true, policyPrincipals }, both];
 }
 
@@ -114,7 +116,11 @@ function withTags(
     const own = tags.get(key);
     const isOverruled = byClients.some((each) => each.at > at && each.tagKeys?.includes(key));
     const { takes, gives } = effectOf(uses, key, [own, value]);
-    if (!takes || isOverruled) continue;
+    // A condition sees keys that differ only in case as one key with several values.
+    const hasTwin = [...tags.keys()].some(
+      (each) => each !== key && each.toLowerCase() === key.toLowerCase(),
+    );
+    if (!takes || isOverruled || hasTwin) continue;
     const hasRoom = own !== undefined || tags.size < maxTags;
     if (value !== undefined && !gives && hasRoom) tags.set(key, value);
     else if (own !== undefined && !effectOf(uses, key, [own, undefined]).gives) tags.delete(key);
