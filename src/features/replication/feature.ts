@@ -74,6 +74,7 @@ export const replication = defineFeature({
           ...service,
           onContact: links.onContact.bind(links),
           onSuperseded: links.compareSoon.bind(links),
+          onHandover: protection.visitSoon.bind(protection),
           dispatcher: node.dispatcher,
         };
         const serve = (received: LinkCallReceived): Promise<Uint8Array> =>

@@ -133,6 +133,8 @@ export interface RegionServiceDeps {
   readonly onContact: (region: string) => void;
   /** A later primary has removed a secret that this region may have replicated meanwhile. */
   readonly onSuperseded?: () => void;
+  /** Another region has made this one the primary of these secrets. */
+  readonly onHandover?: (names: readonly string[]) => void;
   /** Serves relayed calls. */
   readonly dispatcher?: Pick<Dispatcher, "call">;
   /** Aborts when the calling region disconnects; read-only work may then stop. */

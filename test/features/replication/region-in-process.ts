@@ -138,7 +138,11 @@ export class RegionInProcess {
       troubleWith,
       strandedIn: this.links.strandedIn.bind(this.links),
     });
-    this.service = { ...service, onContact: this.links.onContact.bind(this.links) };
+    this.service = {
+      ...service,
+      onContact: this.links.onContact.bind(this.links),
+      onHandover: this.protection.visitSoon.bind(this.protection),
+    };
     const join = (ticket: { readonly region: string }, request: LinkRequest<"join">) =>
       fleet.ask(name, ticket.region, { call: "join", request });
     this.leases = new Leases({

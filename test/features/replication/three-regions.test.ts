@@ -76,6 +76,23 @@ describe("three regions", () => {
     }
   });
 
+  it("give a returned secret its replica in the third region without waiting for a sweep", async () => {
+    await at(us).call("CreateSecret", { name: "app/late", ...written("new") });
+    await at(us).applyRules(eu);
+    await at(us).push(eu);
+    await without(us, ap);
+    await fleet.failOver(eu, { from: us });
+    await without(us);
+    fleet.network = (sent, deliver) => deliver(sent.body);
+    await at(eu).push(us);
+    await without();
+    assert.equal(at(ap).group.view.secret("app/late"), undefined);
+
+    await failBack(eu);
+
+    assert.equal(await at(ap).value("app/late"), "new");
+  });
+
   describe("after two failovers", () => {
     const name = "app/new";
     const create = (region: string, value: string) =>

@@ -22,7 +22,7 @@ const { protectionRules: table } = replicationTables;
 const batchSize = 200;
 const eventPageSize = 1_000;
 /**
- * A sweep also finds what emits no event, such as a failback or the removal of an explicit replica.
+ * A sweep also finds what emits no event, such as the removal of an explicit replica.
  * The interval grows with the region, so that sweeps take about 1% of a core.
  */
 const sweepInterval = { minMs: 30_000, perSecretMs: 5 };
@@ -41,21 +41,28 @@ export class RuleApplier {
   /** Creates an internal call, made by the node itself, with a fresh deadline. */
   readonly #call: () => OperationCall;
   #sweep: Sweep | undefined;
+  #due = new Set<string>();
 
   constructor(wire: RegionWire, call: () => OperationCall) {
     this.#wire = wire;
     this.#call = call;
   }
 
+  visitSoon(names: readonly string[]): void {
+    for (const name of names) this.#due.add(name);
+  }
+
   /** Throws `RefusedError` and `RegionUnreachable`; the next run repeats what was left. */
   async run(to: KnownRegion): Promise<void> {
     const { group, clock } = this.#call().deps;
     const stored = group.view.record({ table: table.name, id: to.region });
+    const due = this.#due;
+    this.#due = new Set();
     if (stored === undefined) return;
     const { rules } = table.decode(stored.content);
     const last = this.#sweep;
     const isCurrent = last?.revision === stored.revision && clock.monotonicMs() < last.nextMs;
-    if (isCurrent && (await this.#visitChanges(to.region, rules, last))) return;
+    if (isCurrent && (await this.#visitChanges(to.region, rules, last, due))) return;
     this.#sweep = undefined;
     // Add no replicas until the region shares identities: its own principals could read the values.
     if (rules.length > 0 && !(await fetchTargetStatus(this.#wire, to, {})).acceptsRules) return;
@@ -87,14 +94,20 @@ export class RuleApplier {
   }
 
   /** Visits the secrets changed since the last visit. False if those events are no longer kept. */
-  async #visitChanges(region: string, rules: readonly StoredRule[], sweep: Sweep) {
+  async #visitChanges(
+    region: string,
+    rules: readonly StoredRule[],
+    sweep: Sweep,
+    due: Set<string>,
+  ) {
     const { dependencies } = sweep;
     for (;;) {
       const call = this.#call();
       const { view } = call.deps.group;
       const page = await view.eventsAfter(sweep.through, eventPageSize);
       if (page === "too_old") return false;
-      const changed = new Set(page.events.map(({ event }) => event.name));
+      const changed = new Set([...due, ...page.events.map(({ event }) => event.name)]);
+      due.clear();
       for (const name of changed) {
         const secret = view.secret(name, "once");
         if (secret === undefined || !isProtectedHere(rules, secret)) continue;

@@ -57,6 +57,11 @@ export class RegionProtection {
     for (const job of this.#targetFor(region).jobs) job.wake(restMs);
   }
 
+  /** Has the rules applied to secrets that have changed without an event. */
+  visitSoon(names: readonly string[]): void {
+    for (const { applier } of this.#targets.values()) applier.visitSoon(names);
+  }
+
   /** This node's last assessment, if it has made one. */
   lastAssessment(region: string): Readiness | undefined {
     return this.#targets.get(region)?.assessment?.readiness;

@@ -87,6 +87,9 @@ export async function takeBatch(
   const isOwnRemoved = ({ placed }: ReceivedItem): boolean =>
     placed?.change.kind === "removed" && placed.found?.placement?.home === here;
   if (received.some(isOwnRemoved)) deps.onSuperseded?.();
+  const isHandedOver = ({ placed }: ReceivedItem): boolean =>
+    placed?.change.kind === "document" && placed.change.secret.placement?.home === here;
+  deps.onHandover?.(received.filter(isHandedOver).map(({ name }) => name));
   if (rest.identities !== undefined) {
     deps.services.trail.record("ReceiveIdentities", { region: from.region });
   }

@@ -285,7 +285,6 @@ export class Operator {
     await checkFailback(this.#fleet);
     [this.state, this.#heir, this.#isFollowingRestored] = ["healthy", to, false];
     await this.replicate();
-    await this.#sweepForFourthRegion();
     const { regions } = await this.#america.listRegions({});
     if (regions.some(({ failed = 0 }) => failed > 0)) {
       await this.#withKeysEnabled(() => this.#compare());
@@ -300,15 +299,6 @@ export class Operator {
       ...(await this.#listed()),
       failover: recovery === "restart" ? undefined : this.#failover,
     };
-  }
-
-  /** The rules reach a returned secret with the next sweep, which a new leader starts at once. */
-  async #sweepForFourthRegion(): Promise<void> {
-    if (this.#fleet.regions.length < allRegions.length) return;
-    const { findings } = await this.#america.checkReadiness({ to: allRegions[3] });
-    if (!findings.some(({ kind }) => kind === "no_replica")) return;
-    await this.changeLeader(from);
-    await this.replicate();
   }
 
   /** The operator looks at a list only if `doctor` has a finding about it. */
