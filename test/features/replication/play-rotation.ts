@@ -116,7 +116,8 @@ export class PlayRotation {
 
   async #checkRotationIn(region: RegionInProcess): Promise<void> {
     const primary = this.#primary();
-    // A switchover waits until the leader has tried the login.
+    // A switchover waits until the leader has tried the login, which it does after a due rotation.
+    await this.work(primary);
     await this.work(primary);
     await this.#fleet.settle();
     const before = this.#password;
