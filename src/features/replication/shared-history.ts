@@ -26,6 +26,7 @@ import {
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { historyFrom, historyTo } from "../../core/storage/codecs/history-fields.ts";
 import { MalformedBytesError, type Fields } from "../../core/storage/codecs/internal-codec.ts";
+import { without } from "../../base/objects.ts";
 
 /** Older entries are dropped beyond this size; only hundreds of labels or tag keys reach it. */
 const maxBytes = 262_144;
@@ -111,7 +112,11 @@ export function withHistory(
   if (change.kind === "placed" || cursor === undefined) return placed;
   const update = requireValid(name, historyFrom(field));
   if (update.after !== "" && update.after !== cursor) return undefined;
-  const purged = update.purged.map((each) => ({ ...each, arn: arnIn(each.arn, from, region) }));
+  const purged = update.purged.map((each) => ({
+    // A node of an earlier release would store the record without its regions.
+    ...(supports(view, "followUps") ? each : without(each, "regions")),
+    arn: arnIn(each.arn, from, region),
+  }));
   const isReplaced =
     update.after === "" && change.kind === "document" && local?.arn === change.secret.arn;
   const own = isReplaced ? withOwnPast(historyOf(view, local), update, [local, change.secret]) : {};

@@ -7,15 +7,17 @@ import type { QueryView } from "../../core/machine/state-view.ts";
 import { homeRegionOf } from "../../core/secrets/placement.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { decodeSecret } from "../../core/storage/codecs/row-codec.ts";
-import { contentsOf } from "../../core/services/all-records.ts";
 import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
 import { historyOf } from "../../core/machine/history-records.ts";
 import { isByNode, type HistoryEntry } from "../../core/secrets/history-entry.ts";
 import { without } from "../../base/objects.ts";
 import { isWithin } from "../../core/access/policy-overlap.ts";
+import type { FoundRecord } from "../../core/machine/record-place.ts";
 
 const { orphan: table } = recordTables;
 const maxNamed = 20;
+/** Later orphans are examined as earlier ones are adopted or discarded. */
+const maxExamined = 1_000;
 
 interface Undone extends Problem {
   /** Whether callers may have access that the orphaned settings did not give them. */
@@ -23,31 +25,33 @@ interface Undone extends Problem {
 }
 
 export async function undoneSettings(view: QueryView): Promise<Problem[]> {
-  let first: Undone[] = [];
-  let count = 0;
-  for await (const each of undoneIn(view, "")) {
-    count += 1;
-    first = [...first, each]
-      .sort((one, other) => Number(other.mayBeWider) - Number(one.mayBeWider))
-      .slice(0, maxNamed);
+  const range = { table: table.name, prefix: "", after: undefined, limit: maxExamined + 1 };
+  const found = await view.records(range);
+  const all = [...undoneIn(view, found.slice(0, maxExamined))].sort(
+    (one, other) => Number(other.mayBeWider) - Number(one.mayBeWider),
+  );
+  const problems: Problem[] = all.slice(0, maxNamed).map((each) => without(each, "mayBeWider"));
+  if (all.length > maxNamed) {
+    const message = `A failover or a restore has affected ${all.length - maxNamed} more changes of secrets.`;
+    problems.push(warningOf(message, "They are named as you deal with the others."));
   }
-  const [named, more] = [first.map((each) => without(each, "mayBeWider")), count - first.length];
-  if (more === 0) return named;
-  const message = `A failover or a restore has affected ${more} more changes of secrets.`;
-  return [...named, warningOf(message, "They are named as you deal with the others.")];
+  if (found.length > maxExamined) {
+    const message = `There are more than ${maxExamined.toLocaleString("en-US")} orphans, and the later ones were not examined for undone changes.`;
+    problems.push(warningOf(message, "They are examined as you adopt or discard the others."));
+  }
+  return problems;
 }
 
 /** Why more callers may read an orphaned value once it is adopted. */
 export async function adoptionWarnings(view: QueryView, name: string): Promise<string[]> {
-  const warnings = new Set<string>();
-  for await (const { message, mayBeWider } of undoneIn(view, `${name} `)) {
-    if (mayBeWider) warnings.add(message);
-  }
-  return [...warnings];
+  const range = { table: table.name, prefix: `${name} `, after: undefined, limit: maxExamined };
+  const wider = [...undoneIn(view, await view.records(range))].filter((each) => each.mayBeWider);
+  return [...new Set(wider.map(({ message }) => message))];
 }
 
-async function* undoneIn(view: QueryView, prefix: string): AsyncGenerator<Undone> {
-  for await (const [{ name, settings, policy }, stored] of contentsOf(view, table, prefix)) {
+function* undoneIn(view: QueryView, orphans: readonly FoundRecord[]): Generator<Undone> {
+  for (const { id: stored, content } of orphans) {
+    const { name, settings, policy } = table.decode(content);
     const secret = settings && view.secret(name, "once");
     if (!settings || !secret || isEmptied(secret)) continue;
     const id = shellWord(stored.trimEnd());

@@ -7,6 +7,9 @@ import { policyText } from "../../core/access/example-policy.ts";
 import { allow, deny, from, outcomeOf, ProtectedFleet } from "./protected-fleet.ts";
 import type { RegionInProcess } from "./region-in-process.ts";
 import { stateFrom } from "../../support/kept-state.ts";
+import { replicationTables } from "../../../src/features/replication/tables.ts";
+import { deliverAlone } from "../../../src/features/replication/sending/deliver-batch.ts";
+import { purgedTable, decodePurged } from "../../../src/core/machine/history.ts";
 
 const secretId = "app/db";
 const read = "secretsmanager:GetSecretValue";
@@ -161,6 +164,12 @@ describe("a change of a secret that takes access away", () => {
         assert.deepEqual(await readers(), ["named", "shop", "all"]);
       });
 
+      it("names a deletion that it has not repeated", async () => {
+        await strike(schedule, write);
+
+        assert.match(await findings(), /undone the deletion.*holdfast secret delete app\/db/);
+      });
+
       it("names the part that gave access, and nothing once all is in force", async () => {
         await strike(putPolicy([allow(read), "other"]));
 
@@ -219,6 +228,24 @@ describe("a change of a secret that takes access away", () => {
     });
   }
 
+  it("is accepted only from a region that holds the secret", async () => {
+    const asia = await regions.fleet.add("ap-south-1");
+    await regions.fleet.introduce(regions.america, asia);
+    const { arn = "", placement } = regions.america.group.view.secret(secretId) ?? {};
+    const about = { name: secretId, suffix: arn.slice(-6), family: placement?.family ?? "" };
+    const lost = { ...about, tags: [], deletedAt: regions.fleet.clock.now(), recoveryMs: 0 };
+    const send = async (region: RegionInProcess) => {
+      const restrictions = [replicationTables.lostRestriction.encode(lost)];
+      await deliverAlone(await region.pushParts(), region.known(from) ?? assert.fail(), {
+        restrictions,
+      });
+      return outcomeOf(regions.america.call("GetSecretValue", { secretId }));
+    };
+
+    assert.equal(await send(asia), "ok");
+    assert.equal(await send(regions.europe), "secret_deleted");
+  });
+
   it("survives an older copy of the disk, whose region has issued the same marks again", async () => {
     const disk = regions.america.keep();
     tick();
@@ -253,6 +280,20 @@ describe("the record of a permanent deletion", () => {
     await regions.settle();
 
     assert.deepEqual(await purged(regions.europe), [secretId]);
+  });
+
+  it("is stored as 0.3.0 stores it until every node of the region is upgraded", async () => {
+    await regions.settle();
+    regions.europe.announceLevel(14);
+    await purge(regions.america);
+    await regions.settle();
+
+    const range = { table: purgedTable, prefix: "", after: undefined, limit: 10 };
+    const stored = await regions.europe.group.view.records(range);
+    assert.deepEqual(
+      stored.map((each) => decodePurged(each).regions),
+      [undefined],
+    );
   });
 
   it("returns to a rebuilt region, without those of the survivor's own secrets", async () => {

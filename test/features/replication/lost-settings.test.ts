@@ -7,6 +7,8 @@ import type { KeptState } from "../../support/kept-state.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { deny, from, ProtectedFleet, to } from "./protected-fleet.ts";
 import type { RegionInProcess } from "./region-in-process.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
+import { storeOrphans } from "../../../src/features/replication/orphans.ts";
 
 const secretId = "app/db";
 let regions: ProtectedFleet;
@@ -113,6 +115,29 @@ describe("the settings of a secret", () => {
     const id = (await orphans()).find(({ versionId }) => versionId)?.id ?? "";
     const { warnings } = await regions.america.call("AdoptOrphan", { id, dryRun: true });
     assert.match(warnings?.join() ?? "", /undone a change of the tags of app\/db/);
+  });
+
+  it("are reported as not fully checked if there are too many to examine", async () => {
+    const { orphan: table } = recordTables;
+    const mark = { home: from, grantedBy: from, epoch: 1, generation: 1 };
+    const orphan = {
+      name: secretId,
+      arn: "",
+      ...mark,
+      keptAt: 0,
+      writtenAt: 0,
+      labels: [],
+      binary: false,
+    };
+    const writes = Array.from({ length: 1_001 }, (_, n) => ({
+      table: table.name,
+      id: `${secretId} ${n}`,
+      content: table.encode(orphan),
+    }));
+    await storeOrphans((await regions.america.pushParts()).call, writes);
+
+    const { findings = [] } = await regions.america.call("CheckHealth", {});
+    assert.match(findings.map(({ message }) => message).join(), /more than 1,000 orphans/);
   });
 
   it("are counted if there are too many to name", async () => {

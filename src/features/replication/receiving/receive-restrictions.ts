@@ -1,5 +1,5 @@
 // A replica's region reports changes that a failover or a restore has lost.
-import { isReplica } from "../../../core/secrets/placement.ts";
+import { isReplica, isHolder } from "../../../core/secrets/placement.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";
 import { outcomes } from "../region-wire.ts";
 import { isAbout, repeatOf } from "../restrictions/repeat-lost.ts";
@@ -9,6 +9,7 @@ import { placedSecret, type ReceivedItem } from "./receive-items.ts";
 /** Throws `MalformedBytesError`. */
 export async function receiveRestrictions(
   deps: ServiceDeps,
+  from: string,
   encoded: readonly Uint8Array[],
 ): Promise<readonly ReceivedItem[]> {
   const all = encoded.map((bytes) => replicationTables.lostRestriction.decode(bytes));
@@ -18,7 +19,7 @@ export async function receiveRestrictions(
     const secret = deps.group.view.secret(name);
     const isMoving = isAbout(secret, lost) && isReplica(secret);
     const outcome = isMoving ? outcomes.ITEM_OUTCOME_AGAIN : outcomes.ITEM_OUTCOME_DONE;
-    const change = secret && repeat(secret, lost);
+    const change = secret && isHolder(secret, from) ? repeat(secret, lost) : undefined;
     return {
       name,
       answer: { outcome },

@@ -185,7 +185,7 @@ async function receivedFrom(
       context,
       idle.flatMap(({ history }) => history?.purged ?? []),
     );
-    received.push(...(await receiveRestrictions(services, message.restrictions)));
+    received.push(...(await receiveRestrictions(services, from.region, message.restrictions)));
     received.push(...message.deletions.map((item) => receiveDeletion(context, item)));
     requireOnce(received);
     const identityContext = { ...context, keyring: requireKeyring(keys) };
