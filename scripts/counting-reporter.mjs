@@ -19,9 +19,10 @@ export default class CountingReporter extends Mocha.reporters.Spec {
     const failed = [];
     runner.on("fail", (test, error) => {
       if (typeof error.stack === "string") error.stack = withSourcePositions(error.stack);
-      failed.push(
-        `${test.fullTitle().trim()}\n${String(error.stack ?? error.message).slice(0, 1500)}`,
-      );
+      const failure = `${test.fullTitle().trim()}\n${String(error.stack ?? error.message).slice(0, 1500)}`;
+      failed.push(failure);
+      // At once, because a run that is stopped never reaches its summary.
+      console.log(failure.replaceAll(/^/gm, "  ! "));
     });
     if (runner.isParallelMode() && !options.bail) {
       // The worker has ended a suite that bails. Mocha would also cancel all other files.

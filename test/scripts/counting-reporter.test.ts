@@ -47,6 +47,12 @@ describe("the counting reporter", () => {
     assert.match(failed.join(), /^b\nError: the number 1 was thrown/);
   });
 
+  it("prints why a test failed before the next one runs", () => {
+    const { said } = run('it("a", () => { throw new Error("why"); }); it("later", () => {});');
+
+    assert.match(said, /^ {2}! a\n {2}! Error: why\n[^]*later/m);
+  });
+
   it("runs the other files after a suite has bailed", () => {
     const others = [1, 2, 3, 4, 5, 6].map((number) => join(folder, `other-${number}.cjs`));
     for (const file of others) writeFileSync(file, 'it("c", (done) => setTimeout(done, 200));');
