@@ -180,8 +180,17 @@ for (const release of ["Debian's", "the newest"] as const) {
       it(`is revoked after ${statement}`, async () => {
         const made = await attempt([], "postgres");
         const others = `FROM pg_stat_activity WHERE datname = '${name}'`;
-        await server.admin(`SELECT pg_terminate_backend(pid, 60000) ${others}`);
-        await made.session.sql(...filled([statement]));
+        // The node or autovacuum can connect again in between, and the holder may end neither.
+        await until("the holder has the database to itself", async () => {
+          await server.admin(`SELECT pg_terminate_backend(pid, 60000) ${others}`);
+          try {
+            await made.session.sql(...filled([statement]));
+            return true;
+          } catch (error) {
+            assert.match(String(error), /terminat|being accessed/);
+            return false;
+          }
+        });
         await revoke();
         await assertGone(made);
       });
