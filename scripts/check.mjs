@@ -69,7 +69,9 @@ export async function testFirstTier(args) {
  */
 export function testSecondTier(args) {
   if (prepare() !== 0) return conclude([{ name: "build", failures: 1 }]);
-  return conclude([runMocha("slow tests", [...allWorkers, ...args, ...tiers().second])]);
+  // Nearly every file here runs a cluster, which uses CPU time also while it waits for its turn.
+  const workers = inParallel(Math.max(2, availableParallelism()));
+  return conclude([runMocha("slow tests", [...workers, ...args, ...tiers().second])]);
 }
 
 function measureCoverage() {
