@@ -59,6 +59,8 @@ async function serverOf(
   );
   if (account) chownSync(folder.path, account.uid, account.gid);
   const home = `--datadir=${place("data")}`;
+  // A server that starts deletes every temporary table in this folder, also another server's.
+  const temporary = `--tmpdir=${folder.path}`;
   const user = account ? ["--user=mysql"] : [];
   const small = ["--innodb-redo-log-capacity=8M", "--performance-schema=OFF", "--mysqlx=OFF"];
   const own = engine === "mysql" ? [...small, "--log-error-verbosity=1", "--skip-log-bin"] : [];
@@ -67,12 +69,12 @@ async function serverOf(
       engine === "mysql"
         ? [program, "--initialize-insecure", "--auto-generate-certs=OFF", ...own]
         : ["mariadb-install-db", "--skip-test-db"];
-    const args = ["--no-defaults", `--datadir=${directory}`, ...options, ...user];
+    const args = ["--no-defaults", `--datadir=${directory}`, temporary, ...options, ...user];
     execFileSync(initializer, args, { stdio: "pipe" });
   });
   const port = await freePort();
   const words = ["--no-defaults", home, `--port=${port}`, "--bind-address=127.0.0.1", ...own]
-    .concat(["--skip-name-resolve", `--socket=${place("socket")}`])
+    .concat(["--skip-name-resolve", temporary, `--socket=${place("socket")}`])
     .concat([`--init-file=${place("begin")}`])
     .concat([`--ssl-cert=${place("cert")}`, `--ssl-key=${place("key")}`])
     .concat(["--general-log", `--general-log-file=${place("log")}`], flags);
