@@ -190,8 +190,22 @@ describe("the same webhook in two regions", () => {
 
     assert.deepEqual(await deliverAll(america), [
       "secret.changed app/a 1 restated",
-      "secret.changed app/b 1 restated",
+      // The new primary region has repeated the deletion.
+      "secret.deleted app/b 1 restated",
     ]);
+  });
+
+  it("corrects a deletion that the new primary region does not repeat", async () => {
+    setLink("down");
+    await failOver();
+    await america.call("DeleteSecret", { secretId: "app/b" });
+    assert.deepEqual(await deliverAll(america), ["secret.deleted app/b 1"]);
+    await put(europe, "b", 2);
+
+    setLink("up");
+    await regions.settle();
+
+    assert.deepEqual(await deliverAll(america), ["secret.changed app/b 2 restated"]);
   });
 
   it("loses no event in a switchover, unless the new primary region overtakes it", async () => {
