@@ -51,9 +51,11 @@ export async function openMysql(login: Login, signal: AbortSignal): Promise<Mysq
   };
   try {
     // Makes the server treat backslashes as `escape` assumes, and print binary hashes in hex.
-    await run("SET SESSION sql_mode = '' /*!80017 , print_identified_with_as_hex = ON */").catch(
-      unlessExpired,
-    );
+    // Without its mode, MariaDB's GRANT would create a user that is gone, with no password.
+    await run(
+      "SET SESSION sql_mode = '' /*M! , sql_mode = 'NO_AUTO_CREATE_USER' */ " +
+        "/*!80017 , print_identified_with_as_hex = ON */",
+    ).catch(unlessExpired);
     await run("SET SESSION TRANSACTION READ WRITE").catch(unlessExpired);
     const [version] = await run("SELECT VERSION()").catch(unlessExpired);
     return {
