@@ -15,7 +15,7 @@ export const ampleLimits: NonNullable<ConfigurationFile["limits"]> = {
 
 /** Optional settings that are added to the configuration of a local cluster's nodes. */
 export type NodeSettings = Partial<
-  Pick<ConfigurationFile, "audit" | "backup" | "limits" | "grpcServer" | "console" | "raft">
+  Pick<ConfigurationFile, "audit" | "backup" | "limits" | "grpcServer" | "console">
 >;
 
 /** Call before the local cluster is created in `home`: existing nodes are not affected. */

@@ -55,9 +55,7 @@ function upgradeFrom(version: Version): void {
     cleanUp.push(() => home[Symbol.asyncDispose]());
     // 0.1.0 rejects a rate group that it does not know.
     const requestsPerSecond = without(ampleLimits.requestsPerSecond ?? {}, "batchChange");
-    // Six nodes idle for most of this test, and an idle node's work is mostly heartbeats.
-    const raft = { tickMs: 250, electionTicks: 6 };
-    giveAmpleLimits(home.path, { limits: { ...ampleLimits, requestsPerSecond }, raft });
+    giveAmpleLimits(home.path, { limits: { ...ampleLimits, requestsPerSecond } });
     const shape = { regions: [primaryRegion, replicaRegion], nodesPerRegion: 3 };
     fleet = await released.LocalFleet.launch({
       home: home.path,
