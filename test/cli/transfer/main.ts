@@ -10,11 +10,11 @@ import { runHoldfast } from "../run-holdfast.ts";
 import { killOnceWritten } from "./killed-import.ts";
 import { startRegion, startVault, vaultProgram } from "./stores.ts";
 
-const maxMebibytes = 300;
+const bounds = { secrets: 10_000, seconds: 60, mebibytes: 300 };
 const reportUsage = `process.on("exit",()=>console.error("usage",JSON.stringify(process.resourceUsage())))`;
 
 const { secrets } = new Command("npm run test:import --")
-  .option("--secrets <count>", "how many secrets to import", wholeNumber, 10_000)
+  .option("--secrets <count>", "how many secrets to import", wholeNumber, bounds.secrets)
   .parse()
   .opts<{ secrets: number }>();
 const program = vaultProgram.places.find((place) => existsSync(place));
@@ -59,5 +59,7 @@ async function measure(binary: string): Promise<void> {
     (await holdfast(["export", "-", "--format", "json", "--prefix", prefix])).stdout;
   assert.ok((await exported("killed/")) === (await exported("whole/")), "The results differ");
   console.log("The resumed import has the same result.");
-  assert.ok(mebibytes <= maxMebibytes, `The import needed more than ${maxMebibytes} MiB`);
+  assert.ok(mebibytes <= bounds.mebibytes, JSON.stringify(bounds));
+  // The tests run a smaller import, and assert no duration.
+  if (secrets >= bounds.secrets) assert.ok(seconds <= bounds.seconds, JSON.stringify(bounds));
 }
