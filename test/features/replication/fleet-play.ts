@@ -318,7 +318,7 @@ export class FleetPlay {
     if (!this.#hasForgotten) await this.#revocations.noteLoss(region);
     const restored = await this.#fleet.restoreOnHold(region, backup);
     await this.#enableKey(restored);
-    await this.#rotation.noteRestore();
+    await this.#rotation.noteRestore(region);
     const kept: Acknowledged[] = [];
     for (const written of this.#acknowledged) {
       if (await this.#isKept(written)) kept.push(written);

@@ -6,6 +6,7 @@ import type { Principal } from "../../../src/core/access/principal.ts";
 import { inFourSteps } from "../../../src/features/rotation/functions/four-steps.ts";
 import { RotationError } from "../../../src/features/rotation/functions/rotation-function.ts";
 import { RotationScheduler } from "../../../src/features/rotation/rotation-scheduler.ts";
+import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { isReplica } from "../../../src/core/secrets/placement.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import type { Chance } from "../../simulation/chance.ts";
@@ -30,6 +31,8 @@ export class PlayRotation {
   #mayHaveForked = false;
   /** Whether a restore has destroyed the only region that had it. */
   #isLost = false;
+  /** The region that set the password, until a restore destroys it. */
+  #setIn: RegionInProcess | "destroyed" | undefined;
 
   constructor(fleet: FleetInProcess, chance: Chance) {
     this.#fleet = fleet;
@@ -93,7 +96,8 @@ export class PlayRotation {
     this.#mayHaveForked = true;
   }
 
-  async noteRestore(): Promise<void> {
+  async noteRestore(destroyed: RegionInProcess): Promise<void> {
+    if (this.#setIn === destroyed) this.#setIn = "destroyed";
     this.#isLost = !(await this.#isAnywhere());
   }
 
@@ -132,11 +136,18 @@ export class PlayRotation {
     assert.equal(await region.value(secretId), this.#password);
   }
 
-  /** An interrupted rotation goes on. */
+  /** An interrupted rotation goes on, and so does a failed one whose retry a restore has lost. */
   async #finish(): Promise<void> {
     const primary = this.#primary();
-    if (primary.group.view.secret(secretId)?.rotation?.run?.state !== "running") return;
-    this.#fleet.clock.advance(3_600_000);
+    const { state, versionId } = primary.group.view.secret(secretId)?.rotation?.run ?? {};
+    const isRetryLost =
+      state === "failed" &&
+      this.#setIn === "destroyed" &&
+      (await versionWith(primary, this.#password)) === versionId;
+    if (state !== "running" && !isRetryLost) return;
+    this.#fleet.clock.advance(isRetryLost ? 2 * dayMs : 3_600_000);
+    // After a restore, the scheduler waits for the leader's pass over the rotated logins.
+    if (isRetryLost) await this.work(primary);
     await this.work(primary);
     await this.#fleet.settle();
   }
@@ -176,7 +187,7 @@ export class PlayRotation {
         await call.secrets.getSecretValue(superuser);
         await call.confirm?.();
         if (this.#isBehind(region)) this.#mayHaveForked = true;
-        [this.#password, this.#isLost] = [pending, false];
+        [this.#password, this.#isLost, this.#setIn] = [pending, false, region];
         if (!this.#chance.happens(this.#interrupts)) return undefined;
         throw new RotationError("transport", "The response of the database was lost.");
       },

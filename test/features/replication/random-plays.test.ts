@@ -3,8 +3,11 @@ import { FleetPlay } from "./fleet-play.ts";
 
 /** `SEED=n` plays one alone, `SEEDS=n` so many. */
 const { SEED, SEEDS = "8" } = process.env;
-/** With three regions: each waits for the next; a replica of an earlier secret of the name. */
-const pastFailures = [65, 145];
+/**
+ * With three regions: each waits for the next; a replica of an earlier secret of the name. With
+ * two: a restore loses the retry of a failed rotation.
+ */
+const pastFailures = [65, 145, 714_598_326];
 const seeds =
   SEED === undefined
     ? [...Array.from({ length: Number(SEEDS) }, (_, seed) => seed + 1), ...pastFailures]
