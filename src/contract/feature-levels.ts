@@ -44,4 +44,6 @@ export const since = {
   keySchedule: 15,
   /** What a disaster has left to do, where a secret began, and narrowed access as revocations. */
   followUps: 15,
+  /** Reads that name a version by its creation time as well as its ID. */
+  exactReads: 15,
 } as const;

@@ -733,6 +733,7 @@ export const nodeRows = {
             name: required(text({ min: 1, max: 512 })),
             arn: required(text({ min: 20, max: 2048 })),
             versionIds: required(listOf(text({ min: 32, max: 64 }), { min: 1 })),
+            createdAt: { shape: listOf(integer({ min: 0 })), presence: "optional" },
           }),
           { min: 1, max: noteAccessesMax },
         ),

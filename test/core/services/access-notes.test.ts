@@ -4,7 +4,7 @@ import { storedSecretArn } from "../../../src/base/arn.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
 import type { SecretRecord } from "../../../src/core/secrets/secret.ts";
 import { AccessNotes } from "../../../src/core/services/notes/access-notes.ts";
-import { secretIn, versionRecord } from "../secrets/example-secret.ts";
+import { born, secretIn, versionRecord } from "../secrets/example-secret.ts";
 import { SetClock } from "../../support/set-clock.ts";
 
 const midnight = Date.UTC(2026, 5, 1);
@@ -36,7 +36,7 @@ describe("AccessNotes", () => {
     const { name, arn } = db;
     assert.deepEqual(notes.batch(10), {
       day: today,
-      reads: [{ name, arn, versionIds: ["v1", "v2"] }],
+      reads: [{ name, arn, versionIds: ["v1", "v2"], createdAt: [born, born] }],
     });
     assert.equal(notes.size, 2);
   });

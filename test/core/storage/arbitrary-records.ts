@@ -218,8 +218,12 @@ const command: fc.Arbitrary<Command> = fc.oneof(
     day: counter,
     reads: fc.array(
       fc
-        .tuple(target, fc.array(text, { maxLength: 3 }))
-        .map(([named, versionIds]) => ({ ...named, versionIds })),
+        .tuple(target, fc.array(text, { maxLength: 3 }), fc.array(time, { maxLength: 3 }))
+        .map(([named, versionIds, createdAt]) => ({
+          ...named,
+          versionIds,
+          ...(createdAt.length > 0 && { createdAt }),
+        })),
       { maxLength: 3 },
     ),
   }),

@@ -16,6 +16,7 @@ import {
   withSecret,
   type ServiceNode,
 } from "../../core/services/service-node.ts";
+import { announceOn } from "../../core/services/announced-members.ts";
 import { AccessReport } from "../../../src/core/services/notes/access-report.ts";
 
 /** A node that reports, and how its reports are made to go wrong. */
@@ -103,6 +104,48 @@ describe("LastAccessedDate", () => {
     const versions = node.group.view.secret("db")?.versions;
     assert.equal(versions?.get(token(2))?.accessedDay, undefined);
     assert.equal(versions?.get(token(1))?.accessedDay, node.clock.now() / dayMs);
+  });
+
+  it("is not passed on to a new version with the ID of a pruned one", async () => {
+    node = await serviceNode({ limits: { secret: { versions: 3, labels: 6, tags: 4 } } });
+    await announceOn(node);
+    await withSecret(node);
+    reporting = new Reporting(node);
+    const put = (number: number) =>
+      node.call("PutSecretValue", {
+        secretId: "db",
+        clientRequestToken: token(number),
+        secretString: "new",
+      });
+    await put(2);
+    node.clock.advance(2 * dayMs);
+    const datesShown = async () => {
+      const { versions } = await node.call("ListSecretVersionIds", { secretId: "db" });
+      const reused = versions?.find(({ versionId }) => versionId === token(1));
+      assert.deepEqual(reused?.versionStages, ["AWSCURRENT"]);
+      return [(await described(node)).lastAccessedDate, reused.lastAccessedDate];
+    };
+    const today = midnightOf(node.clock.now());
+
+    await node.call("GetSecretValue", { secretId: "db", versionId: token(1) });
+    for (const number of [3, 4, 1]) await put(number);
+
+    assert.deepEqual(await datesShown(), [today, undefined]);
+    await reporting.timers.run();
+    assert.deepEqual(await datesShown(), [today, undefined]);
+    await node.call("GetSecretValue", { secretId: "db" });
+    await reporting.timers.run();
+    assert.deepEqual(await datesShown(), [today, today]);
+  });
+
+  it("is stored as earlier releases store it, until every member has feature level 15", async () => {
+    await announceOn(node, 14);
+    await node.call("GetSecretValue", { secretId: "db" });
+    await reporting.timers.run();
+
+    const { name, arn, accessedDay: day } = node.group.view.secret("db") ?? assert.fail();
+    const reads = [{ name, arn, versionIds: [token(1)] }];
+    assert.deepEqual(node.group.proposed.at(-1), { kind: "note_accesses", day, reads });
   });
 });
 

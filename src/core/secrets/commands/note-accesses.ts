@@ -16,6 +16,8 @@ export interface NoteAccesses {
 /** Which versions of a secret were read. */
 export interface SecretRead extends SecretTarget {
   readonly versionIds: readonly VersionId[];
+  /** Of each version: a new one may take the ID of one that was pruned. From feature level 15. */
+  readonly createdAt?: readonly number[];
 }
 
 export type NoteAccessesReply = Record<string, never>;
@@ -31,9 +33,10 @@ export function noteAccess(
 ): SecretChange | undefined {
   if (!isTarget(secret, read)) return undefined;
   let { versions } = secret;
-  for (const versionId of read.versionIds) {
+  for (const [at, versionId] of read.versionIds.entries()) {
     const version = versions.get(versionId);
     if (version === undefined) continue;
+    if (read.createdAt !== undefined && read.createdAt[at] !== version.createdAt) continue;
     const successor = readOn(version, day);
     if (successor !== version) versions = withVersion(versions, versionId, successor);
   }

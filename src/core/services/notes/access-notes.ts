@@ -31,12 +31,18 @@ export interface NotedReads {
 interface NotedSecret {
   readonly name: string;
   readonly arn: SecretRecord["arn"];
-  readonly days: Map<VersionId, number>;
+  readonly reads: Map<VersionId, NotedRead>;
+}
+
+interface NotedRead {
+  readonly day: number;
+  /** Of the version, as in `SecretRead`. */
+  readonly createdAt: number;
 }
 
 /** The approximate size of a note without its strings. */
 const secretBytes = 300;
-const versionBytes = 150;
+const versionBytes = 200;
 
 export class AccessNotes {
   readonly #clock: Pick<Clock, "now">;
@@ -62,17 +68,19 @@ export class AccessNotes {
   note(secret: SecretRecord, versionId: VersionId): void {
     const today = Math.floor(this.#clock.now() / dayMs);
     const { name, arn } = secret;
-    if (isKnown(secret.versions.get(versionId)?.accessedDay, today)) return;
-    const noted = this.#noted.get(arn) ?? { name, arn, days: new Map<VersionId, number>() };
-    const before = noted.days.get(versionId);
-    if (isKnown(before, today)) return;
-    if (noted.days.size === 0) this.#bytes += bytesOfSecret(noted);
+    const version = secret.versions.get(versionId);
+    if (isKnown(version?.accessedDay, today)) return;
+    const createdAt = version?.createdAt ?? 0;
+    const noted = this.#noted.get(arn) ?? { name, arn, reads: new Map<VersionId, NotedRead>() };
+    const before = noted.reads.get(versionId);
+    if (before?.createdAt === createdAt && isKnown(before.day, today)) return;
+    if (noted.reads.size === 0) this.#bytes += bytesOfSecret(noted);
     if (before === undefined) {
       this.#versions += 1;
       this.#newVersions += 1;
       this.#bytes += bytesOfVersion(versionId);
     }
-    noted.days.set(versionId, today);
+    noted.reads.set(versionId, { day: today, createdAt });
     this.#noted.set(arn, noted);
     this.#dropOldest();
   }
@@ -82,11 +90,13 @@ export class AccessNotes {
     const noted = this.#noted.get(secret.arn);
     if (noted === undefined) return secret;
     const versions = new Map<VersionId, VersionRecord>(secret.versions);
-    for (const [versionId, day] of noted.days) {
+    let lastDay = 0;
+    for (const [versionId, { day, createdAt }] of noted.reads) {
       const version = versions.get(versionId);
-      if (version !== undefined) versions.set(versionId, readOn(version, day));
+      if (version?.createdAt === createdAt) versions.set(versionId, readOn(version, day));
+      lastDay = Math.max(lastDay, day);
     }
-    return { ...readOn(secret, Math.max(...noted.days.values())), versions };
+    return { ...readOn(secret, lastDay), versions };
   }
 
   /**
@@ -107,11 +117,13 @@ export class AccessNotes {
     let day: number | undefined;
     let room = limit;
     const reads: SecretRead[] = [];
-    for (const { name, arn, days } of this.#noted.values()) {
-      day ??= days.values().next().value;
-      const versionIds = [...days].filter(([, each]) => each === day).map(([id]) => id);
-      if (versionIds.length > 0) reads.push({ name, arn, versionIds: versionIds.slice(0, room) });
-      room -= versionIds.length;
+    for (const { name, arn, reads: all } of this.#noted.values()) {
+      day ??= all.values().next().value?.day;
+      const taken = [...all].filter(([, read]) => read.day === day).slice(0, room);
+      const versionIds = taken.map(([versionId]) => versionId);
+      const createdAt = taken.map(([, read]) => read.createdAt);
+      if (taken.length > 0) reads.push({ name, arn, versionIds, createdAt });
+      room -= taken.length;
       if (room <= 0) break;
     }
     return day === undefined ? undefined : { day, reads };
@@ -119,11 +131,12 @@ export class AccessNotes {
 
   /** Drops notes that this node's state now reflects. Reads of a later day stay. */
   settle({ day, reads }: NotedReads): void {
-    for (const { arn, versionIds } of reads) {
+    for (const { arn, versionIds, createdAt } of reads) {
       const noted = this.#noted.get(arn);
       if (noted === undefined) continue;
-      for (const versionId of versionIds) {
-        if (noted.days.get(versionId) === day) this.#forget(noted, versionId);
+      for (const [at, versionId] of versionIds.entries()) {
+        const read = noted.reads.get(versionId);
+        if (read?.day === day && read.createdAt === createdAt?.[at]) this.#forget(noted, versionId);
       }
     }
   }
@@ -131,17 +144,17 @@ export class AccessNotes {
   #dropOldest(): void {
     while (this.#versions > this.#limits.versions || this.#bytes > this.#limits.bytes) {
       const [oldest] = this.#noted.values();
-      const [versionId] = oldest?.days.keys() ?? [];
+      const [versionId] = oldest?.reads.keys() ?? [];
       if (oldest === undefined || versionId === undefined) return;
       this.#forget(oldest, versionId);
     }
   }
 
   #forget(noted: NotedSecret, versionId: VersionId): void {
-    noted.days.delete(versionId);
+    noted.reads.delete(versionId);
     this.#versions -= 1;
     this.#bytes -= bytesOfVersion(versionId);
-    if (noted.days.size > 0) return;
+    if (noted.reads.size > 0) return;
     this.#noted.delete(noted.arn);
     this.#bytes -= bytesOfSecret(noted);
   }

@@ -70,7 +70,11 @@ export function targetFrom(field: Maybe<Fields<"SecretTarget">>): SecretTarget {
 export function accessesTo({ day, reads }: NoteAccesses): Fields<"NoteAccesses"> {
   return {
     day,
-    reads: reads.map((read) => ({ target: targetTo(read), versionIds: [...read.versionIds] })),
+    reads: reads.map((read) => ({
+      target: targetTo(read),
+      versionIds: [...read.versionIds],
+      createdAtMs: [...(read.createdAt ?? [])],
+    })),
   };
 }
 
@@ -79,9 +83,12 @@ export function accessesFrom(field: Maybe<Fields<"NoteAccesses">>): NoteAccesses
   return {
     kind: "note_accesses",
     day: counterOf(day, "a day"),
-    reads: (reads ?? []).map(({ target, versionIds }) => ({
+    reads: (reads ?? []).map(({ target, versionIds, createdAtMs }) => ({
       ...targetFrom(target),
       versionIds: versionIds ?? [],
+      ...(createdAtMs?.length
+        ? { createdAt: createdAtMs.map((ms) => counterOf(ms, "a time")) }
+        : {}),
     })),
   };
 }
