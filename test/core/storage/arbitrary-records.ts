@@ -52,6 +52,9 @@ const addresses = fc.record({ peer: text, grpc: text, https: text });
 const role = fc.constantFrom("voter" as const, "learner" as const);
 
 const target = fc.record({ name: text, arn: text.map(storedSecretArn) });
+const readIds = fc.array(text, { maxLength: 3 });
+const born = fc.array(time, { minLength: 1, maxLength: 3 });
+const read = fc.record({ versionIds: readIds, createdAt: born }, { requiredKeys: ["versionIds"] });
 const limits = fc.record({ versions: uint32, labels: uint32, tags: uint32 });
 const tag = fc.record({ key: text, value: text });
 const tags = maybe(fc.array(tag, { maxLength: 3 }));
@@ -217,13 +220,7 @@ const command: fc.Arbitrary<Command> = fc.oneof(
     kind: fc.constant("note_accesses" as const),
     day: counter,
     reads: fc.array(
-      fc
-        .tuple(target, fc.array(text, { maxLength: 3 }), fc.array(time, { maxLength: 3 }))
-        .map(([named, versionIds, createdAt]) => ({
-          ...named,
-          versionIds,
-          ...(createdAt.length > 0 && { createdAt }),
-        })),
+      fc.tuple(target, read).map(([named, versions]) => ({ ...named, ...versions })),
       { maxLength: 3 },
     ),
   }),
