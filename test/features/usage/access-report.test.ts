@@ -138,6 +138,27 @@ describe("LastAccessedDate", () => {
     assert.deepEqual(await datesShown(), [today, today]);
   });
 
+  it("stays with a version that an import backdates before the read is reported", async () => {
+    await announceOn(node);
+    await node.call("GetSecretValue", { secretId: "db" });
+    const createdAt = node.clock.now() - 30 * dayMs;
+    const versions = [{ versionId: token(1), secretString: "hunter2", createdDate: createdAt }];
+    await node.call("ChangeSecrets", {
+      clientRequestToken: token(9),
+      changes: [{ action: "put", name: "db", versions }],
+    });
+    const dates = async () =>
+      (await node.call("ListSecretVersionIds", { secretId: "db" })).versions?.map((version) => [
+        version.createdDate,
+        version.lastAccessedDate,
+      ]);
+    const expected = [[createdAt, midnightOf(node.clock.now())]];
+
+    assert.deepEqual(await dates(), expected);
+    await reporting.timers.run();
+    assert.deepEqual(await dates(), expected);
+  });
+
   it("is stored as earlier releases store it, until every member has feature level 15", async () => {
     await announceOn(node, 14);
     await node.call("GetSecretValue", { secretId: "db" });

@@ -2,7 +2,13 @@
 // one command, so that a read needs no log entry of its own.
 import { withMembers } from "../../../base/objects.ts";
 import { changeTo, isTarget } from "../change.ts";
-import type { SecretChange, SecretRecord, SecretTarget, VersionId } from "../secret.ts";
+import type {
+  SecretChange,
+  SecretRecord,
+  SecretTarget,
+  VersionId,
+  VersionRecord,
+} from "../secret.ts";
 import { withVersion } from "../versions.ts";
 
 export interface NoteAccesses {
@@ -35,14 +41,21 @@ export function noteAccess(
   let { versions } = secret;
   for (const [at, versionId] of read.versionIds.entries()) {
     const version = versions.get(versionId);
-    if (version === undefined) continue;
-    if (read.createdAt !== undefined && read.createdAt[at] !== version.createdAt) continue;
+    if (!isVersionRead(version, read.createdAt?.[at])) continue;
     const successor = readOn(version, day);
     if (successor !== version) versions = withVersion(versions, versionId, successor);
   }
   const noted = withMembers(readOn(secret, day), { versions });
   const isKnown = noted.accessedDay === secret.accessedDay && versions === secret.versions;
   return isKnown ? undefined : changeTo(noted);
+}
+
+/** One that took the ID of a pruned version is younger. An import may have made it older. */
+export function isVersionRead(
+  version: VersionRecord | undefined,
+  createdAt = Infinity,
+): version is VersionRecord {
+  return version !== undefined && version.createdAt <= createdAt;
 }
 
 /** Records a read on `day`. Returns the same object if that day or a later one is recorded. */

@@ -1,7 +1,7 @@
 // Last-access dates (AWS: LastAccessedDate, to the day). Each node buffers them and reports them to
 // the leader in batches, so that a read writes nothing to the log.
 import type { Clock } from "../../../base/clock.ts";
-import { readOn, type SecretRead } from "../../secrets/commands/note-accesses.ts";
+import { isVersionRead, readOn, type SecretRead } from "../../secrets/commands/note-accesses.ts";
 import { dayMs } from "../../secrets/limits.ts";
 import type { SecretRecord, VersionId, VersionRecord } from "../../secrets/secret.ts";
 import { memoryPlan, type MemoryPlan } from "../../../base/memory-plan.ts";
@@ -93,7 +93,7 @@ export class AccessNotes {
     let lastDay = 0;
     for (const [versionId, { day, createdAt }] of noted.reads) {
       const version = versions.get(versionId);
-      if (version?.createdAt === createdAt) versions.set(versionId, readOn(version, day));
+      if (isVersionRead(version, createdAt)) versions.set(versionId, readOn(version, day));
       lastDay = Math.max(lastDay, day);
     }
     return { ...readOn(secret, lastDay), versions };
