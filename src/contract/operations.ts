@@ -2,13 +2,8 @@
 // rows of operation-table.ts with their defaults, joined with what the .proto files declare.
 import { callFields } from "../generated/call-fields.ts";
 import type { RateGroup } from "./errors/requests.ts";
-import {
-  nodeRows,
-  publicRows,
-  serviceDefaults,
-  type Row,
-  furtherActions,
-} from "./operation-table.ts";
+import { publicRows, serviceDefaults, type Row, furtherActions } from "./operation-table.ts";
+import { nodeRows } from "./node-rows.ts";
 import { hasSensitive, type DraftStructureOf, type Members, type StructureOf } from "./shape.ts";
 
 type CallFields = typeof callFields;

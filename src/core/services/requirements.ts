@@ -16,7 +16,7 @@ import {
   type Refusal,
   type RefusalCode,
 } from "../../contract/errors/errors.ts";
-import { nodeRows } from "../../contract/operation-table.ts";
+import { nodeRows } from "../../contract/node-rows.ts";
 import {
   operations,
   policyAction,

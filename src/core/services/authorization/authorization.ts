@@ -18,7 +18,7 @@ import {
 } from "./evaluation.ts";
 import { KnownPrincipals } from "./known-principals.ts";
 import { asIfAbsent, checksToDescribe, type Resource, checksForContext } from "./resource.ts";
-import { nodeRows } from "../../../contract/operation-table.ts";
+import { nodeRows } from "../../../contract/node-rows.ts";
 import { levelFor } from "../../access/grant-policy.ts";
 import { requestableFolder } from "./grant-holders.ts";
 import { Sightings } from "./sightings.ts";
