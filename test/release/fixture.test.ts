@@ -27,6 +27,7 @@ import {
   startNodeForProvider,
   type InitializedNode,
 } from "./initialized-node.ts";
+import { observeDisasters, observeLevel15 } from "./level-15-contents.ts";
 import {
   assertIncludes,
   dueSecret,
@@ -231,10 +232,16 @@ describe("what release 0.2.0 stored", () => {
   });
 });
 
-describe("what release 0.3.0 stored", () => {
+for (const version of ["0.3.0", "0.4.0"] as const) {
+  describe(`what release ${version} stored`, () => {
+    storedWithTeam(version);
+  });
+}
+
+function storedWithTeam(version: Version): void {
   const host = ownHost();
   let home: TemporaryFolder;
-  let observed: Readonly<{ writtenAt: number; files: unknown; served: unknown }>;
+  let observed: Readonly<Record<string, unknown> & { writtenAt: number; token?: string }>;
   let provider: ScriptedProvider;
   const inHome = (path: string): string => join(home.path, path);
 
@@ -245,9 +252,16 @@ describe("what release 0.3.0 stored", () => {
     // Only now, so that the node has renewed its certificates for the real time.
     clock.setBack();
     provider.now = clock.now;
-    const environment = node.environment();
+    // After a theft, the token in admin.env is revoked.
+    const { token } = observed;
+    const environment = { ...node.environment(), ...(token && { HOLDFAST_TOKEN: token }) };
     const holdfast = (line: string) => runCli(cli, line.split(" "), environment);
     return { ...node, environment, provider, clientOf, holdfast };
+  }
+
+  function restore() {
+    const key = ["--unseal-file", inHome("node/unseal.key")];
+    return start("restored", ["restore", inHome("backup.hfb"), ...key]);
   }
 
   before(install);
@@ -255,7 +269,7 @@ describe("what release 0.3.0 stored", () => {
   beforeEach(async () => {
     [home, provider] = [await temporaryFolder(), await startProvider()];
     const moved = (address: string): string => address.replace(/[^:]+/, host);
-    observed = copyFixture("0.3.0", home.path, moved) as typeof observed;
+    observed = copyFixture(version, home.path, moved) as typeof observed;
   });
 
   afterEach(async () => {
@@ -264,18 +278,17 @@ describe("what release 0.3.0 stored", () => {
   });
 
   it("is reported the same by the offline commands: data, audit files, archive and backup", async () => {
-    assertIncludes(await observeTeamFiles(cli, home.path), observed.files);
+    assertIncludes(await observeTeamFiles(cli, home.path), observed["files"]);
   });
 
   it("is served unchanged, and each person may read what they could", async () => {
     await using team = await start();
-    assertIncludes(await observeTeam(team), observed.served);
+    assertIncludes(await observeTeam(team), observed["served"]);
   });
 
   it("is restored from its backup", async () => {
-    const source = [inHome("backup.hfb"), "--unseal-file", inHome("node/unseal.key")];
-    await using team = await start("restored", ["restore", ...source]);
-    const served = observed.served as { readonly reads: object };
+    await using team = await restore();
+    const served = observed["served"] as { readonly reads: object };
     // A restore ends break-glass access, which may have been ended since the backup.
     assertIncludes(await observeTeam(team), { ...served, reads: { ...served.reads, breaker: [] } });
   });
@@ -289,7 +302,10 @@ describe("what release 0.3.0 stored", () => {
     await lead.approveAccessRequest({ id: requests[0]?.id ?? "" });
     await team.holdfast("access revoke company:person/00u-addressed own/");
     await team.holdfast("access revoke company:person/subject@example.com own/");
-    await team.holdfast("access offboard company:person/approved@example.com");
+    const offboarding = team.holdfast("access offboard company:person/approved@example.com");
+    // The report of 0.4.0's data is incomplete, because its standby and its database are gone.
+    if (version === "0.3.0") await offboarding;
+    else await assert.rejects(offboarding, /Incomplete.*eu-west-1 is no longer linked/);
     await team.holdfast("access reinstate company:person/left-by-address@example.com");
 
     assert.deepEqual(await readableBy(team, "pending"), ["shop/dev/db", "shop/prod/db"]);
@@ -309,7 +325,19 @@ describe("what release 0.3.0 stored", () => {
 
     assert.equal(stdout, "own/key\n");
   });
-});
+
+  if (version === "0.3.0") return;
+  it("has its people, narrow grants, key schedule and leases, and what its disasters left", async () => {
+    await using team = await start();
+    assertIncludes(await observeLevel15(team), observed["level15"]);
+    assertIncludes(await observeDisasters(team), observed["disasters"]);
+  });
+
+  it("has its people, narrow grants, key schedule and leases in its backup", async () => {
+    await using team = await restore();
+    assertIncludes(await observeLevel15(team), observed["level15"]);
+  });
+}
 
 /** New records continue the hash chain that the release verified. */
 async function assertTrailContinues(directory: string, observed: unknown): Promise<void> {

@@ -1,4 +1,4 @@
-// The team in the fixture of 0.3.0: people of an identity provider, with grants and requests.
+// The team in the fixtures from 0.3.0 on: people of an identity provider, with grants and requests.
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { HoldfastClient } from "../../src/client/client.ts";
@@ -67,10 +67,11 @@ export async function signIn(team: Team, name: Member): Promise<HoldfastClient> 
 export async function writeTeam(
   team: Team,
   cli: (words: string) => Promise<unknown>,
+  providerFlags = "--sso",
 ): Promise<void> {
   for (const name of secrets) await cli(`secret create ${name} --value=${name}`);
   for (const line of [
-    `provider put company --issuer ${team.provider.issuer} --audience ${audience} --sso`,
+    `provider put company --issuer ${team.provider.issuer} --audience ${audience} ${providerFlags}`,
     "grant company:person/Addressed@example.com read own/",
     "grant company:person/00u-subject read own/ --for 7d",
     "grant company:person/left-by-address@example.com read own/",

@@ -3,8 +3,10 @@
 // - 0.1.0: two linked regions of one node with their configuration, data and audit files; a backup.
 // - 0.2.0: the directory of `holdfast server init` with its audit files; a backup; a profile.
 // - 0.3.0: the same directory with a team; a backup; an audit archive; a project file.
+// - 0.4.0: all of that after a failover and a theft, with a leased secret; its command lines.
 //
 //   node dist/test/release/write-fixture.js test/release/fixtures/0.2.0
+import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -12,12 +14,21 @@ import { basename, dirname, join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
+import type { buildProgram } from "../../src/cli/program.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import type { loadConfiguration } from "../../src/node/config/config.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { writeAccessContents } from "./access-contents.ts";
+import { commandLinesOf, rejectedBy } from "./command-lines.ts";
 import { startNode, startNodeForProvider } from "./initialized-node.ts";
+import {
+  earlierPostgres,
+  observeDisasters,
+  observeLevel15,
+  writeDisasters,
+  writeLevel15,
+} from "./level-15-contents.ts";
 import {
   observeFiles,
   observeNode,
@@ -52,6 +63,7 @@ const writers: Record<Version, () => Promise<object>> = {
   "0.1.0": writeLinkedRegions,
   "0.2.0": writeInitializedNode,
   "0.3.0": writeNodeWithTeam,
+  "0.4.0": writeNodeAfterDisasters,
 };
 keep("observed.json", JSON.stringify(await writers[version]()));
 
@@ -152,15 +164,64 @@ async function writeNodeWithTeam(): Promise<object> {
     );
     environment = node.environment();
     await writeTeam({ environment, provider, clientOf }, cli);
-    await cli("backup create", join(home, "backup.hfb"));
-    const project = [released.cli, "project", "init", "shop/dev/", "own=own/"];
-    execFileSync(process.execPath, project, { cwd: home, env: environment });
+    await writeBackupAndProject();
   }
   copyToTarget();
   const [writtenAt, files] = [clock.now(), await observeTeamFiles(released.cli, home)];
   await using node = await startNode(released.cli, directory, init, clock.environment);
   const served = await observeTeam({ environment: node.environment(), provider, clientOf });
   return { writtenAt, files, served };
+}
+
+async function writeNodeAfterDisasters(): Promise<object> {
+  await writeCommandLines();
+  const days = 40;
+  const clock = new EarlierClock(home, Date.now() - days * 86_400_000);
+  clock.setBack();
+  await using provider = Object.assign(await startProvider(), { now: clock.now });
+  await using standby = await temporaryFolder();
+  const start = (region: string) => {
+    const [directory, ...flags] =
+      region === primaryRegion
+        ? [join(home, "node"), "--advertise=127.0.210.1", `--audit-archive=${home}/archive`]
+        : [join(standby.path, "node"), "--advertise=127.0.210.2"];
+    const init = ["init", "--region", region, ...flags];
+    return startNodeForProvider(released.cli, directory, init, clock.environment);
+  };
+  {
+    await using node = await start(primaryRegion);
+    environment = node.environment();
+    await writeTeam({ environment, provider, clientOf }, cli, "--sso --trust-addresses");
+  }
+  const token = await writeDisasters(released.cli, start, inputFile);
+  environment = { ...environment, HOLDFAST_TOKEN: token };
+  const team = { environment, provider, clientOf };
+  {
+    await using database = await earlierPostgres(days);
+    await using _node = await start(primaryRegion);
+    await writeLevel15(team, cli, database);
+    await writeBackupAndProject();
+  }
+  copyToTarget();
+  const [writtenAt, files] = [clock.now(), await observeTeamFiles(released.cli, home)];
+  await using _restarted = await start(primaryRegion);
+  const [level15, disasters] = [await observeLevel15(team), await observeDisasters(team)];
+  return { writtenAt, token, files, level15, disasters, served: await observeTeam(team) };
+}
+
+async function writeBackupAndProject(): Promise<void> {
+  await cli("backup create", join(home, "backup.hfb"));
+  const project = [released.cli, "project", "init", "shop/dev/", "own=own/"];
+  execFileSync(process.execPath, project, { cwd: home, env: environment });
+}
+
+async function writeCommandLines(): Promise<void> {
+  const module = pathToFileURL(join(released.folder, "dist/src/cli/program.js")).href;
+  const own = (await import(module)) as { readonly buildProgram: typeof buildProgram };
+  const program = await own.buildProgram(() => true);
+  const lines = commandLinesOf(program);
+  assert.deepEqual(await rejectedBy(program, lines), []);
+  keep("command-lines.txt", `${lines.join("\n")}\n`);
 }
 
 function clientOf(variables: Readonly<Record<string, string>>): HoldfastClient {

@@ -58,6 +58,7 @@ export function sharedPostgres(test: Pick<Context, "skip">): Promise<PostgresSer
 export async function postgresServer(
   test: Pick<Context, "skip">,
   release: PostgresRelease = "Debian's",
+  fixedPort?: number,
 ): Promise<PostgresServer & { unref(): void }> {
   const program = programOf(test, release);
   const account = accountFor("postgres");
@@ -79,7 +80,7 @@ export async function postgresServer(
       ...account,
     });
   });
-  const port = await freePort();
+  const port = fixedPort ?? (await freePort());
   const settings = {
     listen_addresses: "127.0.0.1",
     port,

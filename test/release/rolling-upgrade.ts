@@ -29,7 +29,7 @@ import {
 import { hangMs, until } from "../support/waiting.ts";
 import { since } from "../../src/contract/feature-levels.ts";
 
-for (const version of Object.keys(releases) as Version[]) {
+export function describeRollingUpgrade(version: Version): void {
   describe(`a rolling upgrade from release ${version}`, () => {
     upgradeFrom(version);
   });
@@ -195,29 +195,30 @@ function upgradeFrom(version: Version): void {
     });
   });
 
-  it(`keeps ${version} out of the region once the feature level has risen`, async function () {
-    if (featureLevel >= ownFeatureLevel) this.skip();
-    const leader = await fleet.waitLeader(primaryRegion);
-    const nodes = await fleet.nodes({ kind: "region", region: primaryRegion });
-    const nodeId = nodes.find(({ id }) => id !== leader.id)?.id ?? "";
-    const part = { kind: "node", nodeId } as const;
-    install(released.server);
-    await fleet.stop(part);
-    await fleet.start(part);
+  if (featureLevel < ownFeatureLevel) {
+    it(`keeps ${version} out of the region once the feature level has risen`, async () => {
+      const leader = await fleet.waitLeader(primaryRegion);
+      const nodes = await fleet.nodes({ kind: "region", region: primaryRegion });
+      const nodeId = nodes.find(({ id }) => id !== leader.id)?.id ?? "";
+      const part = { kind: "node", nodeId } as const;
+      install(released.server);
+      await fleet.stop(part);
+      await fleet.start(part);
 
-    const [reporter, message] =
-      featureLevel >= since.selfChecking
-        ? [nodeId, `supports only up to level ${featureLevel}`]
-        : [leader.id, "upgrade that node"];
-    const { log } = nodePlaces(home.path, primaryRegion, reporter);
-    await until("it is rejected", () => readFileSync(log, "utf8").includes(message));
-    await assert.rejects(fleet.waitReady({ part, withinMs: 1_000 }), { name: "FleetNotReady" });
+      const [reporter, message] =
+        featureLevel >= since.selfChecking
+          ? [nodeId, `supports only up to level ${featureLevel}`]
+          : [leader.id, "upgrade that node"];
+      const { log } = nodePlaces(home.path, primaryRegion, reporter);
+      await until("it is rejected", () => readFileSync(log, "utf8").includes(message));
+      await assert.rejects(fleet.waitReady({ part, withinMs: 1_000 }), { name: "FleetNotReady" });
 
-    install(current.server);
-    await fleet.stop(part);
-    await fleet.start(part);
-    await fleet.waitReady({ part });
-  });
+      install(current.server);
+      await fleet.stop(part);
+      await fleet.start(part);
+      await fleet.waitReady({ part });
+    });
+  }
 
   // These expire too soon for a fixture. 0.1.0 has no `holdfast server`.
   if (version === "0.1.0") return;

@@ -10,16 +10,17 @@ import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { ownHost, startNodeForProvider, type InitializedNode } from "./initialized-node.ts";
 import { primaryRegion, replicaRegion, runCli } from "./observations.ts";
-import { hasReleasedCommit, releasedBuild } from "./released-build.ts";
+import { hasReleasedCommit, releasedBuild, type Version } from "./released-build.ts";
 import { until } from "../support/waiting.ts";
 
 type Region = typeof primaryRegion | typeof replicaRegion;
 
-const cases = (["0.2.0", "0.3.0"] as const).flatMap((version) =>
-  [primaryRegion, replicaRegion].map((older) => ({ version, older })),
-);
+export function describeMixedRegions(version: Exclude<Version, "0.1.0">): void {
+  for (const older of [primaryRegion, replicaRegion]) describeRegions(version, older);
+}
 
-for (const { version, older } of cases) {
+function describeRegions(version: Version, older: string): void {
+  const hasGrants = version !== "0.2.0";
   describe(`two regions, of which ${older} runs ${version}`, function () {
     this.bail(true);
     const nodes = new Map<Region, InitializedNode>();
@@ -93,7 +94,7 @@ for (const { version, older } of cases) {
       await untilHas(replicaRegion, "first");
     });
 
-    if (version === "0.3.0") {
+    if (hasGrants) {
       it("share a person's grant, and their offboarding", async () => {
         await using provider = await ScriptedProvider.start();
         const access = (line: string) => holdfast(primaryRegion, `access ${line}`);
@@ -130,7 +131,7 @@ for (const { version, older } of cases) {
     it("fail back, with the identities", async () => {
       await holdfast(replicaRegion, "region failback --yes");
       await holdfast(primaryRegion, "access user delete meanwhile");
-      if (version === "0.3.0" && older === replicaRegion) {
+      if (hasGrants && older === replicaRegion) {
         const provider = await holdfast(primaryRegion, "access provider describe company");
         assert.match(JSON.stringify(provider), /"TrustAddresses":false/);
       }

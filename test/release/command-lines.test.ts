@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
+import { buildProgram } from "../../src/cli/program.ts";
+import { rejectedBy } from "./command-lines.ts";
+import { releases } from "./released-build.ts";
+
+describe("the command line", () => {
+  for (const [version, { featureLevel }] of Object.entries(releases)) {
+    // The commands of earlier releases were not recorded.
+    if (featureLevel < 15) continue;
+
+    it(`parses every command and flag of release ${version}`, async () => {
+      const file = join(packageFolder(), "test/release/fixtures", version, "command-lines.txt");
+      const lines = readFileSync(file, "utf8").trim().split("\n");
+
+      assert.deepEqual(await rejectedBy(await buildProgram(() => true), lines), []);
+    });
+  }
+
+  it("would fail that test without a command, a flag, a choice or an argument", async () => {
+    const lines = ["secret gone x", "secret get --gone x", "-o gone key list", "key list x"];
+
+    const rejected = await rejectedBy(await buildProgram(() => true), lines);
+
+    assert.deepEqual(
+      rejected.map((each) => each.replace(/:.*/s, "")),
+      lines,
+    );
+  });
+});
