@@ -7,6 +7,7 @@ import { rankOf } from "../../src/core/access/grant-policy.ts";
 import { Background, holdfast } from "../cli/background.ts";
 import { allowAll, iam } from "../core/services/authorization/search/random-policies.ts";
 import { trusting } from "../core/services/authorization/search/region.ts";
+import { sideBySide } from "../support/side-by-side.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { button, confirm } from "./actions.ts";
 import { describeConsole } from "./browser.ts";
@@ -111,9 +112,10 @@ describeConsole(
       return response.ok();
     }
 
+    const inPairs = sideBySide(2);
     for (const [at, [way, signIn]] of Object.entries(ways).entries()) {
       for (const level of grantLevels) {
-        it(`match what a ${level} grant allows, with ${way}`, async () => {
+        inPairs(`match what a ${level} grant allows, with ${way}`, async () => {
           const name = `${level}-${at}`;
           const prefix = `${name}/`;
           groupsByAccount[name] = [name];

@@ -8,6 +8,7 @@ import type { Locator, Page } from "playwright-core";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { Background, holdfast } from "../cli/background.ts";
 import { requireCondaProgram } from "../support/private-server.ts";
+import { sideBySide } from "../support/side-by-side.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
 import { button, confirm, link, storedValue } from "./actions.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
@@ -238,13 +239,15 @@ describeConsole(
       await assert.rejects(storedValue(harness, "shop/staging/MAIL_KEY"), /marked for deletion/);
     });
 
-    it("works on every screen for CI", async () => {
+    const together = sideBySide(2);
+
+    together("works on every screen for CI", async () => {
       const page = await harness.open("/", { token: ciToken });
       await visit(page, screens("shop/prod/", "shop/prod/STRIPE_LIVE"));
       assert.match(JSON.stringify(await trafficOf(page)), /live-value/);
     });
 
-    it("works on every screen for the approver", async () => {
+    together("works on every screen for the approver", async () => {
       await visit(await signOn("lee"), screens("shop/prod/", "shop/prod/STRIPE_LIVE"));
     });
 

@@ -1,11 +1,12 @@
-// Each campaign once, at its smallest size, through npm.
+// Each campaign once, at its smallest size. help.test.ts shows that npm starts each of them.
 import assert from "node:assert/strict";
-import { rmSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { campaigns } from "../long/campaigns.ts";
 import { requireProgram } from "../support/private-server.ts";
+import { sideBySide } from "../support/side-by-side.ts";
 import { Terminal } from "./terminal.ts";
 
 /** They measure durations, so `npm run test:long` does not have them. */
@@ -18,18 +19,26 @@ const measurements = {
 /** A history is named after its seed, and other tests write and delete those of lower seeds. */
 const keptSeed = 1_000;
 
-describe("npm run", () => {
+const manifest = readFileSync(join(packageFolder(), "package.json"), "utf8");
+const { scripts } = JSON.parse(manifest) as Record<"scripts", Record<string, string>>;
+
+/** The command that `npm run LINE` would start. */
+const withoutNpm = (line: string): string =>
+  line.replace(/^(\S+) --/, (_, name: string) => scripts[name] ?? assert.fail(name));
+
+describe("the campaign", () => {
   const terminal = new Terminal(packageFolder());
+  const inPairs = sideBySide(2);
 
   afterEach(() => terminal.interrupt());
 
   for (const { command, smallest, seedOption, programs = [], figures } of campaigns) {
     const seed = smallest.includes("--keep") ? keptSeed : 1;
     const line = `${command} ${smallest}${seedOption === undefined ? "" : ` ${seedOption} ${seed}`}`;
-    it(line, async function () {
-      for (const program of programs) requireProgram(this, program);
+    inPairs(line, async (test) => {
+      for (const program of programs) requireProgram(test, program);
 
-      const printed = await terminal.type(`npm run --silent ${line}`);
+      const printed = await terminal.type(withoutNpm(line));
 
       for (const pattern of Object.values(figures)) assert.match(printed, pattern);
     });
@@ -37,12 +46,12 @@ describe("npm run", () => {
 
   for (const [args, result] of Object.entries(measurements)) {
     const line = `test:regions -- ${args} --nodes 1`;
-    it(line, async () => {
-      assert.match(await terminal.type(`npm run --silent ${line}`), result);
+    inPairs(line, async () => {
+      assert.match(await terminal.type(withoutNpm(line)), result);
     });
   }
 
-  it("check-history, on the history that test:nemesis kept", async () => {
+  it("check-history, through npm, on the history that test:nemesis kept", async () => {
     const history = `.holdfast/nemesis/${keptSeed}-kill_leader.ndjson`;
 
     const printed = await terminal.type(`npm run --silent check-history ${history}`);

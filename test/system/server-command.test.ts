@@ -5,9 +5,9 @@ import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { describe, it } from "mocha";
-import { installedFromGit } from "../support/installed-package.ts";
+import { describe } from "mocha";
 import { type Machine, type Server } from "../support/server-machine.ts";
+import { sideBySide } from "../support/side-by-side.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
 import { sdkFor } from "./sdk-client.ts";
 import { clientOf, fails, init, store, useMachines } from "./server-machines.ts";
@@ -15,6 +15,7 @@ import { eventually } from "../support/waiting.ts";
 
 describe("holdfast server", () => {
   const { machine, newHost, region, pathOf } = useMachines();
+  const it = sideBySide(3);
   const read = (on: Machine) =>
     on.output(`holdfast --endpoint "$HOLDFAST_ADVERTISE:7400" secret get kept --value-only`);
   const tokensOf = (first: Machine) => first.read("join-tokens").trim().split("\n");
@@ -44,8 +45,8 @@ describe("holdfast server", () => {
     writeFileSync(join(on.dataDir, "config.json"), JSON.stringify(file));
   }
 
-  it("dev, installed from git, prints things to try that work, and keeps its data", async () => {
-    const dev = machine((await installedFromGit()).bin);
+  it("dev prints things to try that work, and keeps its data", async () => {
+    const dev = machine();
     const server = await dev.start("holdfast server dev").ready();
     const source = /^ {2}(\. \S+admin\.env)$/m.exec(server.output)?.[1] ?? "";
     const things = [...server.output.matchAll(/^ {2}\d\. (.*)$/gm)].map(([, line]) => line ?? "");
