@@ -1,5 +1,5 @@
 // Unchanged programs that hold leased logins, with two real regions and a real PostgreSQL. The
-// shortest period is a minute, so this file mostly waits.
+// shortest period is a minute, so cases that can share a period do.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -193,6 +193,7 @@ describe("holders of leased logins", function () {
     let balancer: LoadBalancer;
     let agent: RunningAgent;
     let tableCreator: string | undefined;
+    let renewals = 0;
 
     function pointTo(name: string): void {
       const { AWS_ENDPOINT_URL_STS: url = "", AWS_CA_BUNDLE: ca = "" } =
@@ -212,6 +213,7 @@ describe("holders of leased logins", function () {
         return holders.every((holder) => linesOf(holder).slice(-1).some(isNew));
       };
       await until("every holder has a new login", haveMoved);
+      renewals += 1;
     }
 
     async function databaseUsers(): Promise<string[]> {
@@ -256,12 +258,10 @@ describe("holders of leased logins", function () {
       for (const each of holders) await each.prints(/^hf_/);
     });
 
-    it("through a killed leader", async () => {
+    it("through a killed leader, and a rotation of the superuser's password", async () => {
       await killLeader(region);
-      await untilNewLogins();
-    });
-
-    it("through a rotation of the superuser's password", async () => {
+      // The new leader has then used the password that the rotation replaces.
+      await finished(await environmentOf("boto3"), "run --from app/weekly -- true");
       const { arn = "", versionId } = await client.rotateSecret({
         secretId: "root",
         rotationLambdaArn: `arn:aws:lambda:${primary}:000000000000:function:postgres-single-user`,
@@ -286,17 +286,17 @@ describe("holders of leased logins", function () {
       ]);
     });
 
-    it("through the return of the lost region as a replica", async () => {
+    it("through its return as a replica, and into a table whose creator has been dropped", async () => {
       await region.fleet.start({ kind: "region", region: primary });
+      const creator = tableCreator ?? assert.fail("no table");
+      await until("the creator is dropped", async () => !(await databaseUsers()).includes(creator));
       await untilNewLogins();
     });
 
-    it("into a table whose creator has been dropped, each as its own user", async () => {
-      await untilNewLogins();
-      assert.ok(tableCreator !== undefined && !(await databaseUsers()).includes(tableCreator));
+    it("each as its own user", () => {
       const users = holders.map((holder) => [...new Set(linesOf(holder))]);
       assert.equal(new Set(users.flat()).size, users.flat().length);
-      for (const each of users) assert.ok(each.length > 5, each.join());
+      for (const each of users) assert.ok(each.length > renewals, each.join());
       const rendered = readFileSync(join(agent.folder, "user"), "utf8");
       assert.ok(users[1]?.slice(-2).includes(rendered), "the template has a live login");
       console.log(
