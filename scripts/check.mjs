@@ -1,5 +1,5 @@
-// The test commands. Mocha schedules the test files; this file selects them, runs the static
-// checks and adds up the counts.
+// The test commands. Mocha schedules the test files; this file starts it, runs the static checks
+// and adds up the counts.
 import { execFile, spawn, spawnSync } from "node:child_process";
 import {
   chmodSync,
@@ -13,6 +13,15 @@ import {
 } from "node:fs";
 import { availableParallelism } from "node:os";
 import { install, runNode, setUp } from "./setup.mjs";
+import { belongingTo, budgetSeconds, secondsOf, select } from "./slow-selection.mjs";
+import {
+  headCommit,
+  isUnit,
+  recordTimes,
+  slowFiles,
+  tiers,
+  uncommittedChanges,
+} from "./test-files.mjs";
 
 /**
  * @typedef {"passes" | "failures" | "pending"} Count
@@ -29,17 +38,8 @@ const staticChecks = {
   unused: ["node_modules/knip/bin/knip.js", "--no-progress"],
 };
 
-/** @type {typeof import("../test/suites.json")} */
-const suites = JSON.parse(readFileSync("test/suites.json", "utf8"));
-/**
- * The position of the first prefix in a list of test/suites.json that a compiled file has.
- *
- * @type {(prefixes: string[], file: string) => number}
- */
-const rankIn = (prefixes, file) =>
-  prefixes.findIndex((prefix) => file.startsWith(`dist/test/${prefix}`));
-/** @type {(prefixes: string[]) => (file: string) => boolean} */
-const isIn = (prefixes) => (file) => rankIn(prefixes, file) >= 0;
+const compiled = (/** @type {string} */ arg) =>
+  arg.replace(/^(?:.*\/)?(test\/.+)\.ts$/, "dist/$1.js");
 const inParallel = (/** @type {number} */ jobs) => ["--parallel", "--jobs", String(jobs)];
 /** One more than the cores, because tests with real processes also wait. */
 const allWorkers = inParallel(availableParallelism() + 1);
@@ -51,27 +51,68 @@ const allWorkers = inParallel(availableParallelism() + 1);
  * @param {string[]} args
  */
 export async function testFirstTier(args) {
+  if (args.includes("--record") && args.length > 1) return rejectRecording();
   if (prepare() !== 0) return conclude([{ name: "build", failures: 1 }]);
   if (args.join() === "--coverage") return measureCoverage();
-  if (args.length > 0) {
-    const files = args.some((arg) => arg.endsWith(".js")) ? [] : allFiles();
+  if (args.some((arg) => arg !== "--record")) {
+    const files = args.some((arg) => arg.endsWith(".js")) ? [] : tiers().all;
     return conclude([runMocha("tests", [...args, ...files])]);
   }
   const checks = Object.entries(staticChecks).map(([name, program]) => startCheck(name, program));
-  const tests = runMocha("tests", [...allWorkers, ...tiers().first]);
+  const tests = runMocha("tests", [...allWorkers, ...args, ...tiers().first]);
   return conclude([...(await Promise.all(checks)), tests]);
 }
 
 /**
- * `npm run test:slow`: the second tier.
+ * `npm run test:slow`: the second tier, or with `--ci` or `--changed` a part of it.
  *
  * @param {string[]} args
  */
 export function testSecondTier(args) {
+  const parts = { "--ci": filesOfCi, "--changed": changedFiles };
+  const options = args.filter((arg) => !Object.hasOwn(parts, arg));
+  if (options.includes("--record") && options.length > 1) return rejectRecording();
   if (prepare() !== 0) return conclude([{ name: "build", failures: 1 }]);
+  const named = Object.entries(parts).filter(([flag]) => args.includes(flag));
+  const chosen = named.flatMap(([, choose]) => choose()).map(({ path }) => path);
+  const files = tiers().second.filter((path) => named.length === 0 || chosen.includes(path));
+  if (files.length === 0) return conclude([]);
   // Nearly every file here runs a cluster, which uses CPU time also while it waits for its turn.
   const workers = inParallel(Math.max(2, availableParallelism()));
-  return conclude([runMocha("slow tests", [...workers, ...args, ...tiers().second])]);
+  return conclude([runMocha("slow tests", [...workers, ...options, ...files])]);
+}
+
+function rejectRecording() {
+  console.error("--record needs the time of whole files, so leave out the other options.");
+  return 2;
+}
+
+function filesOfCi() {
+  const [files, commit] = [slowFiles(), headCommit()];
+  const { always, changed, rotation, leftOut } = select(files, commit);
+  const missed = belongingTo(commit.changes, leftOut);
+  console.log(`The selection has a budget of ${budgetSeconds} s of recorded time.`);
+  printFiles("Always run", always);
+  printFiles("Run for recent changes", changed);
+  printFiles("Run in rotation", rotation);
+  printFiles("Left out, although npm run test:slow -- --changed would run them", missed);
+  printFiles(
+    "Left out",
+    leftOut.filter((file) => !missed.includes(file)),
+  );
+  return [...always, ...changed, ...rotation];
+}
+
+function changedFiles() {
+  const files = belongingTo([...headCommit().changes, ...uncommittedChanges()], slowFiles());
+  printFiles("Run for recent and uncommitted changes", files);
+  return files;
+}
+
+/** @param {string} heading @param {import("./slow-selection.mjs").SlowFile[]} files */
+function printFiles(heading, files) {
+  console.log(`${heading}: ${files.length} files, ${secondsOf(files)} s`);
+  for (const { path, seconds } of files) console.log(`  ${String(seconds).padStart(5)} s  ${path}`);
 }
 
 function measureCoverage() {
@@ -80,7 +121,7 @@ function measureCoverage() {
   mkdirSync("coverage/tmp", { recursive: true });
   chmodSync("coverage/tmp", 0o777);
   process.env["NODE_V8_COVERAGE"] = `${process.cwd()}/coverage/tmp`;
-  const tests = runMocha("tests", [...allWorkers, ...allFiles()]);
+  const tests = runMocha("tests", [...allWorkers, ...tiers().all]);
   runNode(["node_modules/c8/bin/c8.js", "report", "--merge-async"]);
   return conclude([tests]);
 }
@@ -92,7 +133,7 @@ function measureCoverage() {
  */
 export function testFast(args) {
   if (setUp() !== 0) return 1;
-  const files = allFiles().filter((file) => isIn(suites.fast)(file) && !isIn(suites.notFast)(file));
+  const files = tiers().fast.map(compiled);
   const options = [...inParallel(availableParallelism()), "--reporter", "dot"];
   return runNode([mocha, "--enable-source-maps", ...options, ...files, ...args]);
 }
@@ -107,9 +148,7 @@ export function testFiles(args) {
     console.error("Name a test file, such as: npm run test:file test/core/raft/election.test.ts");
     return 2;
   }
-  const mochaArgs = args
-    .filter((arg) => arg !== "--watch")
-    .map((arg) => arg.replace(/^(?:.*\/)?(test\/.+)\.ts$/, "dist/$1.js"));
+  const mochaArgs = args.filter((arg) => arg !== "--watch").map(compiled);
   if (args.includes("--watch")) return watchFiles(mochaArgs);
   return buildFor(mochaArgs) || runNode([mocha, "--enable-source-maps", ...mochaArgs]);
 }
@@ -124,30 +163,15 @@ export function checkTypes(args) {
   return setUp() || runNode([...types, ...args]) || runNode([...consoleTypes, ...args]);
 }
 
-/** The compiled test files of each tier. */
-export function tiers() {
-  const isSlow = (/** @type {string} */ file) =>
-    isIn(suites.slow)(file) && !isIn(suites.notSlow)(file);
-  const files = allFiles();
-  return { first: files.filter((file) => !isSlow(file)), second: files.filter(isSlow) };
-}
-
-/** Each compiled test file once. The longest come first, so that no core idles at the end. */
-function allFiles() {
-  const rank = (/** @type {string} */ file) => rankIn([...suites.longest, ""], file);
-  return readdirSync("dist/test", { recursive: true, encoding: "utf8" })
-    .filter((name) => name.endsWith(".test.js"))
-    .map((name) => `dist/test/${name}`)
-    .sort((one, other) => rank(one) - rank(other) || one.localeCompare(other));
-}
-
 /**
  * Unit tests import the compiled sources. Other tests may start the bundled programs too.
  *
  * @param {string[]} mochaArgs
  */
 function buildFor(mochaArgs) {
-  const areUnits = mochaArgs.filter((arg) => arg.endsWith(".js")).every(isIn(suites.fast));
+  const areUnits = mochaArgs.every(
+    (arg) => !arg.endsWith(".js") || isUnit(arg.replace("dist/", "")),
+  );
   const changedAt = (/** @type {string} */ path) =>
     statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
   const generatedAt = changedAt("src/generated/public-contract.ts");
@@ -209,21 +233,30 @@ function startCheck(name, program) {
   });
 }
 
-/** @param {string} name @param {string[]} args @returns {Result} */
+/**
+ * `--record` among the arguments keeps the files' times in test/times.json, if all tests pass.
+ *
+ * @param {string} name
+ * @param {string[]} args
+ * @returns {Result}
+ */
 function runMocha(name, args) {
   const file = `.setup/counts-${process.pid}.json`;
   const reporter = ["--reporter", "./scripts/counting-reporter.mjs", "-O", `counts=${file}`];
-  // CI runs every test that may be skipped on a developer's machine.
-  const strict = process.env["CI"] === "true" ? ["--forbid-pending"] : [];
+  const isRecorded = args.includes("--record");
+  // CI runs every test that may be skipped on a developer's machine, and times must include them.
+  const strict = process.env["CI"] === "true" || isRecorded ? ["--forbid-pending"] : [];
   const begun = performance.now();
   const times = `${process.cwd()}/.setup/times-${process.pid}.jsonl`;
   mkdirSync(".setup", { recursive: true });
   const env = { ...process.env, TEST_TIMES_FILE: times };
-  const status = runNode([mocha, ...reporter, ...strict, ...args], env);
+  const mochaArgs = args.filter((arg) => arg !== "--record").map(compiled);
+  const status = runNode([mocha, ...reporter, ...strict, ...mochaArgs], env);
   const counts = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { passes: 0 };
   for (const each of [file, times]) rmSync(each, { force: true });
   // A run that crashed, or ran no test, has failed.
   const isSound = status === 0 && counts.passes > 0;
+  if (isSound && isRecorded) recordTimes(counts.seconds);
   const seconds = ((performance.now() - begun) / 1000).toFixed(1);
   console.log(`${isSound ? "✓" : "✗"} ${name}, ${seconds} s`);
   return { name, ...counts, failures: isSound ? 0 : counts.failures || 1 };

@@ -29,11 +29,11 @@ export default class CountingReporter extends Mocha.reporters.Spec {
       for (const event of ["suite", "suite end"]) runner.on(event, (suite) => delete suite._bail);
     }
     runner.once("end", () => {
-      printTimes(process.env["TEST_TIMES_FILE"] ?? "");
+      const seconds = printTimes(process.env["TEST_TIMES_FILE"] ?? "");
       const { passes, failures, pending } = this.stats;
       const { counts, patience = patienceMs } = options.reporterOptions;
       mkdirSync(dirname(counts), { recursive: true });
-      writeFileSync(counts, JSON.stringify({ passes, failures, pending, failed }));
+      writeFileSync(counts, JSON.stringify({ passes, failures, pending, failed, seconds }));
       setTimeout(() => {
         const open = process.getActiveResourcesInfo().join(", ");
         console.error(`The tests are over, but their process does not end. Open: ${open}`);
@@ -47,17 +47,25 @@ export default class CountingReporter extends Mocha.reporters.Spec {
   }
 }
 
-/** @param {string} path what hooks-by-file.cjs has recorded */
+/**
+ * Returns the seconds by source file, if there are any.
+ *
+ * @param {string} path what hooks-by-file.cjs has recorded
+ */
 function printTimes(path) {
-  if (!existsSync(path)) return;
+  if (!existsSync(path)) return undefined;
   /** @type {{ file: string, ms: number }[]} */
   const times = readFileSync(path, "utf8")
     .trim()
     .split("\n")
     .map((line) => JSON.parse(line));
   console.log("  The time of each file, with its hooks:");
+  /** @type {Record<string, number>} */
+  const seconds = {};
   for (const { file, ms } of times.sort((one, other) => one.ms - other.ms)) {
     const source = file.replace(/^.*dist\/(.*)\.js$/, "$1.ts");
-    console.log(`  ${(ms / 1_000).toFixed(1).padStart(7)} s  ${source}`);
+    seconds[source] = ms / 1_000;
+    console.log(`  ${seconds[source].toFixed(1).padStart(7)} s  ${source}`);
   }
+  return seconds;
 }

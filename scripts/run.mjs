@@ -27,6 +27,7 @@ const programs = {
 const clusterProgram = "dist/cluster/local/command-main.js";
 const checks = () => import("./check.mjs");
 const wantsHelp = args.includes("--help");
+const recordHelp = "  --record   write the files' times to test/times.json, if all tests pass";
 
 /** @type {Record<string, () => number | Promise<number>>} Each returns the exit code. */
 const commands = {
@@ -37,13 +38,19 @@ const commands = {
   status: () => setUpIfMissing(clusterProgram) || runClusterProgram(),
   test: withHelp(
     async () => (await checks()).testFirstTier(args),
-    "npm test -- [--coverage | mocha's options]",
-    "Runs the static checks and the first tier of tests. --coverage and --grep TEXT use both tiers.",
+    "npm test -- [--record | --coverage | mocha's options]",
+    `Runs the static checks and the first tier of tests. --coverage and --grep TEXT use both tiers.
+
+${recordHelp}`,
   ),
   slow: withHelp(
     async () => (await checks()).testSecondTier(args),
-    "npm run test:slow -- [mocha's options]",
-    "Runs the second tier: every test that npm test leaves out.",
+    "npm run test:slow -- [--ci | --changed] [--record] [mocha's options]",
+    `Runs the second tier: every test that npm test leaves out.
+
+  --ci       only the files that CI selects for this commit
+  --changed  only the files that belong to recent commits and to uncommitted changes
+${recordHelp}`,
   ),
   fast: withHelp(
     async () => (await checks()).testFast(args),

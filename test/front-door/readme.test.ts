@@ -101,7 +101,7 @@ describe("a fresh clone", () => {
     assert.match(await terminal.type("npm run status"), /The local cluster is stopped/);
   });
 
-  // One file, because all of them would include this test.
+  // One file, because all of them take minutes.
   it("runs tests with npm test", async () => {
     const printed = await terminal.type("npm test -- dist/test/core/raft/election.test.js");
 

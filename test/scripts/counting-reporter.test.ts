@@ -70,7 +70,10 @@ describe("the counting reporter", () => {
       before(() => { now += 2e6; }); it("a", () => {}); after(() => { now += 4e6; });`;
     const ui = join(packageFolder(), "scripts/hooks-by-file.cjs");
 
-    assert.match(run(test, "--ui", ui, "-p", "-j2").said, /^ +7\d{3}\.\d s .*one\.cjs$/m);
+    const { said, counts } = run(test, "--ui", ui, "-p", "-j2");
+
+    assert.match(said, /^ +7\d{3}\.\d s .*one\.cjs$/m);
+    assert.match(JSON.stringify(counts), /"seconds":\{"[^"]*one\.cjs":7\d{3}\b/);
   });
 
   it("names the lines of the sources in a failure's stack", () => {

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
+import { testFiles as script } from "./test-scripts.ts";
 
 const folder = join(packageFolder(), "test");
 const read = (name: string) => readFileSync(join(folder, name), "utf8");
@@ -12,28 +13,56 @@ const sources = readdirSync(folder, { recursive: true, encoding: "utf8" }).filte
 );
 const testFiles = sources.filter((name) => name.endsWith(".test.ts"));
 
+const { slow, ...lists } = JSON.parse(read("suites.json")) as Record<string, string[]> & {
+  slow: Record<string, string[]>;
+};
+const times = JSON.parse(read("times.json")) as Record<string, number>;
+
 describe("the tiers of tests", () => {
   it("have each test file exactly once, the longest first", () => {
-    const program = `import { tiers } from "./scripts/check.mjs"; console.log(JSON.stringify(tiers()));`;
-    const printed = execFileSync(process.execPath, ["--input-type=module", "-e", program], {
-      cwd: packageFolder(),
-      encoding: "utf8",
-    });
+    const { first, second } = script.tiers();
 
-    const { first, second } = JSON.parse(printed) as Record<"first" | "second", string[]>;
-    const compiled = testFiles.map((name) => `dist/test/${name.replace(/ts$/, "js")}`);
-    assert.deepEqual([...first, ...second].sort(), compiled.sort());
-    assert.equal(first[0], "dist/test/front-door/readme.test.js");
-    assert.equal(second[0], "dist/test/system/server-command.test.js");
+    assert.deepEqual([...first, ...second].sort(), testFiles.map((name) => `test/${name}`).sort());
+    for (const tier of [first, second]) {
+      const seconds = tier.map((path) => times[path] ?? 0);
+      assert.notEqual(seconds[0], 0);
+      assert.deepEqual(
+        seconds,
+        seconds.toSorted((one, other) => other - one),
+      );
+    }
   });
 
   it("are chosen by prefixes that each match a file", () => {
-    const prefixes = Object.values(
-      JSON.parse(read("suites.json")) as Record<string, string[]>,
-    ).flat();
+    const prefixes = [...Object.keys(slow), ...Object.values(lists).flat()];
     const isUnused = (prefix: string) => !testFiles.some((name) => name.startsWith(prefix));
 
     assert.deepEqual(prefixes.filter(isUnused), []);
+  });
+
+  it("name sources that exist for each file of the second tier", () => {
+    const isUnused = (prefix: string) => {
+      const [, parent = "", start = ""] = /^(.*\/)?(.*)$/.exec(prefix) ?? [];
+      return !readdirSync(join(packageFolder(), parent)).some((name) => name.startsWith(start));
+    };
+    const hasNone = (file: string) =>
+      Object.entries(slow).every(
+        ([prefix, own]) => !file.startsWith(`test/${prefix}`) || own.length === 0,
+      );
+
+    assert.deepEqual(Object.values(slow).flat().filter(isUnused), []);
+    assert.deepEqual(script.tiers().second.filter(hasNone), []);
+  });
+
+  it("record no times from a part of a file's tests", () => {
+    for (const tier of ["test", "slow"]) {
+      const args = ["scripts/run.mjs", tier, "--record", "--grep", "no such test"];
+
+      const { status, stderr } = spawnSync(process.execPath, args, { cwd: packageFolder() });
+
+      assert.equal(status, 2);
+      assert.match(String(stderr), /^--record needs the time of whole files/);
+    }
   });
 
   it("miss no suite in a file with another name", () => {

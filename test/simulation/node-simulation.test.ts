@@ -1,15 +1,11 @@
-// A fixed budget of seeds in every run of the tests. A failure names its seed:
-// `npm run simulate -- --seed 10` plays that one alone, with all that led to it.
+// The seeds that have ever failed. long-simulation.test.ts runs others in the second tier.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { runFleet, verdictOf } from "./simulation-fleet.ts";
+import { assertSimulated } from "./assert-simulated.ts";
+import { verdictOf } from "./simulation-fleet.ts";
 
-/** Of simulated clusters. */
-const hours = 2.5;
-/** Every fiftieth seed is played twice. */
-const firstSeed = 50;
 /**
- * Each shows something that once failed, whatever the hours above reach. 1064: a snapshot was held
+ * Each shows something that once failed. 1064: a snapshot was held
  * up when faults ended, and clients were not given that time. 241465: a damaged row of a follower,
  * which heard that it was committed and had not read it yet. 410224: a follower told a former
  * leader that it had an entry, which a newer leader's had replaced before it landed. 420087: an
@@ -26,24 +22,10 @@ const firstSeed = 50;
 const knownSeeds = [178, 1064, 241465, 410224, 420087, 504992, 810001631, 930000200, 1291, 200161];
 
 describe("a region of nodes", () => {
-  it("stays right through every fault, and recovers when they end", async () => {
-    const summary = await runFleet({
-      budget: { knownSeeds, firstSeed, seeds: Infinity, hours, seedMs: 10 * 60_000 },
-      stopAt: "first failure",
-    });
+  it("stays right, and recovers, with each seed that once failed", async () => {
+    const { seeds } = await assertSimulated({ knownSeeds, firstSeed: 0, seeds: 0, hours: 0 });
 
-    const findings = summary.failures.map(
-      ({ seed, failure }) =>
-        `seed ${String(seed)}, event ${String(failure?.event)}: ${failure?.finding ?? ""}`,
-    );
-    assert.deepEqual(findings, []);
-    // A simulation in which nothing gets through proves nothing.
-    assert.ok(summary.writes > 1_000 * hours, `${String(summary.writes)} writes`);
-    assert.ok(summary.reads > 1_000 * hours, `${String(summary.reads)} reads`);
-    assert.ok(summary.elections > 50 * hours, `${String(summary.elections)} elections`);
-    assert.ok(summary.restarts > 30 * hours, `${String(summary.restarts)} restarts`);
-    assert.ok(summary.snapshots > 5 * hours, `${String(summary.snapshots)} snapshots`);
-    assert.ok(summary.repeated > 0, "some seeds were played twice, and came to the same");
+    assert.equal(seeds, knownSeeds.length);
   });
 });
 

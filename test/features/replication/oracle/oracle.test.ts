@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { storedState } from "../../../../src/contract/stored-state.ts";
-import { differencesWith, mutants } from "./mutants.ts";
 import { judge } from "./oracle.ts";
 import { plainScriptOf, scriptOf } from "./script.ts";
 
@@ -23,11 +22,4 @@ describe("a workload with disasters, and the same one without", () => {
     }
     assert.deepEqual([...used].sort(), Object.keys(storedState).sort());
   });
-
-  for (const mutant of mutants) {
-    it(`differ if ${mutant.name}`, async () => {
-      const differences = await differencesWith(mutant, mutant.seed);
-      assert.match(differences.join("\n"), mutant.finding);
-    });
-  }
 });

@@ -1,0 +1,106 @@
+// What the repository says of its test files: their tiers, their recorded times, what each one
+// belongs to, and what recent commits changed. A file is named by its source, from `test/` on.
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { posix } from "node:path";
+
+/** About as many as one submitted change has. */
+const recentCommits = 20;
+/** What a file of the second tier counts for until its time is recorded. */
+const assumedSeconds = 60;
+/** A shorter file of the first tier is not recorded, because it can start at any time. */
+const notableSeconds = 10;
+
+/** @type {typeof import("../test/suites.json")} */
+const suites = JSON.parse(readFileSync("test/suites.json", "utf8"));
+/** @type {Record<string, number>} */
+const times = JSON.parse(readFileSync("test/times.json", "utf8"));
+
+/** @type {(prefixes: string[], path: string) => boolean} */
+const isIn = (prefixes, path) => prefixes.some((prefix) => path.startsWith(`test/${prefix}`));
+const isSlow = (/** @type {string} */ path) =>
+  isIn(Object.keys(suites.slow), path) && !isIn(suites.notSlow, path);
+
+/** Whether it is in a folder of unit tests, which start none of the bundled programs. */
+export const isUnit = (/** @type {string} */ path) => isIn(suites.fast, path);
+
+/** Each test file once. The longest come first, so that no core idles at the end. */
+export function tiers() {
+  const all = readdirSync("test", { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".test.ts"))
+    .map((name) => `test/${name}`)
+    .sort((one, other) => (times[other] ?? 0) - (times[one] ?? 0) || one.localeCompare(other));
+  const first = all.filter((path) => !isSlow(path));
+  const fast = first.filter((path) => isUnit(path) && !isIn(suites.notFast, path));
+  return { all, first, second: all.filter(isSlow), fast };
+}
+
+/** @returns {import("./slow-selection.mjs").SlowFile[]} */
+export function slowFiles() {
+  return tiers().second.map((path) => ({
+    path,
+    seconds: times[path] ?? assumedSeconds,
+    isAlwaysRun: isIn(suites.always, path),
+    covers: [
+      ...Object.entries(suites.slow).flatMap(([prefix, paths]) =>
+        isIn([prefix], path) ? paths : [],
+      ),
+      ...inputsOf(path),
+    ],
+  }));
+}
+
+/** The file, the helpers that it imports directly or not, and the manual's pages that they name. */
+function inputsOf(/** @type {string} */ file) {
+  const inputs = new Set([file]);
+  for (const path of inputs) {
+    if (!/^test\/.*\.ts$/.test(path)) continue;
+    const source = readFileSync(path, "utf8");
+    for (const [, name = ""] of source.matchAll(/^(?:import|\}) (?:.*from )?"(\.[^"]+)";$/gm)) {
+      const imported = posix.join(path, "..", name);
+      if (imported.startsWith("test/")) inputs.add(imported);
+    }
+    for (const [page] of source.matchAll(/(?<=")docs\/[\w/-]+\.md/g)) inputs.add(page);
+  }
+  return inputs;
+}
+
+/** @returns {import("./slow-selection.mjs").Commit} */
+export function headCommit() {
+  const log = ["log", "--first-parent", "-m", `-${recentCommits}`, "--format=", "--no-renames"];
+  return {
+    position: Number(git("rev-list", "--first-parent", "--count", "HEAD")),
+    changes: pathsFrom(...log, "--name-only"),
+  };
+}
+
+export function uncommittedChanges() {
+  const changed = pathsFrom("diff", "HEAD", "--no-renames", "--name-only");
+  return [...changed, ...pathsFrom("ls-files", "--others", "--exclude-standard")];
+}
+
+/** @param {string[]} args */
+function pathsFrom(...args) {
+  return [...new Set(git(...args, "-z").split("\0"))].filter((path) => path !== "");
+}
+
+/** @param {string[]} args */
+function git(...args) {
+  return execFileSync("git", args, { encoding: "utf8", maxBuffer: 1 << 26 });
+}
+
+/**
+ * Keeps the times of the files that did not run.
+ *
+ * @param {Record<string, number>} measured Seconds by file.
+ */
+export function recordTimes(measured) {
+  const known = { ...times, ...measured };
+  const entries = tiers()
+    .all.sort()
+    .flatMap((path) => {
+      const seconds = known[path] ?? 0;
+      return seconds > (isSlow(path) ? 0 : notableSeconds) ? [[path, Math.ceil(seconds)]] : [];
+    });
+  writeFileSync("test/times.json", `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
+}
