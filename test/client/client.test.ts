@@ -1,6 +1,4 @@
 import assert from "node:assert/strict";
-import { createServer } from "node:net";
-import { once } from "node:events";
 import { inspect } from "node:util";
 import { describe, it } from "mocha";
 import { publicService } from "../../src/contract/public-services.ts";
@@ -9,6 +7,7 @@ import { HoldfastClient, type ClientOptions } from "../../src/client/client.ts";
 import { HoldfastError } from "../../src/client/call-errors.ts";
 import { realWorld, type World } from "../../src/client/client-calls.ts";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
+import { closedPort } from "../support/private-server.ts";
 import { until } from "../support/waiting.ts";
 
 /** Methods that are told which operation of a service they are to call. */
@@ -265,7 +264,7 @@ describe("HoldfastClient", () => {
       seen.push(operation);
       return Promise.resolve({});
     });
-    const closed = await closedPort();
+    const closed = `127.0.0.1:${closedPort}`;
     const waits: number[] = [];
     using client = new HoldfastClient(
       { endpoints: [closed, region.endpoint], token, ca: region.ca },
@@ -280,7 +279,7 @@ describe("HoldfastClient", () => {
   });
 
   it("says that no node can be reached, and why", async () => {
-    const closed = await closedPort();
+    const closed = `127.0.0.1:${closedPort}`;
     using client = new HoldfastClient({ endpoints: [closed], token, ca: "" }, instantWorld([]));
 
     const error = await failureOf(client.listSecrets());
@@ -471,15 +470,4 @@ async function failureOf(call: Promise<unknown>): Promise<HoldfastError> {
   );
   assert.ok(error instanceof HoldfastError, "the call fails with a HoldfastError");
   return error;
-}
-
-/** `host:port` where nobody listens. */
-async function closedPort(): Promise<string> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const address = server.address();
-  server.close();
-  await once(server, "close");
-  assert.ok(address !== null && typeof address === "object");
-  return `127.0.0.1:${address.port}`;
 }

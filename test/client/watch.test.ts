@@ -14,6 +14,7 @@ import type { WatchOptions } from "../../src/client/watch.ts";
 import type { WatchRequest, WatchResponse } from "../../src/generated/public-contract.ts";
 import type { Caller } from "../../src/core/services/authorization/caller.ts";
 import { serveRegion, token, type GrpcRegion, type WatchSecrets } from "../support/grpc-region.ts";
+import { closedPort } from "../support/private-server.ts";
 
 /** Clients begin with the first node, and do not wait. */
 const eager: World = {
@@ -238,11 +239,8 @@ describe("HoldfastClient.watch", () => {
   }
 
   it("says that nobody can be reached when a watch cannot be begun", async () => {
-    const region = await serve(async function* () {
-      yield* [];
-    });
-    await region[Symbol.asyncDispose]();
-    using client = clientOf([region]);
+    const endpoints = [`127.0.0.1:${closedPort}`];
+    using client = new HoldfastClient({ endpoints, token, ca: "" }, eager);
 
     const error = await failureOf(take(client, 1));
 

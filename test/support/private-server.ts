@@ -63,6 +63,9 @@ export async function copyEmptyDatabase(
   execFileSync("cp", ["-Rp", join(template, "data"), target]);
 }
 
+/** It refuses connections. A port that was only free may be the next one that another test gets. */
+export const closedPort = 1;
+
 export async function freePort(): Promise<number> {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");

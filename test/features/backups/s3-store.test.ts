@@ -17,7 +17,7 @@ import {
   S3Store,
 } from "../../../src/features/backups/s3-store.ts";
 import { isFull } from "../../../src/features/backups/backup-store.ts";
-import { freePort } from "../../support/private-server.ts";
+import { closedPort } from "../../support/private-server.ts";
 import { bucket, startS3Server, type S3Server } from "../../support/s3-server.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
 import { sessionKey, startLoopbackAws } from "../../node/key-programs/loopback-aws.ts";
@@ -122,7 +122,7 @@ describe("backups in a real S3-compatible bucket", () => {
 
   it("says why it cannot, without the secret key", async () => {
     const wrong = storeAt("", { ...s3.access, secretAccessKey: "hunter2" });
-    const endpoint = new URL(`http://127.0.0.1:${await freePort()}`);
+    const endpoint = new URL(`http://127.0.0.1:${closedPort}`);
 
     await assert.rejects(wrong.list(), ({ message }: Error) => {
       assert.match(message, /^GET at http:\S+ failed: HTTP 403 SignatureDoesNotMatch/);

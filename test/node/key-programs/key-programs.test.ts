@@ -17,7 +17,7 @@ import { loadConfiguration } from "../../../src/node/config/config.ts";
 import { grpcFace } from "../../conformance/grpc-face.ts";
 import { untilServing, writeConfiguration } from "../../conformance/one-node-region.ts";
 import { installedFromTarball } from "../../support/installed-package.ts";
-import { freePort, requireProgram, startServer } from "../../support/private-server.ts";
+import { closedPort, freePort, requireProgram, startServer } from "../../support/private-server.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
 import { loopbackCertificate } from "../../support/test-certificates.ts";
 import { awsKey, keyArn, startLoopbackAws, type LoopbackAws } from "./loopback-aws.ts";
@@ -133,7 +133,7 @@ describe("the key programs of the installed package", () => {
         [{ VAULT_TOKEN: "wrong" }, /403: .*permission denied.* Check that the token is valid/],
         [{ VAULT_TOKEN_FILE: join(folder, "none") }, /Cannot read .*none \(ENOENT\)/],
         [{ VAULT_CACERT: file("other.pem", (await loopbackCertificate()).cert) }, /CERT|VERIFY/],
-        [{ VAULT_ADDR: `https://127.0.0.1:${await freePort()}` }, /ECONNREFUSED/],
+        [{ VAULT_ADDR: `https://127.0.0.1:${closedPort}` }, /ECONNREFUSED/],
         [{ VAULT_ADDR: "127.0.0.1:8200" }, /must be an https:\/\/ URL/],
       ];
       for (const [more, message] of cases) {

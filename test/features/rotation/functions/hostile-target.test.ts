@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { describe, it } from "mocha";
-import { freePort } from "../../../support/private-server.ts";
+import { closedPort } from "../../../support/private-server.ts";
 import { RotatedSecret } from "./rotated-secret.ts";
 
 const password = "known to the user alone";
@@ -192,7 +192,7 @@ describe("any target", () => {
   });
 
   it("that is not there is tried again later", async () => {
-    const secret = await secretFor("postgres", await freePort());
+    const secret = await secretFor("postgres", closedPort);
 
     await assert.rejects(secret.run("setSecret"), {
       failure: "transport",
