@@ -10,7 +10,7 @@ const skipped = new Error("skipped");
  * first one's test, so no `afterEach` disturbs a running case. Each reports its own result.
  */
 export function sideBySide(count: number): (title: string, run: Case) => void {
-  let open: { cases: Case[]; outcomes?: PromiseSettledResult<void>[] } = { cases: [] };
+  let open: { cases: Case[]; outcomes?: Promise<PromiseSettledResult<void>[]> } = { cases: [] };
   const skip = (): never => {
     throw skipped;
   };
@@ -19,8 +19,8 @@ export function sideBySide(count: number): (title: string, run: Case) => void {
     const group = open;
     const at = group.cases.push(run) - 1;
     it(title, async function () {
-      group.outcomes ??= await Promise.allSettled(group.cases.map(async (each) => each({ skip })));
-      const outcome = group.outcomes[at];
+      group.outcomes ??= Promise.allSettled(group.cases.map(async (each) => each({ skip })));
+      const outcome = (await group.outcomes)[at];
       if (outcome?.status !== "rejected") return;
       if (outcome.reason === skipped) this.skip();
       throw outcome.reason;

@@ -193,7 +193,6 @@ describe("holders of leased logins", function () {
     let balancer: LoadBalancer;
     let agent: RunningAgent;
     let tableCreator: string | undefined;
-    let renewals = 0;
 
     function pointTo(name: string): void {
       const { AWS_ENDPOINT_URL_STS: url = "", AWS_CA_BUNDLE: ca = "" } =
@@ -213,7 +212,6 @@ describe("holders of leased logins", function () {
         return holders.every((holder) => linesOf(holder).slice(-1).some(isNew));
       };
       await until("every holder has a new login", haveMoved);
-      renewals += 1;
     }
 
     async function databaseUsers(): Promise<string[]> {
@@ -296,7 +294,8 @@ describe("holders of leased logins", function () {
     it("each as its own user", () => {
       const users = holders.map((holder) => [...new Set(linesOf(holder))]);
       assert.equal(new Set(users.flat()).size, users.flat().length);
-      for (const each of users) assert.ok(each.length > renewals, each.join());
+      // The first login, and one for each of the three periods above.
+      for (const each of users) assert.ok(each.length >= 4, each.join());
       const rendered = readFileSync(join(agent.folder, "user"), "utf8");
       assert.ok(users[1]?.slice(-2).includes(rendered), "the template has a live login");
       console.log(
