@@ -5,6 +5,7 @@ import type { NodeId } from "../../../../src/base/ids.ts";
 import { nodeUri } from "../../../../src/core/consensus/peers/peer-identity.ts";
 import { n1, n2, n3, n4, refusedWith, regionOfThree, write } from "./membership-steps.ts";
 import { identityOf, RunningRegion, soon } from "../running-region.ts";
+import { until } from "../../../support/waiting.ts";
 
 describe("a newcomer to a region", () => {
   let region: RunningRegion;
@@ -48,6 +49,12 @@ describe("a newcomer to a region", () => {
     await region.startNode(n2);
     await write(region, "one");
     await region.until(() => region.running.get(n2)?.view.secret("one"));
+    // A learner can apply an entry before its acknowledgement has reached the leader.
+    await until("the leader has an acknowledgement", () =>
+      node.membership
+        .members()
+        .members.some(({ nodeId, progress }) => nodeId === n2 && (progress?.matchIndex ?? 0) > 0),
+    );
     await region.stopNode(n2);
     await region.loseData(n2);
 
