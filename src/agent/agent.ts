@@ -3,7 +3,7 @@
 import type { Logger } from "pino";
 import { HoldfastError } from "../client/call-errors.ts";
 import { SettingsError } from "../client/environment.ts";
-import { ResolveError } from "../client/references.ts";
+import { ResolveError } from "../contract/references.ts";
 import { openLog } from "./log.ts";
 import { Service } from "./service.ts";
 import { readSettings, type AgentOptions, type Settings } from "./settings.ts";

@@ -6,7 +6,7 @@ import { companionName, targetOf } from "../base/rendered-file.ts";
 import { maxFileBytes, readFailure } from "../base/text-file.ts";
 import type { ClientOptions } from "../client/client.ts";
 import { readSetting, SettingsError, withoutOwnCredentials } from "../client/environment.ts";
-import { ResolveError, type Template } from "../client/references.ts";
+import { ResolveError, type Template } from "../contract/references.ts";
 import { maxTemplateBytes, templateIn, type Rendering } from "../client/template-file.ts";
 import { readConfig, type AgentConfig, type ServiceConfig, type TemplateConfig } from "./config.ts";
 

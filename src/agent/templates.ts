@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "pino";
 import type { StagedFile } from "../base/rendered-file.ts";
 import { HoldfastError, isOutage } from "../client/call-errors.ts";
-import { ResolveError } from "../client/references.ts";
+import { ResolveError } from "../contract/references.ts";
 import { dependsOn, refreshOnChange, untilStable } from "../client/refresh-loop.ts";
 import { Resolver } from "../client/resolver.ts";
 import type { SecretSource } from "../client/secret-cache.ts";

@@ -14,7 +14,7 @@ import {
   textFilters,
   type Reference,
   type Template,
-} from "./references.ts";
+} from "../contract/references.ts";
 import type { SecretSource } from "./secret-cache.ts";
 import { valueInJson } from "../base/json-value.ts";
 

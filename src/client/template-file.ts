@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { statSync } from "node:fs";
 import { decodeText, readFailure, TextError } from "../base/text-file.ts";
-import { parseTemplate, ResolveError, type Template } from "./references.ts";
+import { parseTemplate, ResolveError, type Template } from "../contract/references.ts";
 import { stageFile, type StagedFile } from "../base/rendered-file.ts";
 import type { FileSettings } from "../base/file-settings.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { nameOf, parseReference, parseTemplate } from "../../src/client/references.ts";
+import { nameOf, parseReference, parseTemplate } from "../../src/contract/references.ts";
 import { Resolver } from "../../src/client/resolver.ts";
 import { arnOf, refused, ScriptedRegion } from "./scripted-region.ts";
 

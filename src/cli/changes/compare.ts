@@ -9,7 +9,7 @@ import {
 } from "../../base/json-object.ts";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment } from "../../client/environment.ts";
-import { secretIdsIn } from "../../client/references.ts";
+import { secretIdsIn } from "../../contract/references.ts";
 import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
 import { clientOptionsOf, connect, settingsOf } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";

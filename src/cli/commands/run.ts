@@ -4,7 +4,7 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import { parseDotenv, parseOwnDotenv, type Dotenv } from "../../base/dotenv.ts";
 import { printErr, oneLine } from "../../base/terminal.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
-import type { Template } from "../../client/references.ts";
+import type { Template } from "../../contract/references.ts";
 import { collect, command, keyValue, type KeyValue } from "../core/command.ts";
 import { clientOptionsOf, connect, profileOfChildren, tokenReader } from "../core/connection.ts";
 import {

@@ -11,7 +11,7 @@ import {
   ResolveError,
   type Reference,
   type Template,
-} from "../../client/references.ts";
+} from "../../contract/references.ts";
 import type { Resolver } from "../../client/resolver.ts";
 import { leaseService } from "../../contract/leases.ts";
 import type { KeyValue } from "../core/command.ts";

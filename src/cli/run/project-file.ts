@@ -3,7 +3,7 @@
 import * as z from "zod";
 import { TextError } from "../../base/text-file.ts";
 import { lineOfField, parseYaml, yamlText } from "../../base/yaml-text.ts";
-import { ResolveError } from "../../client/references.ts";
+import { ResolveError } from "../../contract/references.ts";
 import { isReservedInProject, soleReference } from "./environment.ts";
 
 const maxEntries = 100;

@@ -1,5 +1,5 @@
 // How programs print a value: whole, by line, and escaped for JSON, URLs, shells, HTML and base64.
-import { textFilters } from "../../client/references.ts";
+import { textFilters } from "../../contract/references.ts";
 
 export function spellingsOf(text: string): readonly string[] {
   return [

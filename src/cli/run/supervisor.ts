@@ -3,7 +3,7 @@
 import { closeSync } from "node:fs";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { ResolveError } from "../../client/references.ts";
+import { ResolveError } from "../../contract/references.ts";
 import { dependsOn, refreshOnChange, untilStable } from "../../client/refresh-loop.ts";
 import { Resolver } from "../../client/resolver.ts";
 import { isCallError, SilentExit } from "../core/errors.ts";
