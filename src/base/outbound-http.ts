@@ -12,6 +12,7 @@ import { Agent, request as tlsRequest, type AgentOptions, type RequestOptions } 
 import type { Duplex } from "node:stream";
 import { packageVersion } from "./package-folder.ts";
 import { pinnedTo, proxyFor, tunnel, type Route } from "./outbound-proxy.ts";
+import { systemCas, systemContext } from "./system-cas.ts";
 
 export interface TlsOptions {
   /** Trusted instead of the system's CAs. */
@@ -51,9 +52,10 @@ export class OutboundAgent extends Agent {
   }
 
   override createConnection(
-    options: RequestOptions,
+    given: RequestOptions,
     onSocket: (error: Error | null, socket?: Duplex) => void,
   ): Duplex | undefined {
+    const options = { ...given, ...(given.ca === undefined && systemTrust(given)) };
     const target = { host: options.host ?? "", port: Number(options.port) };
     const proxy = proxyFor(target);
     if (proxy === undefined) return super.createConnection(options) ?? undefined;
@@ -67,6 +69,11 @@ export class OutboundAgent extends Agent {
       }, onSocket);
     return undefined;
   }
+}
+
+/** A client certificate needs a context of its own. */
+function systemTrust({ cert }: RequestOptions): object {
+  return cert === undefined ? { secureContext: systemContext() } : { ca: systemCas() };
 }
 
 export function keepAliveAgent(url: URL): PlainAgent {

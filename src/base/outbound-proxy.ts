@@ -7,6 +7,7 @@ import { request as tlsRequest } from "node:https";
 import { BlockList, connect, isIP, type LookupFunction, type Socket } from "node:net";
 import { unescape } from "node:querystring";
 import { errorCode, messageOf } from "./errors.ts";
+import { systemContext } from "./system-cas.ts";
 
 export interface Route {
   readonly host: string;
@@ -145,6 +146,7 @@ function connectRequest(proxy: URL, path: string, signal: AbortSignal): ClientRe
     path,
     headers: { host: path, ...authorization },
     servername,
+    ...(proxy.protocol === "https:" && { secureContext: systemContext() }),
     signal,
     agent: false,
   });

@@ -13,6 +13,7 @@ import type { Clock } from "../base/clock.ts";
 import { followFile } from "../base/followed-file.ts";
 import type { Message } from "../base/message-shape.ts";
 import { serverNameOf } from "../base/host-and-port.ts";
+import { systemCas, textIn } from "../base/system-cas.ts";
 import type { PublicMethod } from "../contract/public-services.ts";
 import { placeOf } from "./endpoints.ts";
 
@@ -171,7 +172,7 @@ export class NodeConnection {
       const socket = connect({
         host,
         port,
-        ca: this.#ca,
+        ca: this.#trusted(),
         ALPNProtocols: ["h2"],
         timeout: timeoutMs,
       });
@@ -199,12 +200,15 @@ export class NodeConnection {
 
   #connection(): Client {
     const { host } = placeOf(this.endpoint);
-    const authorities = this.#ca === undefined ? null : Buffer.from(this.#ca);
-    const trust = credentials.createSsl(authorities, null, null, {
+    const trust = credentials.createSsl(Buffer.from(this.#trusted()), null, null, {
       // Verify the certificate against the endpoint's host, whatever name was sent in SNI.
       checkServerIdentity: (_shown, certificate) => checkServerIdentity(host, certificate),
     });
     return new Client(this.endpoint, trust, this.#options);
+  }
+
+  #trusted(): string {
+    return this.#ca ?? systemCas() + textIn(process.env["GRPC_DEFAULT_SSL_ROOTS_FILE_PATH"]);
   }
 
   /** A connection that is established stays. */

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage } from "node:http";
 
 import type { AddressInfo } from "node:net";
-import { rootCertificates } from "node:tls";
+import { systemCas } from "../../base/system-cas.ts";
 import { HiddenPrompt } from "../../base/hidden-prompt.ts";
 import { printErr } from "../../base/terminal.ts";
 import { openBrowser } from "../core/browser.ts";
@@ -123,7 +123,7 @@ async function post<Result>({ origin, ca }: Console, path: string, body: object)
       method: "POST",
       headers: { "content-type": "application/json", "x-holdfast-console": "user" },
       body: JSON.stringify(body),
-      ca: ca === undefined ? undefined : [ca, ...rootCertificates],
+      ca: ca === undefined ? undefined : [ca, systemCas()],
       signal: AbortSignal.timeout(timeoutMs),
       maxBytes: maxResponseBytes,
     });

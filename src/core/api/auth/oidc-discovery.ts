@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { isIP } from "node:net";
 import { connect, type DetailedPeerCertificate } from "node:tls";
+import { systemContext } from "../../../base/system-cas.ts";
 import { X509Certificate } from "node:crypto";
 import type { IdentityProvider } from "../../../generated/record-types.ts";
 import { discoveryProblem } from "../../services/access/provider-check.ts";
@@ -91,7 +92,8 @@ async function pinnedCertificate(
   const port = Number(new URL(url).port || 443);
   const name = isIP(host) === 0 ? { servername: host } : {};
   const tcp = await connectTo({ host, port, addresses, signal });
-  const socket = connect({ host, socket: tcp, ...name, rejectUnauthorized: false });
+  const trust = { secureContext: systemContext(), rejectUnauthorized: false };
+  const socket = connect({ host, socket: tcp, ...name, ...trust });
   try {
     await once(socket, "secureConnect", { signal });
     if (socket.authorized) return undefined;

@@ -4,7 +4,7 @@ import tls from "node:tls";
 import type { Connection } from "oracledb";
 import { systemEntropy } from "../../../base/entropy.ts";
 import type { DatabaseEngine, Session, TwinChange } from "../strategies/database-engine.ts";
-import type { Login } from "../functions/login.ts";
+import { trustOf, type Login } from "../functions/login.ts";
 import { cloneLoginUntried, notUndoable, revocationsNotCopied } from "../functions/four-steps.ts";
 import { misconfigured } from "../functions/rotation-function.ts";
 import { failureFrom, type Meaning } from "../functions/target-failure.ts";
@@ -24,7 +24,7 @@ export const oracle: DatabaseEngine = {
     const { default: driver } = await import("oracledb");
     // Fail fast if the server is unreachable: the driver's own timeout is long.
     (await connectTo(login, signal)).destroy();
-    const opening = trusting(login.authority, () =>
+    const opening = trusting(trustOf(login).ca, () =>
       driver.getConnection({
         user: login.username,
         password: login.password,
@@ -43,10 +43,7 @@ export const oracle: DatabaseEngine = {
  * The driver takes a CA only in a wallet, which must also hold a client key (NJS-505). So the CA is
  * added where the driver builds its TLS context. This process serves one session at a time.
  */
-async function trusting(
-  ca: string | undefined,
-  connect: () => Promise<Connection>,
-): Promise<Connection> {
+async function trusting(ca: string, connect: () => Promise<Connection>): Promise<Connection> {
   const { createSecureContext } = tls;
   tls.createSecureContext = (options) => createSecureContext({ ...options, ca });
   try {

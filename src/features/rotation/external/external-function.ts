@@ -1,6 +1,6 @@
 // A rotation function that runs outside the node. Over HTTPS, its events and failures are Lambda's.
 import type { LookupAddress } from "node:dns";
-import { rootCertificates } from "node:tls";
+import { systemCas } from "../../../base/system-cas.ts";
 import { withinLimit } from "../functions/four-steps.ts";
 import { membersIfAny } from "../functions/login.ts";
 import {
@@ -83,7 +83,7 @@ export async function invokeLambda(
   const reply = await post("The function", {
     url,
     addresses,
-    ca: authorities === undefined ? undefined : [...rootCertificates, authorities],
+    ca: authorities === undefined ? undefined : [systemCas(), authorities],
     headers: { "content-type": "application/json" },
     body: JSON.stringify(event),
     // AWS ignores what a function returns. The body is read only for details of a failure.

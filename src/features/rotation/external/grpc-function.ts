@@ -1,7 +1,8 @@
 // A rotation function that a team serves over gRPC: proto/holdfast/v1/rotation_function.proto.
 import { Client, credentials, status, type ServiceError, type StatusObject } from "@grpc/grpc-js";
 import type { LookupAddress } from "node:dns";
-import { checkServerIdentity, rootCertificates } from "node:tls";
+import { checkServerIdentity } from "node:tls";
+import { systemCas } from "../../../base/system-cas.ts";
 import { assert } from "../../../base/assert.ts";
 import { publicService } from "../../../contract/public-services.ts";
 import { serverNameOf } from "../../../base/host-and-port.ts";
@@ -57,7 +58,7 @@ function withPort(host: string, port: number): string {
 }
 
 function clientOf(target: string, { host, port, isPlain, authorities }: GrpcPlace): Client {
-  const ca = [...rootCertificates, ...(authorities === undefined ? [] : [authorities])].join("\n");
+  const ca = systemCas() + (authorities ?? "");
   const channel = isPlain
     ? credentials.createInsecure()
     : credentials.createSsl(Buffer.from(ca), null, null, {

@@ -1,5 +1,6 @@
 // Parses a database secret (AWS: "JSON structure of AWS Secrets Manager secrets"): the server, the
 // user, and which secret holds the superuser. Unknown keys are preserved.
+import { systemCas } from "../../../base/system-cas.ts";
 import { parseJson } from "../../../base/json-text.ts";
 import { readFailure } from "../../../base/text-file.ts";
 import { misconfigured } from "./rotation-function.ts";
@@ -98,8 +99,8 @@ export function isSameServer(one: Login, other: Login): boolean {
 }
 
 /** The TLS option that selects the CA for verifying the target's certificate. */
-export function trustOf({ authority }: Login): { readonly ca?: string } {
-  return authority === undefined ? {} : { ca: authority };
+export function trustOf({ authority }: Login): { readonly ca: string } {
+  return { ca: authority ?? systemCas() };
 }
 
 /**
