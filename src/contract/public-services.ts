@@ -109,5 +109,33 @@ export function messageType(message: string): protobuf.Type {
   }
   const nested = Object.fromEntries([...names].map((name) => [name, members[name]]));
   const root = { nested: { google, holdfast: { nested: { v1: { nested } } } } };
-  return protobuf.Root.fromJSON(root as object).lookupType(`holdfast.v1.${message}`);
+  const built = protobuf.Root.fromJSON(root as object);
+  for (const name of names) generateOnUse(built.lookupType(`holdfast.v1.${name}`));
+  return built.lookupType(`holdfast.v1.${message}`);
+}
+
+const generators = {
+  encode: protobuf.encoder,
+  decode: protobuf.decoder,
+  fromObject: protobuf.converter.fromObject,
+  toObject: protobuf.converter.toObject,
+};
+
+/** `Type.setup` would generate five functions, of which a client or a server calls two. */
+function generateOnUse(type: protobuf.Type): void {
+  const { Reader, Writer, util } = protobuf;
+  for (const [name, generate] of Object.entries(generators)) {
+    Reflect.set(type, name, (...args: unknown[]): unknown => {
+      const types = type.fieldsArray.map(({ resolvedType }) => resolvedType);
+      const generated = generate(type)({
+        Reader,
+        Writer,
+        util,
+        types,
+        C: type.ctor,
+      }) as (...all: unknown[]) => unknown;
+      Reflect.set(type, name, generated);
+      return generated.apply(type, args);
+    });
+  }
 }
