@@ -4,7 +4,7 @@ import { describe, it } from "mocha";
 import { Masker, patternsFor } from "../../src/cli/run/masking.ts";
 import { sensitiveParts, sensitivityOf } from "../../src/contract/sensitive.ts";
 
-function masked(patterns: readonly Buffer[], chunks: readonly Buffer[]): string {
+function masked(patterns: readonly string[], chunks: readonly Buffer[]): string {
   const masker = new Masker(patterns);
   return Buffer.concat([...chunks.map((chunk) => masker.push(chunk)), masker.end()]).toString();
 }
@@ -32,10 +32,7 @@ describe("masking", () => {
         const expected = Array.from(text, (letter, at) => (isHidden(at) ? "*" : letter)).join("");
         const bytesOf = (texts: string[]): Buffer[] => texts.map((each) => Buffer.from(each));
 
-        assert.equal(
-          masked(bytesOf(values), bytesOf(chunks)),
-          expected.replaceAll(/\*+/g, "*****"),
-        );
+        assert.equal(masked(values, bytesOf(chunks)), expected.replaceAll(/\*+/g, "*****"));
       },
     );
 

@@ -11,7 +11,6 @@ import { readFailure } from "../../base/text-file.ts";
 import { CommandError } from "../core/errors.ts";
 import { tryToExec } from "./exec.ts";
 import { withInheritedBytes, type Invocation } from "./inheritance.ts";
-import { Masker } from "./masking.ts";
 import {
   isInForeground,
   isInSameGroup,
@@ -24,7 +23,7 @@ import { Sentinel } from "./sentinel.ts";
 
 export interface Launch extends Invocation {
   /** What to mask in output that does not go to a terminal. */
-  readonly patterns: readonly Buffer[];
+  readonly patterns: readonly string[];
   /** The descriptors above 2 that the wrapper inherited. */
   readonly descriptors: readonly number[];
   /** The wrapper stays, and signals all that the program starts. Otherwise it imitates `env`. */
@@ -98,7 +97,7 @@ export class Child {
       const relays = masked.flatMap((target, at) => {
         const fd = pipes[at]?.read;
         const source = fd === undefined ? child.stdio[target] : new Socket({ fd, writable: false });
-        return source instanceof Socket ? [{ source, target, masker: new Masker(patterns) }] : [];
+        return source instanceof Socket ? [{ source, target, patterns }] : [];
       });
       return new Child(child, { relays, sentinel, hasOwnGroup: detached });
     } catch (error) {

@@ -5,12 +5,17 @@ const mask = Buffer.from("*****");
 /** Masking shorter values, such as `true` or `5432`, would ruin the output and reveal them. */
 const minBytes = 6;
 
-/** Each value as programs tend to print it: whole, by line, and encoded. */
-export function patternsFor(values: Iterable<string>): readonly Buffer[] {
+/**
+ * Each value as programs tend to print it: whole, by line, and encoded. A pattern has a character
+ * for each byte, because strings sort and compare many times faster than buffers.
+ */
+export function patternsFor(values: Iterable<string>): readonly string[] {
   const texts = [...values].filter((text) => Buffer.byteLength(text) >= minBytes);
   // The round trip replaces lone surrogates, which cannot be percent-encoded.
-  const forms = texts.flatMap((text) => spellingsOf(Buffer.from(text).toString()));
-  return [...new Set(forms)].map((form) => Buffer.from(form)).filter((f) => f.length >= minBytes);
+  const forms = new Set(texts.flatMap((text) => spellingsOf(Buffer.from(text).toString())));
+  return Array.from(forms, (form) =>
+    /^[\n -~]*$/.test(form) ? form : Buffer.from(form).toString("latin1"),
+  ).filter(({ length }) => length >= minBytes);
 }
 
 /** Where a masker is in its stream. */
@@ -23,7 +28,7 @@ interface Position {
 }
 
 export interface MaskerState extends Position {
-  readonly patterns: readonly Buffer[];
+  readonly patterns: readonly string[];
 }
 
 const start: Position = { held: Buffer.alloc(0), covered: 0, isInMask: false };
@@ -36,7 +41,7 @@ const hashBits = 24;
  */
 export class Masker {
   /** Sorted. */
-  readonly #patterns: readonly Buffer[];
+  readonly #patterns: readonly string[];
   /** For each pattern, the index of the longest other one that it starts with, or -1. */
   readonly #prefixes: number[] = [];
   readonly #maxLength: number;
@@ -46,17 +51,18 @@ export class Masker {
   readonly #hashes = new Uint8Array(2 ** hashBits / 8);
   #position: Position;
 
-  constructor(patterns: readonly Buffer[], position = start) {
+  constructor(patterns: readonly string[], position = start) {
     this.#position = position;
-    this.#patterns = patterns.toSorted((one, other) => one.compare(other));
+    this.#patterns = patterns.toSorted();
     this.#maxLength = patterns.reduce((limit, { length }) => Math.max(limit, length), 0);
     this.#window = patterns.reduce((least, { length }) => Math.min(least, length), minBytes);
     const shift = Math.ceil(hashBits / this.#window);
     for (const [at, pattern] of this.#patterns.entries()) {
       this.#prefixes.push(this.#longestPrefix(pattern, at - 1));
-      const hash = pattern
-        .subarray(0, this.#window)
-        .reduce((sum, byte) => rolled(sum, shift, byte), 0);
+      let hash = 0;
+      for (let byte = 0; byte < this.#window; byte += 1) {
+        hash = rolled(hash, shift, pattern.charCodeAt(byte));
+      }
       this.#hashes[hash >> 3] = (this.#hashes[hash >> 3] ?? 0) | (1 << (hash & 7));
     }
   }
@@ -78,6 +84,7 @@ export class Masker {
   #masked(bytes: Buffer, maxHeld: number): Buffer {
     const parts: Buffer[] = [];
     let { covered, isInMask } = this.#position;
+    let text: string | undefined;
     let [done, safe] = [0, bytes.length];
     const passUpTo = (end: number): void => {
       if (done < Math.min(covered, end)) {
@@ -90,10 +97,10 @@ export class Masker {
       }
     };
     for (let at = this.#candidate(bytes, 0); at < safe; at = this.#candidate(bytes, at + 1)) {
-      const rest = bytes.subarray(at);
+      const rest = (text ??= bytes.toString("latin1")).slice(at, at + this.#maxLength + 1);
       const above = this.#firstAbove(rest);
       const match = this.#patterns[this.#longestPrefix(rest, above - 1)];
-      if (rest.length < maxHeld && startsWith(this.#patterns[above], rest)) safe = at;
+      if (rest.length < maxHeld && this.#patterns[above]?.startsWith(rest) === true) safe = at;
       else if (match !== undefined) {
         passUpTo(at);
         covered = Math.max(covered, at + match.length);
@@ -117,20 +124,20 @@ export class Masker {
   }
 
   /** The index of the first pattern that sorts after `bytes`. */
-  #firstAbove(bytes: Buffer): number {
+  #firstAbove(bytes: string): number {
     let [low, high] = [0, this.#patterns.length];
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (this.#patterns[middle]?.compare(bytes) === 1) high = middle;
+      if ((this.#patterns[middle] ?? "") > bytes) high = middle;
       else low = middle + 1;
     }
     return low;
   }
 
   /** A pattern that `bytes` starts with is a prefix of the last one that does not sort after it. */
-  #longestPrefix(bytes: Buffer, last: number): number {
+  #longestPrefix(bytes: string, last: number): number {
     let at = last;
-    while (at >= 0 && !startsWith(bytes, this.#patterns[at])) at = this.#prefixes[at] ?? -1;
+    while (at >= 0 && !bytes.startsWith(this.#patterns[at] ?? "")) at = this.#prefixes[at] ?? -1;
     return at;
   }
 }
@@ -138,8 +145,4 @@ export class Masker {
 /** Each byte shifts the earlier ones further out, so only the last few count. */
 function rolled(hash: number, shift: number, byte: number): number {
   return ((hash << shift) ^ byte) & (2 ** hashBits - 1);
-}
-
-function startsWith(bytes: Buffer | undefined, prefix: Buffer | undefined): boolean {
-  return prefix !== undefined && bytes?.subarray(0, prefix.length).equals(prefix) === true;
 }

@@ -2,7 +2,6 @@
 import { Socket } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { deserialize } from "node:v8";
-import { Masker } from "./masking.ts";
 import { relay, type Handover } from "./relay.ts";
 
 // SIGUSR1 would open the inspector of a process that holds secrets.
@@ -12,7 +11,7 @@ void buffer(process.stdin).then(async (handover) => {
   const source = new Socket({ fd: 3, writable: false });
   source.unshift(unread);
   await relay(
-    { source, target: 1, masker: new Masker(masker.patterns, masker) },
+    { source, target: 1, patterns: masker.patterns, state: masker },
     new Promise(() => undefined),
   );
 });

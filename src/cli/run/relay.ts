@@ -12,13 +12,15 @@ import { promisify } from "node:util";
 import { serialize } from "node:v8";
 import { compiledProgram } from "../../base/package-folder.ts";
 import { readFailure } from "../../base/text-file.ts";
-import type { Masker, MaskerState } from "./masking.ts";
+import { Masker, type MaskerState } from "./masking.ts";
 
 export interface Relay {
   readonly source: Readable;
   /** A descriptor. */
   readonly target: number;
-  readonly masker: Masker;
+  readonly patterns: readonly string[];
+  /** That of the relay which it takes over from. */
+  readonly state?: MaskerState;
 }
 
 /** The standard input of relay-main.ts. Its descriptor 3 is the source. */
@@ -39,11 +41,13 @@ const tickMs = 25;
  * Resolves to the code of any other failure.
  */
 export async function relay(
-  { source, target, masker }: Relay,
+  { source, target, patterns, state }: Relay,
   exit: Promise<unknown>,
 ): Promise<string | undefined> {
   const left = { ...afterExit, isCounting: false };
   let wake = (): void => undefined;
+  // Building one takes milliseconds, which a stream that stays silent need not spend.
+  let masker = state && new Masker(patterns, state);
   let isIdle = false;
   let timer: NodeJS.Timeout | undefined;
   const onTick = (): void => {
@@ -63,15 +67,19 @@ export async function relay(
     while (!source.destroyed) {
       const chunk = (source.read() as Buffer | null) ?? Buffer.alloc(0);
       if (Math.min(left.idleTicks, left.bytes) <= 0) {
-        await handOver({ masker: masker.state, unread: chunk }, source, target);
+        await handOver(
+          { masker: (masker ?? new Masker(patterns)).state, unread: chunk },
+          source,
+          target,
+        );
         return undefined;
       }
       if (left.isCounting) left.bytes -= chunk.length;
       isIdle = chunk.length === 0;
       if (isIdle) await new Promise<void>((resolve) => (wake = resolve));
-      else await writeAll(target, masker.push(chunk));
+      else await writeAll(target, (masker ??= new Masker(patterns)).push(chunk));
     }
-    await writeAll(target, masker.end());
+    if (masker !== undefined) await writeAll(target, masker.end());
     return undefined;
   } catch (error) {
     return readFailure(error) === "EPIPE" ? undefined : readFailure(error);
