@@ -114,6 +114,9 @@ class Linker {
       if (key.kind !== "scalar") {
         throw problemAt(this.#text, key.offset, "a key is not text (quote a {{ or a [)");
       }
+      if (/[^\S \t\n]/.test(this.#text.charAt(key.offset))) {
+        throw problemAt(this.#text, key.offset, "a no-break space or the like in the indentation");
+      }
       if (own.size === own.add(key.text).size) {
         throw problemAt(this.#text, key.offset, "a duplicate key");
       }
