@@ -1,6 +1,8 @@
 // The CPU time of whole commands, beside `vault kv get`. Each reads over TLS with its own CA file.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { holdfastProgram } from "../../test/cli/run-holdfast.ts";
 import { BenchRegion, regionName } from "./bench-region.ts";
 import { quantile } from "./load.ts";
@@ -9,16 +11,31 @@ import { VaultRegion } from "./vault-region.ts";
 const holdfast = [process.execPath, holdfastProgram];
 const trustOneCa = "tls.createSecureContext({ ca: fs.readFileSync(process.env.HOLDFAST_CA_FILE) })";
 
-/** A goal is a ratio to the first command. */
-const commands = [
-  { name: "vault kv get", words: ["vault", "kv", "get", "secret/bench/0"] },
-  { name: "Node.js, with one CA and no program", words: [process.execPath, "-e", trustOneCa] },
-  { name: "holdfast secret get", words: [...holdfast, "secret", "get", "bench/s0"], goal: 1.3 },
+const sizes = [30, 300];
+const [ofVault, ofGet] = [0, 2];
+
+/** A goal is a ratio to the command at the position `base`. */
+const commands: { name: string; words: string[]; base: number; goal?: number | undefined }[] = [
+  { name: "vault kv get", words: ["vault", "kv", "get", "secret/bench/0"], base: ofVault },
   {
-    name: "holdfast run, with 30 secrets",
-    words: [...holdfast, "run", "--from-prefix", "bench/", "--", "true"],
-    goal: 1.6,
+    name: "Node.js, with one CA and no program",
+    words: [process.execPath, "-e", trustOneCa],
+    base: ofVault,
   },
+  {
+    name: "holdfast secret get",
+    words: [...holdfast, "secret", "get", "bench/of30/S0"],
+    base: ofVault,
+    goal: 1.3,
+  },
+  ...sizes.flatMap((size) =>
+    [[], ["--no-mask"]].map((flags) => ({
+      name: ["holdfast run", ...flags, `with ${size} variables`].join(" "),
+      words: [...holdfast, "run", "-e", `of${size}`, ...flags, "--", "echo", "ready"],
+      base: ofGet,
+      goal: size === 30 ? 1.2 : undefined,
+    })),
+  ),
 ];
 
 /** Prints its figures. Returns the exit code: 1 if a goal is missed or Vault is not installed. */
@@ -31,7 +48,7 @@ export async function measureCommands(rounds: number): Promise<number> {
   }
   const env = await prepare(region, vault);
   const times = Array.from({ length: rounds }, () =>
-    commands.map(({ words }) => cpuMs(words, env)),
+    commands.map(({ words }) => cpuMs(words, env, region.home)),
   );
   const median = (of: (round: readonly number[]) => number): number =>
     quantile(
@@ -40,11 +57,12 @@ export async function measureCommands(rounds: number): Promise<number> {
     );
   console.log(`User and system time of a command, median of ${rounds} rounds:`);
   let exitCode = 0;
-  for (const [at, { name, goal }] of commands.entries()) {
+  for (const [at, { name, base, goal }] of commands.entries()) {
     const ms = median((round) => round[at] ?? NaN);
-    const ratio = median((round) => (round[at] ?? NaN) / (round[0] ?? NaN));
+    const ratio = median((round) => (round[at] ?? NaN) / (round[base] ?? NaN));
     const wanted = goal === undefined ? "" : ` (goal: ${goal})`;
-    console.log(`  ${name}: ${Math.round(ms)} ms, ${ratio.toFixed(2)} times Vault's${wanted}`);
+    const share = `${ratio.toFixed(2)} times ${commands[base]?.name ?? ""}`;
+    console.log(`  ${name}: ${Math.round(ms)} ms, ${share}${wanted}`);
     if (ratio > (goal ?? Infinity)) exitCode = 1;
   }
   return exitCode;
@@ -53,9 +71,16 @@ export async function measureCommands(rounds: number): Promise<number> {
 /** Stores the secrets, and returns the commands' environment. */
 async function prepare(region: BenchRegion, vault: VaultRegion): Promise<NodeJS.ProcessEnv> {
   using client = region.client();
-  for (let at = 0; at < 30; at += 1) {
-    await client.createSecret({ name: `bench/s${at}`, secretString: `the-value-of-${at}` });
+  for (const size of sizes) {
+    const changes = Array.from({ length: size }, (_, at) => ({
+      name: `bench/of${size}/S${at}`,
+      action: "create",
+      versions: [{ secretString: `the-value-of-${at}` }],
+    }));
+    await client.changeSecrets({ changes });
   }
+  const environments = sizes.map((size) => `  of${size}: bench/of${size}/\n`).join("");
+  writeFileSync(join(region.home, "holdfast.yaml"), `version: 2\nenvironments:\n${environments}`);
   // oxlint-disable-next-line id-denylist -- Vault's name
   await vault.write("secret/data/bench/0", { data: { value: "the-value-of-0" } });
   const variables = region.fleet.environment(regionName);
@@ -70,9 +95,9 @@ async function prepare(region: BenchRegion, vault: VaultRegion): Promise<NodeJS.
 }
 
 /** Includes the command's children. Bash reports milliseconds, and GNU time only hundredths. */
-function cpuMs(words: readonly string[], env: NodeJS.ProcessEnv): number {
+function cpuMs(words: readonly string[], env: NodeJS.ProcessEnv, cwd: string): number {
   const args = ["--norc", "-c", 'TIMEFORMAT="%3U %3S"; time "$@"', "bash", ...words];
-  const { status, stderr } = spawnSync("bash", args, { env, encoding: "utf8" });
+  const { status, stderr } = spawnSync("bash", args, { env, cwd, encoding: "utf8" });
   assert.equal(status, 0, stderr);
   const [user = NaN, system = NaN] = stderr.trim().split(/\s/).slice(-2).map(Number);
   return (user + system) * 1_000;

@@ -30,8 +30,15 @@ const controls: Readonly<Record<string, string>> = {
   v: "\v",
 };
 
+const ordinaryAssignment =
+  /(?:export[ \t]+)?(?<key>[\p{L}\p{N}_.-]+)[ \t]*(?:=|:(?=[ \t]))(?<raw>[ \t]*(?:'[^']*'|"(?:\\[^]|[^"\\])*")|(?![ \t]*['"])[^\n]*)[ \t]*(?:#[^\n]*)?(?=\n|$)/uy;
+
 /** `node` only checks an export, because releases of Node.js read other lines differently. */
-export const grammars: Readonly<Record<Dialect | "node", Grammar>> = {
+export const grammars: Readonly<Record<Dialect | "node" | "ordinary" | "editor", Grammar>> = {
+  // What people mean by a .env file. A line that they could mean in two ways has no value.
+  ordinary: { assignment: ordinaryAssignment, value: ordinaryValue, otherLines: "rejects" },
+  // The file of `holdfast edit`, which has one reader, so that nothing is ambiguous.
+  editor: { assignment: ordinaryAssignment, value: editorValue, otherLines: "rejects" },
   // The `dotenv` package of Node.js.
   dotenv: {
     assignment:
@@ -94,11 +101,40 @@ function unescaped(text: string, escape: RegExp): string {
   return text.replace(escape, (_all, letter: string) => controls[letter] ?? letter);
 }
 
+function withoutComment(raw: string): string {
+  return raw.replace(/\s#[^]*/, "").trim();
+}
+
+function ordinaryValue(raw: string, known: Known): string | undefined {
+  const text = raw.trimStart();
+  const inner = text.slice(1, -1);
+  if (text.startsWith("'")) return /\\(?:\\|$)/.test(inner) ? undefined : inner;
+  const isQuoted = text.startsWith('"');
+  const template = isQuoted ? unescaped(inner, /\\([nr])/g) : withoutComment(raw);
+  const isAmbiguous = isQuoted ? /\\[\\'"`$\nabftv0]/.test(inner) : /#|^`|\\\$/.test(template);
+  // Some readers expand $NAME and others keep it. If the file lacks NAME, it is part of a password.
+  const isBare = [...template.matchAll(/\$(\w+)/g)].some(([, name = ""]) => known.has(name));
+  if (isAmbiguous || isBare) return undefined;
+  return expanded(template, /\$\{(?:(?<name>[\w.-]+)\})?/g, known);
+}
+
+function editorValue(raw: string): string {
+  const text = raw.trimStart();
+  if (text.startsWith("'")) return text.slice(1, -1);
+  const isQuoted = text.startsWith('"');
+  const special = isQuoted ? /\$\{([\w.-]+)\}|\\([\\"$nrt])/g : /\$\{([\w.-]+)\}()/g;
+  return (isQuoted ? text.slice(1, -1) : withoutComment(raw)).replace(
+    special,
+    (_all, name: string | undefined, letter: string) =>
+      name === undefined ? (controls[letter] ?? letter) : `{{holdfast:./${name}}}`,
+  );
+}
+
 function pythonValue(raw: string): string {
   const text = raw.trimStart();
   if (text.startsWith("'")) return unescaped(text.slice(1, -1), /\\([\\'])/g);
   if (text.startsWith('"')) return unescaped(text.slice(1, -1), /\\([\\'"abfnrtv])/g);
-  return raw.replace(/\s#[^]*/, "").trim();
+  return withoutComment(raw);
 }
 
 function composeValue(raw: string, known: Known): string | undefined {

@@ -9,7 +9,7 @@ type Reader = Parameters<typeof readAs>[1];
 export interface RenderedDotenv {
   readonly text: string;
   /** For each further likely reader of the file, the keys that it would get wrong. */
-  readonly misread: ReadonlyMap<"shell" | "node", readonly string[]>;
+  readonly misread: ReadonlyMap<Reader, readonly string[]>;
 }
 
 /** Values that every dialect reads literally, without quotes. */
@@ -38,6 +38,35 @@ export function renderDotenv(
   const who =
     dialect === undefined ? "not every .env dialect can" : `the ${dialect} dialect cannot`;
   throw new TextError(`${who} read back ${failed.join(", ")} unchanged`);
+}
+
+/** The readers of an ordinary file, by their importance. */
+const ordinaryReaders = ["dotenv", "compose", "python", "shell", "ordinary", "node"] as const;
+
+/** Each value in the spelling that suits most of the usual readers. Throws `TextError`. */
+export function renderOrdinaryDotenv(variables: ReadonlyMap<string, string>): RenderedDotenv {
+  const misread = new Map<Reader, string[]>();
+  const lines = Array.from(variables, ([key, value]) => {
+    const served: Reader[] = [];
+    let line = "";
+    for (const reader of ordinaryReaders) {
+      const isServed = line !== "" && readsBack(line, reader, key, value);
+      const better = isServed ? line : lineFor(key, value, [...served, reader]);
+      if (better !== "") served.push(reader);
+      else if (reader !== "ordinary") misread.set(reader, [...(misread.get(reader) ?? []), key]);
+      line = better || line;
+    }
+    if (line === "") throw new TextError(`no .env dialect can read back ${key} unchanged`);
+    return line;
+  });
+  return { text: lines.join(""), misread };
+}
+
+/** A line for the grammar `editor`, which reads back any value. */
+export function editorLine(key: string, value: string): string {
+  if (plain.test(value)) return `${key}=${value}\n`;
+  if (!/['\r]/.test(value)) return `${key}='${value}'\n`;
+  return `${key}="${value.replace(/["\\$]/g, "\\$&").replaceAll("\r", "\\r")}"\n`;
 }
 
 function furtherReaders(dialect: Dialect | undefined): readonly ("shell" | "node")[] {

@@ -1,7 +1,7 @@
 // The one reader of .env files. There is no standard: five popular readers give different values
-// for one line, so a file is read as all five read it unless a dialect is named. An error names
-// keys and lines, never a value. The files that Holdfast writes for its own settings are
-// env-file.ts's.
+// for one line. Unless a dialect is named, a file is read as all five read it, or for an
+// environment as people ordinarily mean it. An error names keys and lines, never a value. The files
+// that Holdfast writes for its own settings are env-file.ts's.
 import { requirePlainFile, requirePlainValues, wrappingIn } from "./ciphertext.ts";
 import { dialects, grammars, usualDialects, type Dialect } from "./dotenv-dialects.ts";
 import { lineFeeds, TextError, type Note } from "./text.ts";
@@ -12,6 +12,11 @@ export interface Dotenv {
   /** The lines, from 1, that the named dialect ignores although they are not comments. */
   readonly ignoredLines: readonly number[];
   readonly notes: readonly Note[];
+}
+
+export interface LinkedDotenv extends Dotenv {
+  /** The values that are built from other variables, as text and the names of those. */
+  readonly links: ReadonlyMap<string, readonly (string | { readonly name: string })[]>;
 }
 
 export interface Assignment {
@@ -36,8 +41,8 @@ interface Reading {
 const maxReportedLines = 10;
 const limits = { lines: 200_000, characters: 64 * 1024 * 1024 };
 
-/** Throws `TextError`. */
-export function readAs(text: string, dialect: Reader): Reading {
+/** `standIn` gives what later lines insert in place of a key's value. Throws `TextError`. */
+export function readAs(text: string, dialect: Reader, standIn?: (key: string) => string): Reading {
   const grammar = grammars[dialect];
   const known = new Map<string, string | undefined>();
   const [assignments, otherLines] = [[] as Assignment[], [] as number[]];
@@ -53,7 +58,7 @@ export function readAs(text: string, dialect: Reader): Reading {
     } else {
       const value = raw === undefined ? undefined : grammar.value(raw, known);
       const isCut = scanner.isCutAtHash(value);
-      known.set(key, value);
+      known.set(key, standIn?.(key) ?? value);
       characters += value?.length ?? 0;
       assignments.push({
         key,
@@ -131,18 +136,25 @@ function isRejected({ dialect, otherLines }: Reading): boolean {
  * Without `dialect`, every dialect that reads a line must give it the same value. One that rejects
  * the whole file cannot be the one that the file was written for, and does not count.
  */
-export function parseDotenv(text: string, dialect?: Dialect): Dotenv {
+export function parseDotenv(text: string, dialect?: Dialect | "ordinary" | "editor"): Dotenv {
   requirePlainFile(text);
   requirePlainValues(text, likelyKeys(text));
   if (dialect === undefined) {
     return resultOf(agreed(usualDialects.map((each) => readAs(text, each))), []);
   }
   const reading = readAs(text, dialect);
+  const isNamed = dialect !== "ordinary" && dialect !== "editor";
   if (isRejected(reading)) {
-    throw new TextError(`line ${reading.otherLines[0]} is not valid in the ${dialect} dialect`);
+    const problem = isNamed
+      ? `is not valid in the ${dialect} dialect`
+      : "is not NAME=VALUE, or its quotes do not match";
+    const other = dialect === "ordinary" ? "; correct it, or choose a --dialect" : "";
+    throw new TextError(`line ${reading.otherLines[0]} ${problem}${other}`);
   }
-  const open = reading.assignments.find(({ value }) => value === undefined);
+  const unknown = reading.assignments.filter(({ value }) => value === undefined);
+  const [open] = unknown;
   if (open === undefined) return resultOf(reading.assignments, reading.otherLines);
+  if (!isNamed) throw ambiguity(unknown);
   throw new TextError(
     `in the ${dialect} dialect, line ${open.line}${open.isKey ? ` (${open.key})` : ""} depends on a ` +
       "variable that the file does not set, a command, or the reader's release; write the value " +
@@ -150,18 +162,74 @@ export function parseDotenv(text: string, dialect?: Dialect): Dotenv {
   );
 }
 
+function ambiguity(assignments: readonly Assignment[]): TextError {
+  return new TextError(
+    `programs read ${firstOf(assignments.map(({ key, line }) => `${key} on line ${line}`))} in ` +
+      "different ways, because of a #, a backslash, a backtick or a $; put the value in single " +
+      `quotes, or name the program that reads the file with --dialect ${dialects.join("|")}`,
+  );
+}
+
+function firstOf(items: readonly string[]): string {
+  const more = items.length - maxReportedLines;
+  return items.slice(0, maxReportedLines).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}
+
+/** Unicode reserves it for such internal use. */
+const linkMark = "\ufdd1";
+
+/**
+ * Also finds which values insert others, to a depth of `maxDepth`. A value that cannot be rebuilt
+ * from the final values of earlier keys, as after `${A:-default}`, is not among the links.
+ */
+export function parseLinkedDotenv(
+  text: string,
+  dialect: Dialect | undefined,
+  maxDepth: number,
+): LinkedDotenv {
+  const parsed = parseDotenv(text, dialect ?? "ordinary");
+  const { variables } = parsed;
+  const standIn = (key: string): string => linkMark + key + linkMark;
+  const { assignments } = readAs(text, dialect ?? "ordinary", standIn);
+  const last = new Map(assignments.map((each) => [each.key, each]));
+  const links = new Map<string, (string | { name: string })[]>();
+  const depths = new Map<string, number>();
+  for (const { key, value = "" } of assignments.filter((each) => last.get(each.key) === each)) {
+    const pieces = text.includes(linkMark) ? [] : value.split(linkMark);
+    const parts = pieces.map((piece, at) => (at % 2 === 0 ? piece : { name: piece }));
+    const names = pieces.filter((_, at) => at % 2 === 1);
+    const depth = names.reduce((most, name) => Math.max(most, 1 + (depths.get(name) ?? NaN)), 0);
+    const rebuilt = pieces.map((piece, at) => (at % 2 === 0 ? piece : variables.get(piece)));
+    const isLinked = depth > 0 && depth <= maxDepth && rebuilt.join("") === variables.get(key);
+    if (isLinked) links.set(key, parts);
+    depths.set(key, isLinked ? depth : 0);
+  }
+  const dollars = dialect === undefined ? text.matchAll(unquotedDollar) : [];
+  const notes = Array.from(dollars, ([, name = ""]) => ({ name, detail: "its $ stays text" }));
+  return { ...parsed, links, notes: [...parsed.notes, ...notes] };
+}
+
+/** Compose and shells would expand it. */
+const unquotedDollar = /^(?:export )?([\w.-]+)=(?!')[^\n#]*?\$[A-Za-z_$]/gm;
+
 /**
  * For a file that a developer writes for Holdfast itself. The readers of Docker and systemd, which
  * keep quotes or comments in a value, count only as long as all agree.
  */
 export function parseOwnDotenv(text: string, dialect?: Dialect): Dotenv {
-  try {
-    return parseDotenv(text, dialect);
-  } catch (error) {
-    if (dialect !== undefined || !(error instanceof Disagreement)) throw error;
-    const readers = ["dotenv", "python", "compose"] as const;
-    return resultOf(agreed(readers.map((each) => readAs(text, each))), []);
+  if (dialect !== undefined) return parseDotenv(text, dialect);
+  const readers = ["dotenv", "python", "compose"] as const;
+  for (const parse of [
+    () => parseDotenv(text),
+    () => resultOf(agreed(readers.map((each) => readAs(text, each))), []),
+  ]) {
+    try {
+      return parse();
+    } catch (error) {
+      if (!(error instanceof Disagreement)) throw error;
+    }
   }
+  return parseDotenv(text, "ordinary");
 }
 
 class Disagreement extends TextError {}
@@ -221,11 +289,9 @@ function takeLine(reading: Reading & { next: number }, line: number): Assignment
 }
 
 function disagreement(disputes: readonly string[]): TextError {
-  const more = disputes.length - maxReportedLines;
   return new Disagreement(
-    `the .env dialects disagree on ${disputes.slice(0, maxReportedLines).join(", ")}` +
-      `${more > 0 ? ` and ${more} more` : ""}; name the program that reads the file with ` +
-      `--dialect ${dialects.join("|")}`,
+    `the .env dialects disagree on ${firstOf(disputes)}; name the program that reads the file ` +
+      `with --dialect ${dialects.join("|")}`,
   );
 }
 

@@ -1,6 +1,9 @@
 // Reads passphrases and key shares from the terminal without echo, or from a pipe, one per line.
 import { createInterface, type Interface } from "node:readline";
 import { Writable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
+
+const pasteMs = 50;
 
 export class HiddenPrompt implements Disposable {
   readonly #reading: Interface;
@@ -36,6 +39,13 @@ export class HiddenPrompt implements Disposable {
     this.#isQuiet = false;
     if (process.stdin.isTTY) process.stderr.write("\n");
     return typed;
+  }
+
+  /** Whether more arrived with the last line, as the rest of a paste does. It is discarded. */
+  async hasMore(): Promise<boolean> {
+    this.#isQuiet = true;
+    const next = await Promise.race([this.#lines.next(), sleep(pasteMs)]);
+    return (next !== undefined && next.done !== true) || this.#reading.line !== "";
   }
 
   async confirm(question: string): Promise<boolean> {

@@ -15,32 +15,42 @@ const login: Loader = () => import("./commands/login.ts");
 const transfer: Loader = () => import("./commands/transfer.ts");
 const run: Loader = () => import("./commands/run.ts");
 const changes: Loader = () => import("./commands/changes.ts");
+const environment: Loader = () => import("./commands/environment.ts");
 const seal: Loader = () => import("./commands/seal.ts");
 
 /** By help heading: each top-level command's summary, and the file that declares it. */
 const topLevel: Record<string, Record<string, readonly [summary: string, load: Loader]>> = {
+  "Work with an environment:": {
+    setup: ["write the project file of an application", environment],
+    import: ["import a .env file, or secrets from Vault, OpenBao or AWS", transfer],
+    run: ["run a program with its variables", run],
+    list: ["list the variables", environment],
+    get: ["print the value of a variable", environment],
+    set: ["set variables", environment],
+    unset: ["remove variables", environment],
+    edit: ["edit all variables in an editor", environment],
+    diff: ["compare environments, prefixes or regions", changes],
+    promote: ["copy variables to another environment", environment],
+    export: ["export a .env file, or secrets to Vault, OpenBao or AWS", transfer],
+  },
   "Work with secrets:": {
     secret: ["create, read, update and delete secrets", secret],
     apply: ["apply a file of changes atomically", changes],
     copy: ["copy secrets to another prefix or region", changes],
-    diff: ["compare secrets between prefixes or regions", changes],
     restore: ["return secrets to their values at an earlier time", changes],
     scan: ["find leaked values in files, commits or text", () => import("./commands/scan.ts")],
     rotation: ["monitor and control rotation", () => import("./commands/rotation.ts")],
     lease: ["give each reader its own database login", () => import("./commands/lease.ts")],
-    import: ["import secrets from a file, Vault, OpenBao or AWS", transfer],
-    export: ["export secrets to a file, Vault, OpenBao or AWS", transfer],
     console: ["open the web console", login],
     "random-password": ["generate a random password", secret],
   },
   "Give secrets to programs:": {
-    run: ["run a program with secrets in its environment", run],
     project: ["name a project's secrets in a file", () => import("./commands/project.ts")],
     inject: ["render a template that refers to secrets", run],
     agent: ["serve cached secrets to local programs", run],
   },
   "Set up the command line:": {
-    login: ["store an endpoint and a token in a profile", login],
+    login: ["sign in, and store the settings in a profile", login],
     logout: ["remove the stored token", login],
     profile: ["list, choose and delete profiles", login],
     completion: ["print the completion script for bash, zsh or fish", completion],
@@ -74,7 +84,9 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
 const footer = `
 Examples:
   holdfast server dev
-  holdfast secret get prod/db --value-only
+  holdfast setup shop
+  holdfast import .env
+  holdfast run -- npm start
   holdfast secret create --help
 
 Environment:
@@ -97,7 +109,7 @@ export async function runProgram(args: readonly string[]): Promise<number> {
     current = command;
   });
   try {
-    await program.parseAsync(withValuesAttached(program, args), { from: "user" });
+    await program.parseAsync(normalized(program, args), { from: "user" });
     return exitCodes.success;
   } catch (error) {
     if (!(error instanceof CommanderError)) return reportFailure(error, current);
@@ -109,22 +121,39 @@ export async function runProgram(args: readonly string[]): Promise<number> {
   }
 }
 
-/**
- * Commander looks for global options first, so it would read `--exclude-characters -oO0` as `-o`.
- * It leaves `--exclude-characters=-oO0` to the subcommand.
- */
-function withValuesAttached(program: Command, args: readonly string[]): string[] {
-  const attached: string[] = [];
+/** The arguments, in the form in which Commander reads them as they are meant. */
+function normalized(program: Command, args: readonly string[]): string[] {
+  const words: string[] = [];
   let command = program;
   for (const [at, word] of args.entries()) {
-    const flag = attached.at(-1);
-    const isValue = command.options.some(({ long, required }) => required && long === flag);
-    if (word === "--") return [...attached, ...args.slice(at)];
-    if (isValue && word.startsWith("-o")) attached.splice(-1, 1, `${flag ?? ""}=${word}`);
-    else attached.push(word);
-    if (!isValue) command = command.commands.find((each) => each.name() === word) ?? command;
+    const flag = words.at(-1);
+    const isValue = takesValue(command, flag) || takesValue(program, flag);
+    const isOperand = !isValue && !word.startsWith("-");
+    if (word === "--") return [...words, ...args.slice(at)];
+    if (isOperand && command.name() === "run" && command.parent === program) {
+      const rest = args.slice(at);
+      // All that follows is the program's, except in `holdfast run PROGRAM --from NAME`.
+      const isOurs = flag === "run" && rest.some((each) => /^--from(?:-prefix)?(?:=|$)/.test(each));
+      return [...words, ...(isOurs ? [] : ["--"]), ...rest];
+    }
+    // Commander looks for global options first, so it would read `--exclude-characters -oO0` as
+    // `-o`. It leaves `--exclude-characters=-oO0` to the subcommand.
+    if (isValue && word.startsWith("-o") && flag?.startsWith("--") === true) {
+      words.splice(-1, 1, `${flag}=${word}`);
+    } else words.push(isValue ? word : withEnvironment(command, word, args[at + 1]));
+    if (isOperand) command = command.commands.find((each) => each.name() === word) ?? command;
   }
-  return attached;
+  return words;
+}
+
+function takesValue({ options }: Command, flag = ""): boolean {
+  return options.some(({ long, short, required }) => required && [long, short].includes(flag));
+}
+
+/** `--env` names an environment unless its value sets a variable. */
+function withEnvironment(command: Command, word: string, next = "="): string {
+  const isName = word === "--env" ? !next.includes("=") : /^--env=[^=]*$/.test(word);
+  return isName && takesValue(command, "-e") ? word.replace("--env", "--environment") : word;
 }
 
 /** A top-level command that is not needed has only its name and summary. */

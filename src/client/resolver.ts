@@ -3,11 +3,15 @@
 import { isUtf8 } from "node:buffer";
 import { wellFormed } from "../base/bytes.ts";
 import { jsonFields, plainValue, withField } from "../base/json-object.ts";
+import { wrappedValue, type Content, type Naming } from "../contract/environment/variables.ts";
 import { sensitiveParts, sensitivityOf } from "../contract/sensitive.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 import { HoldfastError } from "./call-errors.ts";
 import { lastLoginNotice, loginExpiry } from "./leased-login.ts";
 import {
+  folderOf,
+  inFolder,
+  maxDepth,
   nameOf,
   parseTemplate,
   ResolveError,
@@ -19,7 +23,7 @@ import type { SecretSource } from "./secret-cache.ts";
 import { valueInJson } from "../base/json-value.ts";
 
 /** Listed in docs/guides/run.md. `bytes` counts every substitution, so it also bounds the work. */
-const limits = { depth: 8, secrets: 1_000, bytes: 16 * 1024 * 1024 };
+const limits = { depth: maxDepth, secrets: 1_000, bytes: 16 * 1024 * 1024 };
 
 const jsonString = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
 
@@ -39,10 +43,13 @@ export class Resolver {
   readonly #fields = new Map<GetSecretValueResponse, ReadonlyMap<string, string> | undefined>();
   readonly #values = new Map<string, Buffer>();
   readonly #overrides = new Map<string, Template>();
+  readonly #naming: Naming;
   #bytes = 0;
 
-  constructor(source: SecretSource) {
+  /** In an environment, a secret that wraps one variable stands for that variable's value. */
+  constructor(source: SecretSource, naming: Naming = "keys") {
     this.#source = source;
+    this.#naming = naming;
   }
 
   render(template: Template): Promise<Buffer> {
@@ -77,10 +84,11 @@ export class Resolver {
     return read;
   }
 
-  /** The keys of a secret that is a JSON object. */
-  async keysOf(reference: Reference): Promise<readonly string[] | undefined> {
-    const fields = this.#fieldsOf(await this.#stored(reference, [nameOf(reference)]));
-    return fields && [...fields.keys()];
+  /** The version's name and its value as it is stored. */
+  async content(reference: Reference): Promise<{ name: string; value: Content }> {
+    const stored = await this.#stored(reference, [nameOf(reference)]);
+    const bytes = bytesOf(stored);
+    return { name: stored.name ?? "", value: isUtf8(bytes) ? bytes.toString() : bytes };
   }
 
   async #render(template: Template, chain: Chain): Promise<Buffer> {
@@ -118,7 +126,7 @@ export class Resolver {
       throw failure(chain, `references are nested more than ${limits.depth} deep`);
     }
     // With the depth in the key, the limit holds whichever path reaches a value first.
-    const key = `${outer.length} ${name}`;
+    const key = `${outer.length} ${reference.isRelative ?? ""} ${name}`;
     const value = this.#values.get(key) ?? (await this.#resolve(reference, chain));
     this.#values.set(key, value);
     return value;
@@ -139,7 +147,10 @@ export class Resolver {
     const { key } = reference;
     const bytes = key === undefined ? bytesOf(stored) : fieldOf(this.#fieldsOf(stored), key, chain);
     if (!isUtf8(bytes)) return bytes;
-    const value = await this.#expand(bytes.toString(), chain);
+    const [{ name = "" }, text] = [stored, bytes.toString()];
+    const isVariable = key === undefined && (reference.isRelative ?? this.#naming !== "keys");
+    const own = (isVariable ? wrappedValue(name, text) : undefined) ?? text;
+    const value = await this.#expand(own, folderOf(name), chain);
     for (const part of sensitiveParts(value.toString(), key, sensitivityOf(stored.plain))) {
       this.revealed.add(part);
     }
@@ -147,15 +158,17 @@ export class Resolver {
   }
 
   /** Inside a JSON object, substitutions are escaped and everything else stays as written. */
-  async #expand(text: string, chain: Chain): Promise<Buffer> {
+  async #expand(text: string, folder: string, chain: Chain): Promise<Buffer> {
     const source = `the value of ${chain.at(-1) ?? ""}`;
-    if (jsonFields(text) === undefined) return this.#render(parseTemplate(text, source), chain);
+    const render = (part: string): Promise<Buffer> =>
+      this.#render(inFolder(parseTemplate(part, source), folder), chain);
+    if (jsonFields(text) === undefined) return render(text);
     let result = "";
     let end = 0;
     for (const { 0: literal, index } of text.matchAll(jsonString)) {
       const before = wellFormed(plainValue(literal));
       if (!before.includes("{{")) continue;
-      const after = textIn(await this.#render(parseTemplate(before, source), chain), chain);
+      const after = textIn(await render(before), chain);
       result += text.slice(end, index) + (after === before ? literal : JSON.stringify(after));
       end = index + literal.length;
     }

@@ -1,11 +1,12 @@
 // The syntax of references to secrets. docs/guides/run.md specifies it.
 //
 //   NAME   NAME#KEY                                 NAME may be an ARN
+//   ./NAME   ./NAME#KEY                             in a value: a secret in the same folder
 //   ARN:KEY:STAGE:VERSION                           ECS `valueFrom`
 //   {{ holdfast:REFERENCE | FILTER }}               any of those, inside text
 //   {{resolve:secretsmanager:ID:SecretString:KEY:STAGE:VERSION}}    CloudFormation, inside text
 import { shellQuoted } from "../base/env-file.ts";
-import { positionIn } from "../base/text-file.ts";
+import { positionIn } from "../base/text.ts";
 
 /** A reference is malformed or cannot be resolved. The message never quotes a value. */
 export class ResolveError extends Error {
@@ -19,6 +20,8 @@ export interface Reference {
   readonly versionStage?: string | undefined;
   readonly versionId?: string | undefined;
   readonly filter?: Filter | undefined;
+  /** It was written as `./NAME`, which means a variable: see `wrappedValue`. */
+  readonly isRelative?: true;
 }
 
 /** Literal text and references, in order. */
@@ -40,7 +43,9 @@ export type Filter = keyof typeof textFilters | "base64";
 const secretId = /^(?:arn:[\w-]+:secretsmanager:[\w-]*:\d*:secret:)?[\w/+=.@!-]{1,519}$/;
 const arnFields = 7;
 const maxReferenceLength = 2_048;
-const opening = /\{\{(!?)[ \t]*(holdfast|resolve:secretsmanager):/g;
+const opening = /\{\{(!*)[ \t]*(holdfast|resolve:secretsmanager):/g;
+/** How deep references may be nested in values. */
+export const maxDepth = 8;
 
 /** `NAME`, `NAME#KEY` or ECS's form. Throws `ResolveError`. */
 export function parseReference(text: string): Reference {
@@ -84,7 +89,7 @@ export function parseTemplate(text: string, source: string): Template {
   for (const { 0: opened, 1: escape, 2: scheme, index } of text.matchAll(opening)) {
     if (index < end) continue;
     parts.push(text.slice(end, index));
-    if (escape === "!") {
+    if (escape !== "") {
       parts.push("{{");
       end = index + "{{!".length;
       continue;
@@ -102,16 +107,47 @@ export function parseTemplate(text: string, source: string): Template {
   return [...parts, text.slice(end)].filter((part) => part !== "");
 }
 
-/** The names of the secrets that `text` refers to, by name or ARN. None if it is malformed. */
-export function secretIdsIn(text: string): readonly string[] {
-  try {
-    return parseTemplate(text, "").flatMap((part) =>
-      typeof part === "string" ? [] : [part.secretId.replace(/^arn:.*:secret:/, "")],
-    );
-  } catch (error) {
-    if (error instanceof ResolveError) return [];
-    throw error;
-  }
+/** The template that renders as `text`. */
+export function literal(text: string): string {
+  return text.replace(opening, (opened) => `{{!${opened.slice(2)}`);
+}
+
+const namedReference =
+  /(\{\{[ \t]*(?:holdfast|resolve:secretsmanager):[ \t]*)([\w/+=.@!-]+)(?:#([^\n|}]*[^\s|}]))?/g;
+
+/** Replaces each `NAME` or `NAME#KEY` for which `replace` returns another. The rest stays. */
+export function withReferences(
+  text: string,
+  replace: (reference: Reference) => string | undefined,
+): string {
+  return text.replace(namedReference, (all, head: string, id: string, key?: string) => {
+    const replaced = replace({ secretId: id, key });
+    return replaced === undefined ? all : head + replaced;
+  });
+}
+
+export function withAbsoluteReferences(text: string, folder: string): string {
+  return withReferences(text, ({ secretId: id, key }) =>
+    nameOf({ secretId: absoluteId(id, folder), key }),
+  );
+}
+
+/** The template as it reads in a secret of `folder`. */
+export function inFolder(template: Template, folder: string): Template {
+  return template.map((part) =>
+    typeof part === "string" || !part.secretId.startsWith("./")
+      ? part
+      : { ...part, secretId: absoluteId(part.secretId, folder), isRelative: true },
+  );
+}
+
+export function absoluteId(id: string, folder: string): string {
+  return id.startsWith("./") ? folder + id.slice(2) : id;
+}
+
+/** Up to and including the last slash. */
+export function folderOf(name: string): string {
+  return name.slice(0, name.lastIndexOf("/") + 1);
 }
 
 function parseFiltered(text: string): Reference {

@@ -1,5 +1,6 @@
 // The settings of the web console, derived from the node's configuration.
 import { loadAdministrator, type Configuration } from "./config/config.ts";
+import { textIn } from "../base/system-cas.ts";
 import { parseAddress } from "../base/host-and-port.ts";
 import type { ConsoleSettings } from "../features/sign-in/console-credentials.ts";
 
@@ -7,9 +8,11 @@ export function consoleSettingsOf(configuration: Configuration): ConsoleSettings
   const { enabled, url, idleMinutes, sessionHours } = configuration.console;
   const { administratorFile: file } = configuration;
   const administrator = file === undefined ? undefined : loadAdministrator(file);
+  const { listen, advertise = listen, tls } = configuration;
   return {
     enabled,
     url: new URL(url ?? ownUrl(configuration)).origin,
+    access: () => ({ grpcPort: parseAddress(advertise.grpc)?.port, ca: textIn(tls.peer.ca) }),
     idleMs: idleMinutes * 60_000,
     lifetimeMs: sessionHours * 3_600_000,
     administrator:

@@ -102,7 +102,7 @@ describe("holdfast run in a project", () => {
     writeFileSync(file, twoEnvironments.replace("default: dev", ""));
     await assertRejected("", /no default environment/);
     rmSync(file);
-    await assertRejected("--environment dev", /holdfast project init/);
+    await assertRejected("--environment dev", /holdfast setup/);
   });
 
   it("rejects a huge file, a pipe, and a link that --project does not name", async () => {
@@ -226,7 +226,7 @@ describe("a project file", () => {
     ["environments: {}", /line 1 is empty/],
     ["hunter2: x", /line 1 has an unknown key/],
     [`${dev("")}endpoint: hunter2`, /line 5 has an unknown key/],
-    [`${dev("")}version: 2`, /line 5 must be 1/],
+    [`${dev("")}version: 3`, /line 5 must be 1 or 2/],
     [`${dev("")}default: hunter2`, /line 5 must be one of the environments/],
     ["environments:\n  dev: {}", /line 2 names no secret/],
     ['environments:\n  "hunter2\\e": { from: a }', /line 2 must have up to 64/],

@@ -17,6 +17,7 @@ export interface RunOptions {
   /** In a pseudo-terminal, which merges standard error into standard output. */
   readonly onTerminal?: true | undefined;
   readonly environment?: Readonly<Record<string, string>>;
+  readonly cwd?: string | undefined;
 }
 
 export interface Run {
@@ -30,6 +31,7 @@ export function runHoldfast(args: readonly string[], options: RunOptions): Promi
   const { stdin = "", environment = {}, onTerminal } = options;
   const needsProcess =
     onTerminal === true ||
+    options.cwd !== undefined ||
     args.some((word) => ["run", "agent", "server", "edit"].includes(word)) ||
     // Node.js itself reads these.
     ["HOME", "TMPDIR", "TZ", "NODE_OPTIONS"].some((name) => name in environment);
@@ -40,13 +42,14 @@ export function runHoldfast(args: readonly string[], options: RunOptions): Promi
 
 async function spawnHoldfast(
   args: readonly string[],
-  { stdin, environment, onTerminal }: RunOptions,
+  { stdin, environment, onTerminal, cwd }: RunOptions,
 ): Promise<Run> {
   const prefix = onTerminal === true ? ["python3", "-c", inTerminal] : [];
   const [program = "", ...words] = [...prefix, process.execPath, holdfastProgram, ...args];
   const child = spawn(program, words, {
     env: { ...baseEnvironment, ...environment },
     stdio: "pipe",
+    cwd,
   });
   const stdout: Buffer[] = [];
   const stderr: Buffer[] = [];

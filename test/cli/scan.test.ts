@@ -225,9 +225,8 @@ describe("holdfast scan", () => {
     await sh(0, "echo hi | holdfast scan - --prefix shop/", token);
   });
 
-  it("stops a commit with the hook of the manual, by what is staged", async () => {
-    const manual = readFileSync(join(import.meta.dirname, "../../../docs/guides/scan.md"), "utf8");
-    await sh(0, `${gitInit}\n${/```sh\n(hook=.*?)```/s.exec(manual)?.[1] ?? "false"}`);
+  it("stops a commit with its hook, by what is staged", async () => {
+    await sh(0, `${gitInit}; holdfast project init shop/; holdfast scan --install-hook`);
     writeFileSync(join(cwd, "my ä.ps1"), `\ufeff#\r\n${values.KEY}`, "utf16le");
     assert.match(
       await sh(1, "git add .; echo db.example.com > 'my ä.ps1'; git commit -m one"),

@@ -105,7 +105,7 @@ describeConsole(
     const signOn = (person: string, path?: string) => signOnAt(harness, provider, person, path);
 
     async function logIn(person: string): Promise<void> {
-      await using login = start(person, `holdfast login --sso ${await harness.url()}`);
+      await using login = start(person, `holdfast login ${await harness.url()}`);
       await completeLogin(harness, provider, person, login);
     }
 
@@ -262,14 +262,14 @@ describeConsole(
     it("lets a developer's boto3 program read production only while another approves", async function () {
       const python = requireCondaProgram(this, "boto3", "python");
       await logIn("dana");
-      await run("dana", "holdfast project init shop/dev/ shop/prod/");
+      assert.match(await run("dana", "holdfast setup shop"), /with dev, staging, prod\./);
       const print = "printenv STRIPE_TEST LOG_LEVEL";
       assert.match(
         await run("dana", `holdfast run --no-mask --set LOG_LEVEL=debug -- ${print}`),
         /^test-value\ndebug\n/,
       );
       assert.match(
-        await run("dana", "holdfast run --environment prod -- true", 1),
+        await run("dana", "holdfast run -e prod -- true", 1),
         /You may request access: holdfast access request read shop\/prod\//,
       );
       assert.match(
@@ -312,7 +312,7 @@ describeConsole(
       assert.equal(await waiting.ending, 0, waiting.stderr);
       await next("live-value");
       assert.match(
-        await run("dana", "holdfast run --no-mask --environment prod -- printenv STRIPE_LIVE"),
+        await run("dana", "holdfast run --no-mask -e prod -- printenv STRIPE_LIVE"),
         /^live-value\n/,
       );
       await run("dana", `holdfast access end ${id}`);

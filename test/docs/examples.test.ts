@@ -23,6 +23,7 @@ const decision = /[\w-]+\/[0-9a-f]{16}/g;
 const pages = {
   "docs/start/getting-started.md": 6,
   "docs/start/secrets.md": 12,
+  "docs/guides/environments.md": 12,
   "docs/guides/command-line.md": 15,
   "docs/guides/run.md": 14,
   "docs/guides/agent.md": 9,
@@ -111,8 +112,10 @@ describe("the manual's examples", () => {
       const withActualIds = (text: string): string =>
         text.replaceAll(decision, (id) => actualIds.get(id) ?? id);
 
+      let entered = "";
       for (const { command, shown } of steps) {
-        const { printed, exitCode } = await typed(withActualIds(command));
+        const { printed, exitCode } = await typed(entered + withActualIds(command));
+        if (/^cd \S+$/.test(command)) entered += `${command}\n`;
 
         const [id] = shown.match(decision) ?? [];
         const [actual] = printed.match(decision) ?? [];

@@ -1,5 +1,6 @@
 // `holdfast copy --key`: which secrets hold the chosen keys, and a value with those keys set.
 import { canonicalJson, jsonFields, withField } from "../../base/json-object.ts";
+import { sourcesIn } from "../../contract/environment/variables.ts";
 import { CommandFailure } from "../core/errors.ts";
 import { forEachSecret } from "./read-secrets.ts";
 import type { Value } from "../../contract/undo/values.ts";
@@ -9,7 +10,8 @@ export type Fields = ReadonlyMap<string, string>;
 
 /**
  * A key that is a secret's name after the prefix stands for that whole secret. The others are
- * looked up in the remaining JSON secrets, which get `fields`. Throws for a key that none has.
+ * looked up in the remaining secrets, as JSON keys and then as the variables of an environment.
+ * Throws for a key that none has.
  */
 export async function withChosenKeys<Secret extends { readonly suffix: string }>(
   secrets: readonly Secret[],
@@ -21,11 +23,22 @@ export async function withChosenKeys<Secret extends { readonly suffix: string }>
   const wanted = new Set(keys.filter((key) => !whole.some(({ suffix }) => suffix === key)));
   if (wanted.size === 0) return whole;
   const others = secrets.filter((secret) => !isWhole(secret));
-  const parts = await forEachSecret(others, async (secret) => {
-    const all = jsonFields((await source.read(secret)).secretString ?? "") ?? [];
-    return { ...secret, fields: new Map([...all].filter(([key]) => wanted.has(key))) };
+  const read = await forEachSecret(others, async (secret) => {
+    const value = (await source.read(secret)).secretString ?? "";
+    const variables = sourcesIn("", { name: secret.suffix, value });
+    return { secret, all: jsonFields(value) ?? new Map<string, string>(), variables };
   });
-  const missing = [...wanted].filter((key) => !parts.some(({ fields }) => fields.has(key)));
+  const names = new Set([...wanted].filter((key) => !read.some(({ all }) => all.has(key))));
+  const parts = read.flatMap(({ secret, all, variables }) => {
+    const named = variables.filter(({ name }) => names.has(name));
+    if (named.some(({ key }) => key === undefined)) return [secret];
+    const isChosen = (key: string): boolean =>
+      wanted.has(key) || named.some((each) => each.key === key);
+    const fields = new Map([...all].filter(([key]) => isChosen(key)));
+    return fields.size > 0 ? [{ ...secret, fields }] : [];
+  });
+  const known = new Set(read.flatMap(({ variables }) => variables.map(({ name }) => name)));
+  const missing = [...names].filter((name) => !known.has(name));
   if (missing.length > 0) {
     throw new CommandFailure(
       "key_not_found",
@@ -33,7 +46,7 @@ export async function withChosenKeys<Secret extends { readonly suffix: string }>
       'A key is a top-level key of a JSON secret, or a name after the prefix. "holdfast diff" shows those that differ.',
     );
   }
-  return [...whole, ...parts.filter(({ fields }) => fields.size > 0)];
+  return [...whole, ...parts];
 }
 
 /** The rest of the object stays as it is written. Undefined unless the value is a JSON object. */

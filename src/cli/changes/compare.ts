@@ -7,15 +7,13 @@ import {
   jsonObject,
   plainValue,
 } from "../../base/json-object.ts";
-import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
-import { optionsFromEnvironment } from "../../client/environment.ts";
-import { secretIdsIn } from "../../contract/references.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { referencesInto } from "../../contract/environment/links.ts";
 import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
-import { clientOptionsOf, connect, settingsOf } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
-import { readProfiles } from "../core/profiles.ts";
 import { withChosenKeys, withFields, type Fields } from "./chosen-keys.ts";
+import { openBoth, type Location } from "./locations.ts";
 import { applyPlan, type ApplyPlanOptions, type PlanItem } from "./plan.ts";
 import {
   forEachSecret,
@@ -39,65 +37,6 @@ export interface CopyOptions extends ApplyPlanOptions {
   readonly overwrite?: true;
   readonly withTags?: true;
   readonly kmsKey?: string;
-}
-
-interface Location extends Disposable {
-  readonly client: HoldfastClient;
-  readonly clusterId: string | undefined;
-  readonly region: string | undefined;
-  /** A prefix, or the name of one secret. */
-  readonly name: string;
-  readonly isPrefix: boolean;
-}
-
-function parseLocation(text: string): {
-  readonly place: string | undefined;
-  readonly path: string;
-} {
-  const [, place, path = ""] = /^(?:([^:]+):)?([^:]*)$/.exec(text) ?? [];
-  if (place === undefined && path === "") {
-    throw new UsageError("Invalid location: expected [REGION:]NAME, such as prod/ or eu:prod/");
-  }
-  return { place, path };
-}
-
-async function open(text: string, self: Command): Promise<Location> {
-  const { place, path } = parseLocation(text);
-  const known = place === undefined ? undefined : accessTo(place, self);
-  // No fallback to another region: it would be compared or written in this one's place.
-  const client = await connect({
-    ...(known ?? clientOptionsOf(self)),
-    otherRegions: [],
-    deadlineMs: 30_000,
-  });
-  try {
-    const { clusterId, region } = await client.status();
-    if (known === undefined && (place ?? region) !== region) {
-      throw new UsageError(
-        `Unknown region "${place}": create a profile for it with "holdfast login --profile ${place}", or add it to HOLDFAST_OTHER_REGIONS`,
-      );
-    }
-    const close = (): void => {
-      client.close();
-    };
-    const [name, isPrefix] = [path.replace(/\*$/, ""), /(^|[/*])$/.test(path)];
-    return { client, clusterId, region, name, isPrefix, [Symbol.dispose]: close };
-  } catch (error) {
-    client.close();
-    throw error;
-  }
-}
-
-/** A profile is used whole: variables and flags describe the default region, not this one. */
-function accessTo(place: string, self: Command): ClientOptions | undefined {
-  const profile = readProfiles().byName.get(place);
-  if (profile === undefined) {
-    return clientOptionsOf(self).otherRegions?.find(({ region }) => region === place);
-  }
-  if (profile.token !== undefined) return optionsFromEnvironment(settingsOf(profile));
-  throw new UsageError(
-    `The profile "${place}" is logged out: run "holdfast login --profile ${place}"`,
-  );
 }
 
 /** By the part of the name after the location's. */
@@ -194,8 +133,9 @@ export async function diff(
   { showValues, exitCode }: DiffOptions,
   self: Command,
 ): Promise<Output> {
-  using left = await open(texts[0], self);
-  using right = await open(texts[1], self);
+  const both = await openBoth(texts, self);
+  using left = both[0];
+  using right = both[1];
   const { pairs: all, partial } = await pairsOf(left, right, self);
   const isPartial = partial.length > 0;
   const pairs = all.filter((pair) => live(pair.left) ?? live(pair.right));
@@ -266,8 +206,9 @@ export async function copy(
   options: CopyOptions,
   self: Command,
 ): Promise<Output> {
-  using from = await open(texts[0], self);
-  using to = await open(texts[1], self);
+  const both = await openBoth(texts, self);
+  using from = both[0];
+  using to = both[1];
   // A second run would copy the copies.
   const isNested = from.isPrefix ? to.name.startsWith(from.name) : to.name === from.name;
   if (from.clusterId === to.clusterId && from.region === to.region && isNested) {
@@ -366,9 +307,10 @@ function sourceReference(
   { secretString = "" }: Value,
 ): string | undefined {
   if (!from.isPrefix || from.name === to.name) return undefined;
-  const id = secretIdsIn(secretString).find((each) => each.startsWith(from.name));
+  const [id] = referencesInto(secretString, from.name);
   return (
-    id && `${name} refers to ${id}, as its source does. Edit it if it should refer to the copy.`
+    id &&
+    `${name} refers to ${id}, as its source does. Edit it if it should refer to the copy, as it would after "holdfast promote".`
   );
 }
 

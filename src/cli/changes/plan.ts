@@ -80,7 +80,9 @@ async function check(
   return length;
 }
 
-function planLines(items: readonly PlanItem[]): readonly string[] {
+export function planLines(
+  items: readonly Record<"action" | "name" | "detail", string>[],
+): readonly string[] {
   const width = items.reduce((widest, { name }) => Math.max(widest, Math.min(name.length, 60)), 0);
   return items.map(({ action, name, detail }) =>
     oneLine(`${action.padEnd(7)}  ${name.padEnd(width)}  ${detail}`).trimEnd(),

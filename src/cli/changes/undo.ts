@@ -30,7 +30,7 @@ import {
   readValue,
   secretsUnder,
 } from "./read-secrets.ts";
-import { warnIfPartial } from "../core/partial-list.ts";
+import { siblingWarning, warnIfPartial } from "../core/partial-list.ts";
 
 export interface RollbackOptions extends ApplyPlanOptions {
   readonly to?: string;
@@ -160,7 +160,11 @@ export async function restore(
   const { region } = await client.status();
   const secrets = await secretsUnder(client, prefix);
   const isPartial = await warnIfPartial(client, prefix, self);
-
+  const sibling = siblingWarning(
+    options.prefix,
+    secrets.map(({ name }) => name),
+  );
+  if (sibling !== undefined) printWarning(sibling, self);
   const { purgedSecrets } = await allPages("purgedSecrets", (nextToken) =>
     client.listPurgedSecrets({ prefix, nextToken }),
   );

@@ -5,6 +5,7 @@ import type { CopyOptions, DiffOptions } from "../changes/compare.ts";
 import type { ApplyPlanOptions } from "../changes/plan.ts";
 import type { RestoreOptions, RollbackOptions } from "../changes/undo.ts";
 import { command, secretArgument } from "../core/command.ts";
+import { UsageError } from "../core/errors.ts";
 import { planOptions } from "../core/input.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { pastTime, timeExamples } from "../core/time.ts";
@@ -51,22 +52,30 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
     .addOptions(batchOptions)
     .details(locations)
     .run(async (source: string, destination: string, options: CopyOptions, self: Command) => {
+      if (await namesEnvironment([source, destination])) {
+        throw new UsageError(`For environments, use "holdfast promote ${source} ${destination}"`);
+      }
       const { copy } = await import("../changes/compare.ts");
       return copy([source, destination], options, self);
     }),
 
   command(
     "diff",
-    "compare secrets between prefixes or regions",
-    "staging/ prod/",
+    "compare the variables of two environments, or the secrets of two prefixes or regions",
+    "staging prod",
+    "shop/staging/ shop/prod/",
     "us:prod/ eu:prod/",
   )
-    .argument("<left>", "a location")
-    .argument("<right>", "another location")
+    .argument("<left>", "an environment of holdfast.yaml, or a location")
+    .argument("<right>", "another one")
     .option("--show-values", "print the values that differ")
     .option("--exit-code", "exit with 1 if there are differences")
     .details(locations)
     .run(async (left: string, right: string, options: DiffOptions, self: Command) => {
+      if (await namesEnvironment([left, right])) {
+        const { diffEnvironments } = await import("../environment/promote.ts");
+        return diffEnvironments([left, right], options, self);
+      }
       const { diff } = await import("../changes/compare.ts");
       return diff([left, right], options, self);
     }),
@@ -88,6 +97,12 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
       return restore(client, options, self);
     }, oneRegion),
 ];
+
+async function namesEnvironment(texts: readonly string[]): Promise<boolean> {
+  if (texts.every((text) => /[/:*]/.test(text))) return false;
+  const found = await (await import("../run/project.ts")).findFolderProject();
+  return texts.some((text) => Object.hasOwn(found?.project.environments ?? {}, text));
+}
 
 export const historyCommands = [
   command("secret history", "show who changed a secret, and when", "prod/db")

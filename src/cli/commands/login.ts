@@ -27,12 +27,14 @@ const profileArgument = ["<profile>", "the profile's name"] as const;
 export const commands = [
   command(
     "login",
-    "verify a token and store it in a profile, with the endpoint and the CA",
-    "--endpoint secrets.example.com:7400 --ca-file ca.pem",
+    "sign in, and store the token in a profile, with the endpoint and the CA",
+    "https://secrets.example.com",
     "--profile staging --endpoint 10.0.0.11:7400 --token-file token",
-    "--sso --endpoint secrets.example.com:7400",
   )
-    .details("The token comes from --token-file or HOLDFAST_TOKEN, or else from a prompt.")
+    .argument("[url]", "the console's address; default: that of the current profile")
+    .details(
+      "The token comes from --token-file or HOLDFAST_TOKEN, or else from single sign-on or a prompt.",
+    )
     .option("--token-stdin", "prompt for the token or read it from a pipe; ignore HOLDFAST_TOKEN")
     .addOption(
       new Option(
@@ -42,7 +44,7 @@ export const commands = [
     )
     .option(
       "--no-browser",
-      "with --sso: sign in on another machine, and paste a code; the default over SSH",
+      "with single sign-on: sign in on another machine, and paste a code; the default over SSH",
     )
     .run(login),
 
@@ -131,15 +133,46 @@ interface LoginOptions {
   readonly browser: boolean;
 }
 
+/** Finds the region at `url`, and reads a token from the prompt unless it has single sign-on. */
+async function located(
+  url: string,
+  options: LoginOptions,
+  given: Settings,
+  self: Command,
+): Promise<{ readonly given: Settings; readonly options: LoginOptions }> {
+  const { findRegion } = await import("./login-address.ts");
+  // One reader for both questions, or the first would take all of a pipe.
+  using prompt = new HiddenPrompt();
+  const { endpoint } = self.optsWithGlobals<{ endpoint?: string }>();
+  const found = await findRegion(url, { endpoint, caFile: given["HOLDFAST_CA_FILE"], prompt });
+  const place = { ...given, HOLDFAST_ENDPOINT: found.endpoint, HOLDFAST_CA_FILE: found.caFile };
+  const token = options.tokenStdin ? undefined : given["HOLDFAST_TOKEN"];
+  const isSso = found.hasSso && (token ?? options.tokenStdin) === undefined;
+  if (isSso || options.sso !== undefined) {
+    return { given: place, options: { ...options, sso: found.origin } };
+  }
+  const HOLDFAST_TOKEN = token ?? (await promptForToken(prompt));
+  return { given: { ...place, HOLDFAST_TOKEN }, options: { browser: options.browser } };
+}
+
+/** A person who signed in through the console last time does so again. */
+function signOnOf(profile: Profile, options: LoginOptions, given: Settings): LoginOptions["sso"] {
+  const hasToken = (options.tokenStdin ?? given["HOLDFAST_TOKEN"]) !== undefined;
+  return options.sso ?? (hasToken || !process.stdin.isTTY ? undefined : profile.console);
+}
+
 async function withToken(
   profile: Profile,
-  { tokenStdin, sso, browser }: LoginOptions,
+  options: LoginOptions,
   given: Settings,
 ): Promise<Profile> {
+  const { tokenStdin, browser } = options;
+  const sso = signOnOf(profile, options, given);
   if (sso === undefined) {
-    const token =
-      (tokenStdin ? undefined : given["HOLDFAST_TOKEN"]?.trim()) ?? (await promptForToken());
-    return { ...profile, token };
+    const token = tokenStdin ? undefined : given["HOLDFAST_TOKEN"]?.trim();
+    if (token !== undefined) return { ...profile, token };
+    using prompt = new HiddenPrompt();
+    return { ...profile, token: await promptForToken(prompt) };
   }
   const origin = consoleOriginOf(sso === true ? profile.console : sso, profile.endpoint);
   const { ca } = optionsFromEnvironment(settingsOf({ ...profile, token: "not yet known" }));
@@ -147,9 +180,16 @@ async function withToken(
   return { ...profile, console: origin, token: await tokenBySingleSignOn({ origin, ca }, where) };
 }
 
-async function login(options: LoginOptions, self: Command): Promise<Output> {
+async function login(url: string | undefined, typed: LoginOptions, self: Command): Promise<Output> {
   const named = namedProfile(self);
-  const given = givenSettings(self);
+  const settings = givenSettings(self);
+  // --sso takes the address that follows it.
+  const isBare = settings["HOLDFAST_ENDPOINT"] === undefined && readProfiles().byName.size === 0;
+  const address = url ?? (isBare && typeof typed.sso === "string" ? typed.sso : undefined);
+  const { given, options } =
+    address === undefined
+      ? { given: settings, options: typed }
+      : await located(address, typed, settings, self);
   const { current, byName } = readProfiles();
   // Without an endpoint this renews a login; with one it must not replace a named profile.
   const isRenewal = given["HOLDFAST_ENDPOINT"] === undefined;
@@ -165,7 +205,9 @@ async function login(options: LoginOptions, self: Command): Promise<Output> {
     return profiles.current;
   });
   const replaced = byName.get(name);
-  if (replaced !== undefined && options.sso !== undefined) await revokeSignOn(replaced);
+  if (replaced !== undefined && profile.token?.startsWith("hfc_") === true) {
+    await revokeSignOn(replaced);
+  }
 
   warnOfVariables(["HOLDFAST_ENDPOINT", "HOLDFAST_TOKEN"], self);
   const lines = [
@@ -182,7 +224,9 @@ async function login(options: LoginOptions, self: Command): Promise<Output> {
 function profileFrom(given: Settings, before: Profile | undefined): Profile {
   const endpoint = given["HOLDFAST_ENDPOINT"] ?? before?.endpoint;
   if (endpoint === undefined) {
-    throw new UsageError("No endpoint was given: use --endpoint with the host:port of a node");
+    throw new UsageError(
+      "No endpoint was given: name the console, as in https://secrets.example.com, or a node with --endpoint",
+    );
   }
   const kept = before?.endpoint === endpoint ? before : undefined;
   const settings = { ...(kept && settingsOf(kept)), ...given };
@@ -203,8 +247,7 @@ function lastingPath(file: string): string {
   throw new UsageError(`Cannot store the path "${file}" in a profile: expected a regular file`);
 }
 
-async function promptForToken(): Promise<string> {
-  using prompt = new HiddenPrompt();
+async function promptForToken(prompt: HiddenPrompt): Promise<string> {
   const token = await prompt.ask(process.stdin.isTTY ? "Token (hidden): " : "");
   if (token !== "") return token;
   throw new UsageError("No token was given: type it at the prompt, pipe it, or use --token-file");

@@ -1,11 +1,12 @@
 // `holdfast project`: the file that names a project's secrets for `holdfast run`.
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
+import type { Command } from "commander";
 import { readFailure, TextError } from "../../base/text-file.ts";
 import { writeWholeFile } from "../../base/whole-file.ts";
 import { command } from "../core/command.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
-import type { Output } from "../core/output.ts";
+import { printWarning, type Output } from "../core/output.ts";
 
 interface InitOptions {
   readonly upcase?: true;
@@ -15,7 +16,7 @@ interface InitOptions {
 export const commands = [
   command(
     "project init",
-    "write holdfast.yaml in the current folder",
+    "write a holdfast.yaml of version 1; prefer holdfast setup",
     "shop/dev/ shop/staging/",
     "dev=shop/dev/app dev=shared/dev/ ci=shop/ci/app",
   )
@@ -28,7 +29,11 @@ export const commands = [
     .run(init),
 ];
 
-async function init(sources: readonly string[], { upcase, force }: InitOptions): Promise<Output> {
+async function init(
+  sources: readonly string[],
+  { upcase, force }: InitOptions,
+  self: Command,
+): Promise<Output> {
   const { projectFileName } = await import("../run/project.ts");
   const { parseProject, projectText } = await import("../run/project-file.ts");
   const file = resolve(projectFileName);
@@ -37,6 +42,10 @@ async function init(sources: readonly string[], { upcase, force }: InitOptions):
     const { default: Default, environments } = parseProject(text);
     if (force === true) writeWholeFile(file, text, "everybody");
     else writeFileSync(file, text, { flag: "wx" });
+    for (const source of sources.filter((each) => !/[/*]$|=/.test(each))) {
+      const advice = `For a folder, write ${source}/ with its slash, or use "holdfast setup".`;
+      printWarning(`${source} is taken as one secret. ${advice}`, self);
+    }
     const Environments = Object.keys(environments);
     return {
       json: { File: file, Default, Environments },

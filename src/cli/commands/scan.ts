@@ -1,7 +1,9 @@
 // `holdfast scan`: looks for the values of secrets where they must not be.
-import { InvalidArgumentError } from "commander";
+import { InvalidArgumentError, Option, type Command } from "commander";
 import { prefixForm } from "../../contract/scan/load-values.ts";
 import { collect, command } from "../core/command.ts";
+import { clientOptionsOf, connect } from "../core/connection.ts";
+import { UsageError } from "../core/errors.ts";
 import type { ScanOptions } from "../scan/scan.ts";
 
 export const commands = [
@@ -9,7 +11,7 @@ export const commands = [
     "scan",
     "find secret values and Holdfast tokens in files, commits or pasted text",
     ". --prefix prod/",
-    "--staged --readable-only",
+    "--install-hook",
     "--commit origin/main..HEAD",
     "-",
     "--reuse",
@@ -25,15 +27,27 @@ export const commands = [
     .option("--include-plain", "also look for hosts, users and what the tag holdfast:plain marks")
     .option("--readable-only", "do not fail because of secrets that you may not read")
     .option("--reuse", "group the secrets that have equal values")
+    .option("--install-hook", "scan each commit for the values of the project's environments")
+    .addOption(new Option("--hook <project>", "what the installed hook runs").hideHelp())
     .details(
       "Reads the values with your permissions, and never prints one. Each read is audited.\nThe exit code is 1 if anything was found, or if the scan is incomplete.",
     )
-    .call(
-      async (client, paths: readonly string[], options: ScanOptions) =>
-        (await import("../scan/scan.ts")).scan(client, paths, options),
+    .run(async (paths: readonly string[], options: ScanOptions, self: Command) => {
+      if (options.installHook === true) {
+        if (paths.length + Object.keys(options).length > 1) {
+          throw new UsageError(
+            "--install-hook takes no other option: the project file names the secrets",
+          );
+        }
+        return (await import("../scan/hook.ts")).installHook();
+      }
       // Another region has only some of the secrets.
-      { otherRegions: [] },
-    ),
+      using client = await connect({ ...clientOptionsOf(self), otherRegions: [] });
+      const { scan, scanCommit } = await import("../scan/scan.ts");
+      return await (options.hook === undefined
+        ? scan(client, paths, options)
+        : scanCommit(client, options.hook));
+    }),
 ];
 
 function collectPrefix(text: string, before?: readonly string[]): readonly string[] {

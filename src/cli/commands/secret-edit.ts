@@ -3,7 +3,6 @@
 // conflict.
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
-import { textOf } from "../../base/bytes.ts";
 import {
   compactJson,
   indentedJson,
@@ -12,12 +11,16 @@ import {
   plainValue,
   withField,
 } from "../../base/json-object.ts";
-import { printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { describeIfAllowed, isLeased } from "../../contract/skip-leased.ts";
 import { collect, command, secretArgument } from "../core/command.ts";
 import { CommandFailure, isCallError, reportFailure, UsageError } from "../core/errors.ts";
-import { readBytes } from "../core/input.ts";
+import {
+  newlineWarning,
+  promptForValues,
+  readValue,
+  splitAssignment,
+} from "../core/typed-values.ts";
 import { printWarning, type Output } from "../core/output.ts";
 
 interface SetOptions {
@@ -73,7 +76,9 @@ async function setKeys(
 ): Promise<Output> {
   // If the name was forgotten, a value would become the name of a new secret.
   if (secretId.includes("=") && !secretId.startsWith("arn:")) {
-    throw new UsageError('Expected the secret before the keys; if its name has a "=", use its ARN');
+    throw new UsageError(
+      'Expected the secret before the keys; if its name has a "=", use its ARN. For a variable, use "holdfast set"',
+    );
   }
   if (assignments.some((each) => /=./s.test(each))) {
     const advice = 'Give the key without "=value" to be prompted, or use --from-file.';
@@ -82,11 +87,18 @@ async function setKeys(
   await rejectLeased(client, secretId);
   const values = await readValues(assignments, options);
   const base = await readOrAbsent(client, secretId, values.size);
+  const instead = `To set a variable in it, run "holdfast set -e ${folderNamed(secretId)} NAME=VALUE".`;
+  if (base.versionId === undefined && secretId.endsWith("/")) {
+    throw new CommandFailure("secret_not_found", `${secretId} names a folder`, instead);
+  }
+  for (const key of assignments.filter((each) => !each.includes("="))) {
+    const warning = newlineWarning(values.get(key) ?? "");
+    if (warning !== undefined) printWarning(warning, self);
+  }
   if (base.versionId === undefined && (await isFolder(client, secretId))) {
     const folder = folderNamed(secretId);
-    const advice = `To change one of those, run "holdfast secret put ${folder}NAME".`;
     printWarning(
-      `${folder} is a folder. This creates a separate secret, and changes none of the folder's. ${advice}`,
+      `${folder} is a folder. This creates a separate secret, and changes none of the folder's. ${instead}`,
       self,
     );
   }
@@ -144,31 +156,6 @@ async function readValues(
   return values;
 }
 
-function splitAssignment(text: string): readonly [key: string, value: string | undefined] {
-  const at = text.indexOf("=");
-  return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
-}
-
-async function promptForValues(keys: readonly string[]): Promise<string[]> {
-  if (keys.length === 0) return [];
-  const values: string[] = [];
-  if (process.stdin.isTTY) {
-    const { HiddenPrompt } = await import("../../base/hidden-prompt.ts");
-    using prompt = new HiddenPrompt();
-    for (const key of keys) {
-      values.push(await prompt.askVerbatim(`Value of ${JSON.stringify(key)} (hidden): `));
-    }
-  } else values.push(await readValue("-"));
-  if (!values.includes("")) return values;
-  throw new UsageError('No value was entered for a key without "=": write key= for an empty one');
-}
-
-async function readValue(file: string): Promise<string> {
-  const text = textOf(await readBytes(file, { what: "the value", limitBytes: maxValueBytes }));
-  if (text !== undefined) return text;
-  throw new UsageError("Cannot store the value in JSON: it is not UTF-8; encode it as base64");
-}
-
 /** A string, except that a number or a boolean stays one if the new value can be. */
 function jsonOf(key: string, value: string, old = '""', { json }: SetOptions): string {
   if (json === true) {
@@ -185,7 +172,7 @@ async function editValue(
   _options: object,
   self: Command,
 ): Promise<Output> {
-  const { editText } = await import("../local/editor.ts");
+  const { editText, wantsAnotherEdit } = await import("../local/editor.ts");
   await rejectLeased(client, secretId);
   let base = await readCurrent(client, secretId);
   let draft = displayText(base.text);
@@ -199,7 +186,13 @@ async function editValue(
       if (!process.stdin.isTTY) throw error;
       // The draft exists only here, so a failure must not discard it unasked.
       reportFailure(error, self);
-      await requireAnotherEdit();
+      if (!(await wantsAnotherEdit())) {
+        throw new CommandFailure(
+          "edit_discarded",
+          "The edit was discarded",
+          "Nothing more was sent.",
+        );
+      }
       if (error instanceof Conflict) {
         base = error.current;
         draft = withMarkers(draft, displayText(base.text));
@@ -244,16 +237,6 @@ const markers = ["<<<<<<< your edit", ">>>>>>> the current value"] as const;
 
 function withMarkers(draft: string, current: string): string {
   return `${markers[0]}\n${draft.replace(/\n$/, "")}\n=======\n${current}${markers[1]}\n`;
-}
-
-async function requireAnotherEdit(): Promise<void> {
-  const { createInterface } = await import("node:readline");
-  printErr("Edit it again? [Y/n] ");
-  const lines = createInterface({ input: process.stdin, terminal: false });
-  const response = await lines[Symbol.asyncIterator]().next();
-  lines.close();
-  if (response.done !== true && /^\s*(y|$)/i.test(response.value)) return;
-  throw new CommandFailure("edit_discarded", "The edit was discarded", "Nothing more was sent.");
 }
 
 /** Undefined unless both are JSON objects. */

@@ -18,6 +18,7 @@ import { allPages } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { readBytes } from "../core/input.ts";
 import { isStructured, printWarning, reply, type Output } from "../core/output.ts";
+import { newlineWarning } from "../core/typed-values.ts";
 import { days } from "../core/time.ts";
 import { editCommands } from "./secret-edit.ts";
 import { historyCommands } from "./changes.ts";
@@ -64,8 +65,8 @@ export const commands = [
     .option("--type <type>", "the type of a partner-managed secret")
     .option("--replica <region>", "a replica region, or region=key; repeatable", collectReplica)
     .option("--overwrite-replica", "replace a secret of the same name in a replica region")
-    .call(async (client, name: string, options: WriteOptions) => {
-      const value = await readValue(options);
+    .call(async (client, name: string, options: WriteOptions, self: Command) => {
+      const value = await readValue(options, self);
       const { description, kmsKey: kmsKeyId, tag: tags, type, token: clientRequestToken } = options;
       const { replica: addReplicaRegions, overwriteReplica: forceOverwriteReplicaSecret } = options;
       const request = { name, description, kmsKeyId, tags, type, clientRequestToken, ...value };
@@ -125,8 +126,8 @@ export const commands = [
     .argument(...secretArgument)
     .addOptions(valueOptions)
     .option("--stage <label>", "a staging label; AWSCURRENT by default; repeatable", collect)
-    .call(async (client, secretId: string, options: WriteOptions) => {
-      const value = await readValue(options);
+    .call(async (client, secretId: string, options: WriteOptions, self: Command) => {
+      const value = await readValue(options, self);
       if (value === undefined) {
         throw new UsageError("No value was given: use --value-file or --value-stdin");
       }
@@ -145,8 +146,8 @@ export const commands = [
     .option("--description <text>", "the new description; an empty string removes it")
     .option("--kms-key <id>", "the key that encrypts the value; an empty string means the default")
     .option("--type <type>", "the type of a partner-managed secret")
-    .call(async (client, secretId: string, options: WriteOptions) => {
-      const value = await readValue(options);
+    .call(async (client, secretId: string, options: WriteOptions, self: Command) => {
+      const value = await readValue(options, self);
       const { description, kmsKey: kmsKeyId, type, token: clientRequestToken } = options;
       const request = { secretId, description, kmsKeyId, type, clientRequestToken, ...value };
       return reply("UpdateSecretResponse", await client.updateSecret(request));
@@ -280,12 +281,10 @@ function fieldOf(
 }
 
 /** The value that the options name, if any. Throws `UsageError`. */
-async function readValue({
-  value,
-  valueFile,
-  valueStdin,
-  binary,
-}: WriteOptions): Promise<{ secretString: string } | { secretBinary: Uint8Array } | undefined> {
+async function readValue(
+  { value, valueFile, valueStdin, binary }: WriteOptions,
+  self: Command,
+): Promise<{ secretString: string } | { secretBinary: Uint8Array } | undefined> {
   if (value !== undefined) {
     throw new UsageError(
       "Cannot take a value from the command line, because the process list and the shell history " +
@@ -302,6 +301,8 @@ async function readValue({
   const bytes = await readBytes(valueFile ?? "-", { what: "the value", limitBytes: 65_536 });
   if (binary !== undefined) return { secretBinary: bytes };
   const secretString = textOf(bytes);
+  const warning = valueStdin && newlineWarning(secretString ?? "");
+  if (warning !== undefined) printWarning(warning, self);
   if (secretString !== undefined) return { secretString };
   throw new UsageError("Cannot store the value as text: it is not UTF-8; use --binary for bytes");
 }

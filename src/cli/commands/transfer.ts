@@ -6,8 +6,15 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import { maxFileBytes } from "../../base/text-file.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
-import { inFile, planOptions, readText, modeAndOwner, fileSettingsOf } from "../core/input.ts";
-import type { Output } from "../core/output.ts";
+import {
+  environmentOption,
+  inFile,
+  planOptions,
+  readText,
+  modeAndOwner,
+  fileSettingsOf,
+} from "../core/input.ts";
+import { printWarning, type Output } from "../core/output.ts";
 import type { FileFormat, FileOptions } from "../transfer/files.ts";
 import { transfer, type TransferOptions } from "../transfer/plan.ts";
 import { Contents, currentOf, secretOf, TransferError, type Secret } from "../transfer/secrets.ts";
@@ -16,9 +23,12 @@ import type { ModeAndOwner } from "../../base/file-settings.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import type { ClientOptions } from "../../client/client.ts";
 import { type End, endText, regionEnd } from "../core/ends.ts";
-import { warnIfPartial } from "../core/partial-list.ts";
+import type { Environment } from "../run/project.ts";
+import { referencesIn } from "../../contract/environment/links.ts";
+import { siblingWarning, warnIfPartial } from "../core/partial-list.ts";
 
 interface Options extends TransferOptions {
+  readonly environment?: string;
   readonly format?: FileFormat;
   readonly dialect?: Dialect | undefined;
   readonly prefix?: string | undefined;
@@ -40,6 +50,7 @@ interface ExportOptions extends Options, ModeAndOwner {
 const input = { what: "the source", limitBytes: maxFileBytes.import };
 
 const sharedOptions = [
+  environmentOption,
   new Option("--format <format>", "the file's format; default: by its name").choices([
     "env",
     "json",
@@ -64,8 +75,9 @@ Vault is reached through VAULT_ADDR and VAULT_TOKEN, and AWS through its usual s
 export const commands = [
   command(
     "import",
-    "import secrets from a file, Vault, OpenBao or AWS",
-    ".env --into prod/api",
+    "import a file into an environment, or secrets from a file, Vault, OpenBao or AWS",
+    ".env",
+    "prod.env -e prod",
     "secrets.yaml --prefix prod/ --dry-run",
     "vault:secret/apps --prefix apps/",
     "aws:prod/ --yes",
@@ -78,13 +90,16 @@ export const commands = [
     .option("--no-policies", "leave out the resource policies of AWS")
     .option("--kms-key <key>", "the key that encrypts the new secrets")
     .addOptions(sharedOptions)
-    .details(`${locations}\nTo resume an import, run it again.`)
+    .details(
+      `${locations}\nIn an environment, the plan replaces values that differ unless --existing says otherwise.\nTo resume an import, run it again.`,
+    )
     .run(importSecrets),
 
   command(
     "export",
-    "export secrets to a file, Vault, OpenBao or AWS",
-    ".env --from prod/api",
+    "export an environment to a file, or secrets to a file, Vault, OpenBao or AWS",
+    ".env",
+    "- --format json -e prod",
     "secrets.json --prefix prod/",
     "vault:secret/apps --prefix apps/",
   )
@@ -92,7 +107,7 @@ export const commands = [
     .addOption(
       new Option("--from <id>", "export one secret; to a file, its keys").conflicts("prefix"),
     )
-    .option("--prefix <prefix>", "export the secrets under this prefix; default: all")
+    .option("--prefix <prefix>", "export the secrets under this prefix; outside a project: all")
     .addOptions([...modeAndOwner, ...sharedOptions])
     .details(`${locations}\nA file holds plaintext. A new one gets mode 0600.`)
     .run(exportSecrets),
@@ -117,6 +132,26 @@ async function fileOptions(file: string, options: Options): Promise<FileOptions>
   );
 }
 
+/** In a project of version 2, a file stands for an environment unless an option names secrets. */
+async function environmentFor(
+  location: string,
+  { environment }: Options,
+  secrets: string | undefined,
+): Promise<Environment | undefined> {
+  if ((storeOf(location).store ?? secrets) !== undefined) {
+    if (environment === undefined) return undefined;
+    throw new UsageError("--environment goes with a file, and without --prefix, --into or --from");
+  }
+  const { environmentOf, findFolderProject } = await import("../run/project.ts");
+  const isChosen = (environment ?? (await findFolderProject())) !== undefined;
+  return isChosen ? environmentOf(environment) : undefined;
+}
+
+/** The variables of an environment are in a .env file unless its name says otherwise. */
+async function variablesFormat(file: string, { format }: Options): Promise<FileFormat> {
+  return format ?? (await import("../transfer/files.ts")).formatOfFile(file) ?? "env";
+}
+
 /**
  * A transfer holds its whole source, and V8 would let garbage grow to three times that. At the
  * limit of 200,000 secrets, that is more than 1 GiB.
@@ -130,6 +165,14 @@ async function importSecrets(
   options: ImportOptions,
   self: Command,
 ): Promise<Output> {
+  const environment = await environmentFor(source, options, options.into ?? options.prefix);
+  if (environment !== undefined) {
+    requireConfirmable(source, options);
+    const { importEnvironment } = await import("../environment/files.ts");
+    const existing = self.getOptionValueSource("existing") === "cli" ? options.existing : "merge";
+    const format = await variablesFormat(source, options);
+    return importEnvironment(source, environment, { ...options, existing, format }, self);
+  }
   collectGarbageEarly();
   const access = ownRegion(self);
   using client = await connect({ ...access, deadlineMs: 30_000 });
@@ -166,14 +209,19 @@ function fileEnd(file: string): End {
 async function readFile(file: string, options: ImportOptions): Promise<Contents> {
   const own = await fileOptions(file, options);
   if (own.format === "env" && (options.into ?? options.prefix) === undefined) {
-    throw new UsageError("Use --into NAME for one JSON secret, or --prefix P for one secret a key");
+    throw new UsageError(
+      'Run "holdfast setup APPLICATION" first, or name a folder, as in -e shop/dev/. Use --into NAME for one JSON secret',
+    );
   }
-  if (file === "-" && (options.yes ?? options.dryRun) === undefined) {
-    throw new UsageError("Standard input cannot also confirm the plan: use --dry-run, then --yes");
-  }
+  requireConfirmable(file, options);
   const text = await readText(file, input);
   const { parseFile } = await import("../transfer/files.ts");
   return inFile(file, input, () => parseFile(text, own));
+}
+
+function requireConfirmable(file: string, { yes, dryRun }: Options): void {
+  if (file !== "-" || (yes ?? dryRun) !== undefined) return;
+  throw new UsageError("Standard input cannot also confirm the plan: use --dry-run, then --yes");
 }
 
 async function readStore(
@@ -221,6 +269,14 @@ async function exportSecrets(
   options: ExportOptions,
   self: Command,
 ): Promise<Output> {
+  const environment = await environmentFor(destination, options, options.from ?? options.prefix);
+  if (environment !== undefined) {
+    const { exportEnvironment } = await import("../environment/files.ts");
+    const settings = fileSettingsOf(options, destination === "-" ? undefined : destination);
+    const format = await variablesFormat(destination, options);
+    const chosen = { ...options, format, settings, file: destination };
+    return exportEnvironment(fileEnd(destination), environment, chosen, self);
+  }
   collectGarbageEarly();
   const access = ownRegion(self);
   using client = await connect(access);
@@ -237,7 +293,9 @@ async function exportSecrets(
   const { end: Source, id } = await regionEnd(client, access);
   const contents = await readRegion(client, options);
   if (options.from === undefined) await warnIfPartial(client, options.prefix, self);
-
+  for (const warning of surprisesIn(contents, options.prefix, own?.format)) {
+    printWarning(warning, self);
+  }
   if (contents.secrets.length + contents.entries.length === 0) {
     throw new TransferError(
       "There is no secret to export",
@@ -268,4 +326,19 @@ function withoutPrefix({ secrets, entries }: Contents, { prefix = "" }: Options)
     else relative.add({ ...secret, name: secret.name.slice(prefix.length) });
   }
   return relative;
+}
+
+function surprisesIn({ secrets }: Contents, prefix = "", format?: FileFormat): string[] {
+  const sibling = siblingWarning(
+    prefix,
+    secrets.map(({ name }) => name),
+  );
+  const referring = secrets.find((secret) => {
+    const value = format === "env" ? currentOf(secret)?.value : undefined;
+    return typeof value === "string" && referencesIn(value).length > 0;
+  });
+  const unresolved =
+    referring &&
+    `The references in ${referring.name} stay text. For a program, export with -e ${prefix || "FOLDER"} instead.`;
+  return [sibling, unresolved].filter((warning) => warning !== undefined);
 }

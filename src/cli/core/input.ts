@@ -122,6 +122,11 @@ export function exposureWarning(file: string): string {
   return `Every user can read "${file}". Use --mode 0600, or --mode 0644 if that is intended.`;
 }
 
+export const environmentOption = new Option(
+  "-e, --environment <name>",
+  "an environment of holdfast.yaml, or a folder such as shop/dev/",
+);
+
 export interface PlanOptions {
   readonly dryRun?: true;
   readonly yes?: true;

@@ -5,6 +5,8 @@ import { once } from "node:events";
 import { accessSync, constants, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import { printErr } from "../../base/terminal.ts";
 import { textOf } from "../../base/bytes.ts";
 import { readFailure } from "../../base/text-file.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
@@ -13,8 +15,19 @@ import { readBytes } from "../core/input.ts";
 const signals = ["SIGINT", "SIGQUIT", "SIGTERM", "SIGHUP"] as const;
 const unchanged = "Nothing was changed.";
 
+/** These hand the file to a window and return, unless they get --wait. */
+const windowed = /^(?:\S*\/)?(?:code|code-insiders|codium|cursor|subl|zed|atom|mate|idea)$/;
+/** No person reads a file and quits in less. */
+const hastyMs = 1_000;
+
 /** The file as the editor left it. Throws `CommandFailure` and `UsageError`. */
 export async function editText(text: string, fileName: string): Promise<string> {
+  const edited = textOf(await editBytes(text, fileName));
+  if (edited !== undefined) return edited;
+  throw new UsageError("Nothing was changed: the editor did not save the value as UTF-8");
+}
+
+export async function editBytes(text: string, fileName: string): Promise<Uint8Array> {
   // A folder, so that the editor's swap and backup files go with it.
   const folder = resolve(scratchFolder(), `holdfast-edit-${randomUUID()}`);
   const file = join(folder, fileName);
@@ -33,13 +46,18 @@ export async function editText(text: string, fileName: string): Promise<string> 
   for (const signal of signals) process.on(signal, onSignal);
   try {
     writePrivately(folder, file, text);
+    const start = performance.now();
     editor = spawn("/bin/sh", ["-c", `exec env ${editorCommand()} "$1"`, "sh", file], {
       stdio: "inherit",
     });
     await requireSuccess(editor);
-    const edited = textOf(await readBytes(file, { what: "the value", limitBytes: 1024 * 1024 }));
-    if (edited !== undefined) return edited;
-    throw new UsageError("Nothing was changed: the editor did not save the value as UTF-8");
+    const edited = await readBytes(file, { what: "the value", limitBytes: 2 * 1024 * 1024 });
+    if (performance.now() - start < hastyMs && textOf(edited) === text) {
+      printErr(
+        "The editor returned immediately. If it has a window, make it wait: add --wait to EDITOR.\n",
+      );
+    }
+    return edited;
   } finally {
     remove();
     cleaner.stdin?.end();
@@ -87,7 +105,17 @@ function writePrivately(folder: string, file: string, text: string): void {
 }
 
 function editorCommand(): string {
-  return [process.env["VISUAL"], process.env["EDITOR"]].find((each) => each?.trim()) ?? "vi";
+  const chosen =
+    [process.env["VISUAL"], process.env["EDITOR"]].find((each) => each?.trim()) ?? "vi";
+  return windowed.test(chosen.trim()) ? `${chosen} --wait` : chosen;
+}
+
+export async function wantsAnotherEdit(): Promise<boolean> {
+  printErr("Edit it again? [Y/n] ");
+  const lines = createInterface({ input: process.stdin, terminal: false });
+  const response = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  return response.done !== true && /^\s*(y|$)/i.test(response.value);
 }
 
 async function requireSuccess(editor: ChildProcess): Promise<void> {

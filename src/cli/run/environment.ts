@@ -1,9 +1,15 @@
 // The environment of the program that `holdfast run` starts.
 import { isUtf8 } from "node:buffer";
-import { HoldfastError, codeOf } from "../../client/call-errors.ts";
-import type { HoldfastClient } from "../../client/client.ts";
+import { HoldfastError } from "../../client/call-errors.ts";
 import { withoutOwnCredentials } from "../../client/environment.ts";
 import {
+  controlsLoading,
+  isGuardedInEnvironment,
+  isReservedInProject,
+  powerOf,
+} from "../../contract/environment/guarded-names.ts";
+import {
+  inFolder,
   malformed,
   nameOf,
   parseReference,
@@ -13,35 +19,44 @@ import {
   type Template,
 } from "../../contract/references.ts";
 import type { Resolver } from "../../client/resolver.ts";
-import { leaseService } from "../../contract/leases.ts";
 import type { KeyValue } from "../core/command.ts";
-import { partialListWarning } from "../core/partial-list.ts";
-import { pagesOf } from "../../contract/pages.ts";
+import {
+  coveringRisk,
+  environmentVariables,
+  keyVariables,
+  overrideSources,
+  referenceTo,
+  type Reader,
+} from "./listed-variables.ts";
+import type { Listing } from "./listing.ts";
 
 export type Variables = Readonly<Record<string, string>>;
 
+export interface EnvFile {
+  readonly file: string;
+  readonly variables: Variables;
+}
+
 export interface Sources {
   readonly inherited: NodeJS.ProcessEnv;
-  readonly files: readonly { readonly file: string; readonly variables: Variables }[];
+  /** Those of an environment. Every other source but `inherited` wins over its variables. */
+  readonly folders: readonly string[];
+  /** The project's overrides of that environment. */
+  readonly local: readonly EnvFile[];
+  readonly files: readonly EnvFile[];
   readonly from: readonly string[];
   readonly prefixes: readonly string[];
   readonly explicit: readonly KeyValue[];
   readonly upcase: boolean;
-  /** What a project file adds to `prefixes` and `explicit`. Each wins over those before it. */
+  /** What a file of version 1 adds to `prefixes` and `explicit`. A later entry wins. */
   readonly project: Readonly<Record<"prefixes" | "names", readonly string[]>> | undefined;
   /** These win over all of the above, and a later one over an earlier one. */
-  readonly overrides: Sources["files"];
+  readonly overrides: readonly EnvFile[];
   /** Literal text, which wins over `overrides`. */
   readonly values: readonly KeyValue[];
   readonly warn: (warning: string) => void;
   /** The wrapper's own tokens, under whatever name they were inherited. */
   readonly tokens: readonly string[];
-}
-
-interface Lister {
-  readonly client: HoldfastClient;
-  /** The names of earlier listings, which it keeps current. */
-  readonly listed: Set<string>;
 }
 
 interface Variable {
@@ -55,57 +70,32 @@ interface Variable {
 
 /** Linux's limit for one variable, and half of its usual limit for all. */
 const maxBytes = { variable: 128 * 1024 - 1, all: 1024 * 1024 };
-const maxListed = 1_000;
-
-/** With one of these, permission to write a secret would be permission to run code. */
-const loaderVariable = new RegExp(
-  `^(?:${[
-    "PATH|HOME|SHELL|ENV|BASH_ENV|BASH_FUNC_.*|SHELLOPTS|BASHOPTS|IFS|PS[0-4]|PROMPT_COMMAND|ZDOTDIR",
-    "LD_(?:PRELOAD|LIBRARY_PATH|AUDIT|DEBUG.*|PROFILE.*)|DYLD_.*|GCONV_PATH|GLIBC_TUNABLES",
-    "OPENSSL_(?:CONF|ENGINES|MODULES)|NODE_(?:OPTIONS|PATH)|PYTHON(?:PATH|HOME|STARTUP|WARNINGS)",
-    "PERL(?:5OPT|5LIB|LIB|5DB)|RUBY(?:OPT|LIB)|PHPRC|PHP_INI_SCAN_DIR|CLASSPATH",
-    "(?:JAVA_TOOL|_JAVA|JDK_JAVA)_OPTIONS|DOTNET_STARTUP_HOOKS|CORECLR_PROFILER.*",
-    "GIT_(?:SSH|SSH_COMMAND|EXEC_PATH|ASKPASS|CONFIG.*)|BROWSER",
-  ].join("|")})$`,
-);
-
-/** With one of these, a project file could send the user's credentials to another server. */
-const connectionVariable = new RegExp(
-  `^(?:${[
-    "HOLDFAST_.*|XDG_CONFIG_HOME|(?:HTTPS?|ALL|GRPC|NO)_PROXY|NPM_CONFIG_.*",
-    "AWS_(?:ENDPOINT_URL.*|CONFIG_FILE|SHARED_CREDENTIALS_FILE)|(?:AWS|CURL|REQUESTS)_CA_BUNDLE",
-    "SSL_CERT_(?:FILE|DIR)|SSLKEYLOGFILE|NODE_(?:EXTRA_CA_CERTS|TLS_REJECT_UNAUTHORIZED)",
-  ].join("|")})$`,
-  "i",
-);
-
-export function controlsLoading(name: string): boolean {
-  return loaderVariable.test(name);
-}
-
-export function isReservedInProject(name: string): boolean {
-  return loaderVariable.test(name) || connectionVariable.test(name);
-}
 
 /** Rejects as the resolver does. */
 export async function buildEnvironment(
   sources: Sources,
-  lister: Lister,
+  listing: Listing,
   resolver: Resolver,
 ): Promise<Variables> {
+  const reader = { listing, resolver, warn: sources.warn };
+  const home = sources.folders.at(-1);
+  const anchored = (variable: Variable): Variable =>
+    home === undefined ? variable : { ...variable, template: inFolder(variable.template, home) };
+  const named = [...variablesIn(sources.files), ...sources.explicit.map(explicit)].map(anchored);
+  const layers = await importedVariables(sources, reader);
+  const imported = withoutCovered(layers, sources);
+  const flagged = new Set([...named, ...imported].map(({ name }) => name));
   const overrides = new Map(
     [
+      ...variablesIn(sources.local).filter(({ name }) => !flagged.has(name)),
       ...variablesIn(sources.overrides),
       ...sources.values.map(({ key, value }) => ({
         name: key,
         template: [value],
         origin: "--set",
       })),
-    ].map((variable) => [variable.name, variable]),
+    ].map((variable) => [variable.name, anchored(variable)]),
   );
-  const named = [...variablesIn(sources.files), ...sources.explicit.map(explicit)];
-  const layers = await importedVariables(sources, lister, resolver);
-  const imported = withoutCovered(layers, sources);
   const chosen = new Map<string, Variable>();
   for (const variable of named) choose(chosen, variable);
   for (const variable of imported) {
@@ -114,15 +104,33 @@ export async function buildEnvironment(
     // The same key may already be there with a filter.
     if (chosen.get(name)?.origin !== origin) choose(chosen, variable);
   }
+  for (const variable of (await environmentVariables(sources.folders, reader)).values()) {
+    const { name } = variable;
+    const own = chosen.get(name) ?? overrides.get(name);
+    if (own !== undefined && !overrides.has(name)) overrides.set(name, own);
+    if (own === undefined) chosen.set(name, harmless(name, referenceTo(variable)));
+    else overrideSources(variable, overrides.get(name)?.template ?? [], resolver);
+  }
   applyOverrides(chosen, overrides, layers, resolver);
   for (const entry of Object.entries(withoutOwnCredentials(sources.inherited, sources.tokens))) {
     if (!chosen.has(entry[0])) choose(chosen, embedded(entry, "the environment"));
   }
   await requireSecrets(
-    sources.explicit.filter(({ key }) => !overrides.has(key)),
+    named
+      .slice(named.length - sources.explicit.length)
+      .filter((each) => chosen.get(each.name) === each),
     resolver,
   );
   return render([...chosen.values()], resolver);
+}
+
+function harmless(name: string, reference: Reference): Variable {
+  const origin = nameOf(reference);
+  if (!isGuardedInEnvironment(name)) return { name, template: [reference], origin };
+  throw new ResolveError(
+    `${origin} would set ${name}, which controls ${powerOf(name)}. ` +
+      `To allow that, add --env '${name}=${origin}'; or remove it with "holdfast unset ${name}"`,
+  );
 }
 
 /** What an override replaces is never rendered, so its secret need not be readable. */
@@ -151,7 +159,7 @@ function withoutCovered(variables: readonly Variable[], { project }: Sources): r
   return variables.filter((each) => layerOf(each) < 0 || layerOf(each) === top.get(each.name));
 }
 
-function variablesIn(files: Sources["files"]): Variable[] {
+function variablesIn(files: readonly EnvFile[]): Variable[] {
   return files.flatMap(({ file, variables }) =>
     Object.entries(variables).map((entry) => embedded(entry, `"${file}"`)),
   );
@@ -159,12 +167,9 @@ function variablesIn(files: Sources["files"]): Variable[] {
 
 function requireHarmless({ name, origin }: Variable, { project }: Sources): void {
   const hasProject = project !== undefined;
-  if (!(hasProject ? isReservedInProject(name) : loaderVariable.test(name))) return;
-  const what = loaderVariable.test(name)
-    ? "the code that a program loads"
-    : "where a program connects";
+  if (!(hasProject ? isReservedInProject(name) : controlsLoading(name))) return;
   throw new ResolveError(
-    `${origin} would set ${name}, which controls ${what}. ` +
+    `${origin} would set ${name}, which controls ${powerOf(name)}. ` +
       `To allow that, ${hasProject ? "name the --environment and " : ""}add --env '${name}=${origin}'`,
   );
 }
@@ -188,8 +193,8 @@ export function soleReference(text: string): Reference | undefined {
 }
 
 /** Docker's `--env` takes a value, and here that reads as the name of a secret. */
-async function requireSecrets(flags: readonly KeyValue[], resolver: Resolver): Promise<void> {
-  for (const { name, template } of flags.map(explicit)) {
+async function requireSecrets(flags: readonly Variable[], resolver: Resolver): Promise<void> {
+  for (const { name, template } of flags) {
     await resolver.render(template).catch((error: unknown) => {
       if (!(error instanceof HoldfastError) || error.code !== "secret_not_found") throw error;
       const advice = `--env takes a reference, not a value: give ${name} a plain value with --set.`;
@@ -199,12 +204,14 @@ async function requireSecrets(flags: readonly KeyValue[], resolver: Resolver): P
 }
 
 function choose(chosen: Map<string, Variable>, variable: Variable): void {
-  const { name, origin } = variable;
-  const other = chosen.get(name)?.origin ?? origin;
-  if (other !== origin) {
-    throw new ResolveError(
-      `Both ${other} and ${origin} would set ${name}. Give each its own name with --env`,
-    );
+  const { name, origin, prefix = "" } = variable;
+  const other = chosen.get(name) ?? variable;
+  if (other.origin !== origin) {
+    const remedy =
+      prefix !== "" && prefix === other.prefix
+        ? `In an environment, a key gets its secret's name in front: use -e ${prefix} or "holdfast setup"`
+        : "Take only the keys that you need, each under its own name with --env";
+    throw new ResolveError(`Both ${other.origin} and ${origin} would set ${name}. ${remedy}`);
   }
   chosen.set(name, variable);
 }
@@ -239,7 +246,7 @@ function explicit({ key: name, value }: KeyValue): Variable {
 }
 
 /** A variable that has a value of its own, which may be a reference or contain some. */
-function embedded([name, value]: readonly [string, string], origin: string): Variable {
+export function embedded([name, value]: readonly [string, string], origin: string): Variable {
   const place = `${name} in ${origin}`;
   const arn = /^arn:[\w-]+:secretsmanager:[\w-]+:\d+:secret:[\w/+=.@!-]+([:#].*)?$/.exec(value);
   // A program that reads the secret itself expects the ARN in a variable such as DB_SECRET_ARN.
@@ -257,110 +264,19 @@ function referenceIn(text: string, place: string): Reference {
 }
 
 async function importedVariables(
-  { from, prefixes, upcase, warn, project }: Sources,
-  lister: Lister,
-  resolver: Resolver,
+  { from, prefixes, upcase, project }: Sources,
+  reader: Reader,
 ): Promise<readonly Variable[]> {
-  const secrets = from.map((text) => ({ reference: referenceIn(text, "--from"), prefix: "" }));
-  for (const prefix of prefixes) {
-    const risk = riskOfPartial(prefix, project);
-    const names = await namesWithPrefix({ ...lister, warn, risk }, prefix, resolver);
-
-    secrets.push(...names.map((secretId) => ({ reference: { secretId }, prefix })));
-  }
-  // A named key is read only if its variable is rendered.
-  resolver.prefetch(
-    secrets.map(({ reference }) => reference).filter(({ key }) => key === undefined),
-  );
-  const variables: Variable[] = [];
-  const add = (word: string, reference: Reference, prefix: string): void => {
-    const name = word.replace(/\W/gu, "_").replace(/^(?=\d|$)/, "_");
-    const origin = nameOf(reference);
-    variables.push({
-      name: upcase ? name.toUpperCase() : name,
-      template: [reference],
-      origin,
-      prefix,
-    });
-  };
-  for (const { reference, prefix } of secrets) {
-    const keys = reference.key === undefined ? await resolver.keysOf(reference) : [reference.key];
-    for (const key of keys ?? []) add(key, { ...reference, key }, prefix);
-    if (keys !== undefined) continue;
-    const { name = "", secretString = "" } = await resolver.read(reference);
-    if (/^\s*\{\s*["']/.test(secretString)) {
-      warn(
-        `${name} looks like a JSON object but is not valid JSON, so all of it goes into one variable.`,
-      );
-    }
-    add(wordFor(name, prefix), reference, prefix);
-  }
-  return variables;
-}
-
-function riskOfPartial(prefix: string, project: Sources["project"]): string {
-  if (project?.prefixes.slice(1).includes(prefix) !== true) return "";
-  return " The program may get an earlier folder's value in place of one that you cannot see.";
-}
-
-/** `api-key` becomes `API-KEY`, but `TF_VAR_region` was written as a variable and stays. */
-function wordFor(name: string, prefix: string): string {
-  const rest = prefix === "" ? "" : name.slice(prefix.length).replace(/^[/._-]/, "");
-  const word = rest === "" ? name.slice(name.lastIndexOf("/") + 1) : rest;
-  return /[A-Z]/.test(word) ? word : word.toUpperCase();
-}
-
-/** Another region lists only its replicas, so a name is dropped only if a read finds it gone. */
-async function namesWithPrefix(
-  { client, listed, warn, risk }: Lister & Pick<Sources, "warn"> & { readonly risk: string },
-  prefix: string,
-  resolver: Resolver,
-): Promise<string[]> {
-  const isFirst = ![...listed].some((name) => name.startsWith(prefix));
-
-  const found = new Set(await listedNames(client, prefix, warn));
-  for (const secretId of [...listed].filter(
-    (name) => name.startsWith(prefix) && !found.has(name),
-  )) {
-    await resolver.read({ secretId }).catch((error: unknown) => {
-      if (!/^(?:secret_deleted|(?:secret|label|version)_not_found)$/.test(codeOf(error))) {
-        throw error;
-      }
-      listed.delete(secretId);
-    });
-  }
-  for (const name of found) listed.add(name);
-  const names = [...listed].filter((name) => name.startsWith(prefix));
-  const partial =
-    isFirst || names.length === 0 ? await partialListWarning(client, prefix) : undefined;
-  if (names.length === 0) {
-    throw new ResolveError(partial ?? `No secret with a value has the prefix "${prefix}"`);
-  }
-  if (partial !== undefined) warn(partial + risk);
-  return names.sort();
-}
-
-async function listedNames(
-  client: HoldfastClient,
-  prefix: string,
-  warn: Sources["warn"],
-): Promise<string[]> {
-  const names: string[] = [];
-  const filters = [{ key: "name", values: [prefix] }];
-  for await (const page of pagesOf((nextToken) =>
-    client.listSecrets({ filters, nextToken, maxResults: 100 }),
-  )) {
-    for (const { name = "", secretVersionsToStages, owningService } of page.secretList) {
-      const hasValue = Object.values(secretVersionsToStages).flat().includes("AWSCURRENT");
-      if (!hasValue || !name.startsWith(prefix)) continue;
-      // Reading a leased secret creates a database user, and limits how long the program can run.
-      if (owningService === leaseService) {
-        warn(`A prefix does not include the leased secret ${name}. Only --from or --env reads it.`);
-      } else names.push(name);
-    }
-    if (names.length > maxListed) {
-      throw new ResolveError(`More than ${maxListed} secrets have the prefix "${prefix}"`);
-    }
-  }
-  return names;
+  const named = from.map((text) => referenceIn(text, "--from"));
+  const covering = project?.prefixes.slice(1) ?? [];
+  const listed = prefixes.map((prefix) => ({
+    prefix,
+    risk: covering.includes(prefix) ? coveringRisk : "",
+  }));
+  return (await keyVariables(named, listed, reader)).map(({ name, reference, prefix }) => ({
+    name: upcase ? name.toUpperCase() : name,
+    template: [reference],
+    origin: nameOf(reference),
+    prefix,
+  }));
 }

@@ -4,13 +4,18 @@ import * as z from "zod";
 import { TextError } from "../../base/text-file.ts";
 import { lineOfField, parseYaml, yamlText } from "../../base/yaml-text.ts";
 import { ResolveError } from "../../contract/references.ts";
-import { isReservedInProject, soleReference } from "./environment.ts";
+import { isObject } from "../../base/json-object.ts";
+import { isReservedInProject } from "../../contract/environment/guarded-names.ts";
+import { folderNamed } from "../../contract/environment/variables.ts";
+import { soleReference } from "./environment.ts";
+import { maxEntries, type FolderProject } from "./plain-project.ts";
 
-const maxEntries = 100;
 const tooMany = `must have at most ${maxEntries} entries`;
 const aName = "must have up to 64 letters, digits and _ . - and start with a letter or digit";
 const aReference = "must be one reference such as shop/dev/db#password, without other text";
 const aPrefix = "must be the start of a name, such as shop/dev/";
+const aFolder = "must be a folder, such as shop/dev/";
+const aFile = "must be a file in the project's folder, such as .env.local";
 
 const environmentName = z.string(aName).regex(/^[A-Za-z\d][\w.-]{0,63}$/, aName);
 const reference = z.string(aReference).refine(isReference, aReference);
@@ -58,24 +63,45 @@ const environment = onlyKeys({
   "names no secret; add from, fromPrefix or env",
 );
 
-const project = onlyKeys({
+const folders = listOf(z.string(aFolder).transform(folderNamed).pipe(z.string(aFolder))).refine(
+  (list) => list.length > 0,
+  aFolder,
+);
+
+const olderProject = onlyKeys({
   version: z
-    .literal([1, "1"], "must be 1; a later format needs a later release of Holdfast")
+    .literal([1, "1"], "must be 1 or 2; a later format needs a later release of Holdfast")
     .optional(),
   default: environmentName.optional(),
   environments: mappingOf(environmentName, environment),
-})
-  .refine(({ environments }) => Object.keys(environments).length > 0, {
-    path: ["environments"],
-    error: "is empty",
-  })
-  .refine((file) => file.default === undefined || Object.hasOwn(file.environments, file.default), {
-    path: ["default"],
-    error: "must be one of the environments",
-  });
+});
 
-export type Project = z.infer<typeof project>;
+const folderProject = onlyKeys({
+  version: z.unknown().transform(() => 2 as const),
+  default: environmentName.optional(),
+  overrides: z
+    .string(aFile)
+    .regex(/^(?!(?:.*\/)?\.\.(?:\/|$))[\w.-][\w./-]{0,255}$/, aFile)
+    .optional(),
+  environments: mappingOf(environmentName, folders),
+});
+
+export type Project = z.infer<typeof olderProject> | FolderProject;
 export type ProjectEnvironment = z.infer<typeof environment>;
+
+function schemaFor(content: unknown): z.ZodType<Project> {
+  const isOfFolders = isObject(content) && [2, "2"].includes(content["version"] as string);
+  const project: z.ZodType<Project> = isOfFolders ? folderProject : olderProject;
+  return project
+    .refine(({ environments }) => Object.keys(environments).length > 0, {
+      path: ["environments"],
+      error: "is empty",
+    })
+    .refine(
+      (file) => file.default === undefined || Object.hasOwn(file.environments, file.default),
+      { path: ["default"], error: "must be one of the environments" },
+    );
+}
 
 function isReference(text: string): boolean {
   try {
@@ -88,7 +114,8 @@ function isReference(text: string): boolean {
 
 /** Throws `TextError`. */
 export function parseProject(text: string): Project {
-  const { data: parsed, error } = project.safeParse(parseYaml(text).content);
+  const { content } = parseYaml(text);
+  const { data: parsed, error } = schemaFor(content).safeParse(content);
   if (parsed !== undefined) return parsed;
   // A misspelled key also causes a missing one.
   const unknown = error.issues.find((each) => each.code === "unrecognized_keys");
@@ -124,4 +151,18 @@ export function projectText(sources: readonly string[], upcase: true | undefined
   const [first] = environments.keys();
   const content = { version: 1, default: first, environments: Object.fromEntries(environments) };
   return `# The secrets that "holdfast run" gives to this project's programs. Commit this file.\n${yamlText(content)}`;
+}
+
+/** The file of version 2 that names each environment after its folder. Throws `TextError`. */
+export function folderProjectText(list: readonly string[], chosen: string | undefined): string {
+  const entries = list.map((folder) => [parseSource(folder).name, folder] as const);
+  const environments = Object.fromEntries(entries);
+  const content = { version: 2, default: chosen, overrides: ".env.local", environments };
+  const text = `# The folder of each environment. Commit this file, but not .env.local.\n${yamlText(content)}`;
+  parseProject(text);
+  return text;
+}
+
+export function isEnvironmentName(name: string): boolean {
+  return environmentName.safeParse(name).success;
 }

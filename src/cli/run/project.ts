@@ -1,64 +1,62 @@
-// Finds the project file, and the environment in it that `holdfast run` uses.
-import { closeSync, constants, fstatSync, lstatSync, openSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { oneLine, printErr } from "../../base/terminal.ts";
+// Finds the project file, and the environment in it that a command uses.
+import { closeSync, constants, fstatSync, lstatSync, openSync, realpathSync } from "node:fs";
+import { dirname, join, sep } from "node:path";
 import { readFailure, readTextFile, TextError } from "../../base/text-file.ts";
+import { folderNamed } from "../../contract/environment/variables.ts";
 import { UsageError } from "../core/errors.ts";
-import { inFile, readText } from "../core/input.ts";
-import { inheritedReference, soleReference } from "./environment.ts";
+import { inFile, readText, type Input } from "../core/input.ts";
+import { plainProject } from "./plain-project.ts";
 import { attempt } from "./processes.ts";
 import type { Project, ProjectEnvironment } from "./project-file.ts";
 
 export const projectFileName = "holdfast.yaml";
 const input = { what: "the project file", limitBytes: 64 * 1024 };
 
-export interface ProjectChoice {
-  readonly environment?: string;
-  /** A file, or false for --no-project. */
-  readonly project?: string | false;
+export interface FoundProject {
+  readonly file: string;
+  readonly project: Project;
 }
 
-/**
- * A command that names secrets itself, in `flagSources` or in an inherited variable, uses the file
- * only if an option asks for it. Throws `UsageError`.
- */
-export async function projectEnvironment(
-  { environment, project }: ProjectChoice,
-  flagSources: readonly unknown[],
-): Promise<ProjectEnvironment | undefined> {
-  if (typeof project === "string") {
-    return load(project, await readText(project, input), environment);
-  }
-  if (environment === undefined) {
-    const file = project === false || flagSources.length > 0 ? undefined : impliedFile();
-    return file === undefined ? undefined : load(file, readFound(file), undefined);
-  }
-  if (project === false) throw new UsageError("--environment cannot be used with --no-project");
-  const file = nearestFile();
-  if (file !== undefined) return load(file, readFound(file), environment);
-  throw new UsageError(
-    `--environment needs a ${projectFileName} in this folder or above it: create one with "holdfast project init"`,
-  );
+/** An environment of version 2, or a folder that was named in its place. */
+export interface Environment {
+  readonly name: string;
+  /** A later one wins, and writes go to the last. */
+  readonly folders: readonly string[];
+  /** The project's file of overrides, which need not exist. */
+  readonly overrides?: { readonly root: string; readonly path: string } | undefined;
 }
 
-function impliedFile(): string | undefined {
-  const file = nearestFile();
-  const variable = file === undefined ? undefined : inheritedReference(process.env);
-  if (variable === undefined) return file;
-  const reason = `Not using "${file}", because ${variable} refers to a secret`;
-  printErr(`holdfast: ${oneLine(reason)}. Choose with --environment or --no-project.\n`);
-  return undefined;
-}
-
-function nearestFile(folder = attempt(() => process.cwd())): string | undefined {
+export function nearestFile(folder = attempt(() => process.cwd())): string | undefined {
   if (folder === undefined) return undefined;
   const file = join(folder, projectFileName);
   if (attempt(() => lstatSync(file)) !== undefined) return file;
   return dirname(folder) === folder ? undefined : nearestFile(dirname(folder));
 }
 
+/** The file that the user has named, or else the nearest. Throws `UsageError`. */
+export async function findProject(named?: string): Promise<FoundProject | undefined> {
+  const file = named ?? nearestFile();
+  if (file === undefined) return undefined;
+  const text =
+    named === undefined ? readFound(file, input, "--project") : await readText(file, input);
+  const plain = plainProject(text);
+  if (plain !== undefined) return { file, project: plain };
+  const { parseProject } = await import("./project-file.ts");
+  return { file, project: inFile(file, input, () => parseProject(text)) };
+}
+
+/**
+ * For a command line that release 0.4.0 ran without reading the file: only a file that says
+ * `version: 2` changes its meaning, or makes it fail.
+ */
+export async function findFolderProject(): Promise<FoundProject | undefined> {
+  const file = nearestFile();
+  const text = file === undefined ? undefined : attempt(() => readFound(file, input, "--project"));
+  return /\bversion["']?\s*:\s*["']?2\b/.test(text ?? "") ? await findProject() : undefined;
+}
+
 /** Any user can put a file into a folder such as /tmp, and a repository can hold any link. */
-function readFound(file: string): string {
+function readFound(file: string, { what, limitBytes }: Input, option: string): string {
   let descriptor: number | undefined;
   try {
     // Without O_NONBLOCK, opening a named pipe would wait for a writer.
@@ -66,40 +64,76 @@ function readFound(file: string): string {
     const found = fstatSync(descriptor);
     if (!found.isFile()) throw new TextError("it is not a regular file");
     if (![0, process.geteuid?.()].includes(found.uid)) {
-      throw new TextError("it belongs to another user; if you trust it, name it with --project");
+      throw new TextError(`it belongs to another user; if you trust it, name it with ${option}`);
     }
-    return readTextFile(descriptor, input.limitBytes);
+    return readTextFile(descriptor, limitBytes);
   } catch (error) {
-    const link = "it is a symbolic link; if you trust it, name it with --project";
+    const link = `it is a symbolic link; if you trust it, name it with ${option}`;
     const reason = readFailure(error).replace(/^ELOOP$/, link);
-    throw new UsageError(`Cannot use ${input.what}: ${reason} (in "${file}")`, { cause: error });
+    throw new UsageError(`Cannot use ${what}: ${reason} (in "${file}")`, { cause: error });
   } finally {
     if (descriptor !== undefined) closeSync(descriptor);
   }
 }
 
-/** Reports the secrets, since the file's author chose them and the user's rights read them. */
-async function load(
-  file: string,
-  text: string,
-  requested: string | undefined,
-): Promise<ProjectEnvironment> {
-  const { parseProject } = await import("./project-file.ts");
-  const [name, chosen] = inFile(file, input, () => choose(parseProject(text), requested));
-  const { from = [], fromPrefix = [], env = {} } = chosen;
-  const secrets = new Set([
-    ...[...from, ...Object.values(env)].map((each) => soleReference(each)?.secretId),
-    ...fromPrefix.map((prefix) => `${prefix}*`),
-  ]);
-  printErr(`holdfast: ${oneLine(`Using ${name} of "${file}": ${[...secrets].join(", ")}`)}\n`);
-  return chosen;
+/** Undefined if the file does not exist. Throws `UsageError`. */
+export function overridesText({ overrides }: Environment, limits: Input): string | undefined {
+  if (overrides === undefined) return undefined;
+  const file = join(overrides.root, overrides.path);
+  if (attempt(() => lstatSync(file)) === undefined) return undefined;
+  const [root, folder] = [overrides.root, dirname(file)].map((each) => realpathSync(each) + sep);
+  if (folder?.startsWith(root ?? "") === true) return readFound(file, limits, "--overrides");
+  throw new UsageError(`Cannot use ${limits.what}: a link leads out of the project (in "${file}")`);
 }
 
-function choose(project: Project, requested: string | undefined): [string, ProjectEnvironment] {
+/** An environment of the project, or the sources of one in version 1. Throws `UsageError`. */
+export function chosenIn(
+  { file, project }: FoundProject,
+  requested: string | undefined,
+): Environment | { readonly name: string; readonly sources: ProjectEnvironment } {
   const names = Object.keys(project.environments);
   const name = requested ?? project.default ?? (names.length === 1 ? names[0] : undefined);
-  const found = Object.entries(project.environments).find(([each]) => each === name);
-  if (found !== undefined) return found;
-  const missing = name === undefined ? "default environment" : `environment "${name}"`;
-  throw new TextError(`it has no ${missing}; --environment takes ${names.join(", ")}`);
+  if (name === undefined || !names.includes(name)) {
+    const missing = name === undefined ? "default environment" : `environment "${name}"`;
+    throw new UsageError(
+      `Cannot use ${input.what}: it has no ${missing}; --environment takes ${names.join(", ")} (in "${file}")`,
+    );
+  }
+  if (project.version !== 2) return { name, sources: project.environments[name] ?? {} };
+  const { overrides: path, environments } = project;
+  const overrides = path === undefined ? undefined : { root: dirname(file), path };
+  return { name, folders: environments[name] ?? [], overrides };
+}
+
+/** No environment's name has a slash. Throws `UsageError`. */
+export function folderEnvironment(requested: string | undefined): Environment | undefined {
+  if (requested?.includes("/") !== true) return undefined;
+  const folder = folderNamed(requested);
+  if (folder !== undefined) return { name: folder, folders: [folder] };
+  throw new UsageError("Invalid environment: expected a name such as dev, or a folder: shop/dev/");
+}
+
+export function noProject(requested: string | undefined): UsageError {
+  const what = requested === undefined ? "This command" : `The environment "${requested}"`;
+  return new UsageError(
+    `${what} needs a ${projectFileName} in this folder or above it: run "holdfast setup APPLICATION", or name a folder, as in -e shop/dev/`,
+  );
+}
+
+/** For a command that knows only version 2. Throws `UsageError`. */
+export async function environmentOf(requested: string | undefined): Promise<Environment> {
+  const folder = folderEnvironment(requested);
+  if (folder !== undefined) return folder;
+  const found = await findProject();
+  if (found === undefined) throw noProject(requested);
+  const chosen = chosenIn(found, requested);
+  if ("folders" in chosen) return chosen;
+  throw new UsageError(
+    `"${found.file}" has version 1, which names variables by an older rule: replace it with "holdfast setup APPLICATION --force", or name a folder, as in -e shop/dev/`,
+  );
+}
+
+/** Such as `dev (shop/dev/)`. */
+export function labelOf({ name, folders }: Environment): string {
+  return name.includes("/") ? name : `${name} (${folders.join(", ")})`;
 }

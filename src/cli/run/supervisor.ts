@@ -16,6 +16,7 @@ import {
   type Launch,
 } from "./child.ts";
 import { buildEnvironment, type Sources } from "./environment.ts";
+import { Listing } from "./listing.ts";
 import { patternsFor } from "./masking.ts";
 import { dieOf } from "./processes.ts";
 import { SeenVersions } from "../../client/steady-source.ts";
@@ -45,7 +46,7 @@ class Supervisor {
   #resolver: Resolver;
   readonly #versions: SeenVersions;
   /** What the prefixes have matched so far. */
-  readonly #listed = new Set<string>();
+  readonly #listing: Listing;
   #child: Child | undefined;
   #isRestarting = false;
   /** A signal to end that arrived during a restart. */
@@ -55,6 +56,7 @@ class Supervisor {
   constructor(client: HoldfastClient, plan: RunPlan) {
     this.#client = client;
     this.#plan = plan;
+    this.#listing = new Listing(client);
     this.#versions = new SeenVersions(plan.sources.warn);
     this.#resolver = new Resolver(client);
   }
@@ -104,13 +106,11 @@ class Supervisor {
 
   async #prepare(): Promise<Launch> {
     const { argv, sources, mask, descriptors, watch } = this.#plan;
-    const source = watch === undefined ? this.#client : this.#versions.steady(this.#client);
-    const resolver = (this.#resolver = new Resolver(source));
-    const environment = await buildEnvironment(
-      sources,
-      { client: this.#client, listed: this.#listed },
-      resolver,
-    );
+    // Only a single read keeps a region that is back from an outage from serving an old value.
+    const source = watch === undefined ? this.#listing : this.#versions.steady(this.#client);
+    const naming = sources.folders.length > 0 ? "environment" : "keys";
+    const resolver = (this.#resolver = new Resolver(source, naming));
+    const environment = await buildEnvironment(sources, this.#listing, resolver);
     for (const notice of watch === undefined ? resolver.expiryNotices : []) {
       sources.warn(
         `${notice} With --watch, the program is restarted in time if there is a new one.`,
@@ -130,7 +130,7 @@ class Supervisor {
   ): Promise<Launch | undefined> {
     const done = new AbortController();
     const signal = AbortSignal.any([done.signal, this.#watching.signal]);
-    const { prefixes } = this.#plan.sources;
+    const prefixes = [...this.#plan.sources.prefixes, ...this.#plan.sources.folders];
     let next: Launch | undefined;
     const refreshing = refreshOnChange(
       {

@@ -140,7 +140,7 @@ function catFile(mode: string, objects: readonly GitObject[]): Buffer {
 }
 
 /** Throws `UsageError`. */
-function git(args: readonly string[], input = ""): Buffer {
+export function git(args: readonly string[], input = ""): Buffer {
   const { error, status, stdout, stderr } = spawnSync("git", args, {
     input,
     env,

@@ -12,7 +12,7 @@ import {
 } from "../../contract/scan/load-values.ts";
 import { maxFindings, Scanner, type Finding } from "../../contract/scan/scanner.ts";
 import { KnownValues, type Origin } from "../../contract/scan/values.ts";
-import { leftOutNote } from "../../contract/sensitive.ts";
+import { leftOutNote, plainTag } from "../../contract/sensitive.ts";
 import { readProblem } from "../changes/read-secrets.ts";
 import { UsageError } from "../core/errors.ts";
 import { showProgress, type Output } from "../core/output.ts";
@@ -31,6 +31,8 @@ export interface ScanOptions {
   readonly exclude?: readonly string[];
   readonly readableOnly?: true;
   readonly reuse?: true;
+  readonly installHook?: true;
+  readonly hook?: string;
 }
 
 interface Scanned {
@@ -60,10 +62,7 @@ export async function scan(
   if (!isScoped && coverage.gaps.some(({ kind }) => missed.includes(kind))) missing.push(scopeHint);
   const count = findings.length + reused.length;
   const lines = [
-    ...findings.map((each) => {
-      const location = [each.commit?.slice(0, 12), each.file, each.line].filter(Boolean).join(":");
-      return `${location}: ${each.token === undefined ? nameOf(each) : `Holdfast ${each.token}`}`;
-    }),
+    ...findings.map(findingLine),
     ...(scanner.isTruncated ? [`After ${maxFindings} findings, each value is listed once.`] : []),
     ...reused.map((group) => `Same value: ${group.map(nameOf).join(", ")}`),
     ...describeGaps(gaps, accepted),
@@ -73,7 +72,7 @@ export async function scan(
   const json = {
     Findings: findings.map(capitalized),
     Reused: options.reuse && reused.map((group) => group.map(capitalized)),
-    NotChecked: gaps.map(capitalized),
+    NotChecked: gaps.map(({ kind, name, reason }) => capitalized({ kind, name, reason })),
     Plain: values.plainCount,
     Files: files,
     Secrets: coverage.secrets,
@@ -82,6 +81,48 @@ export async function scan(
   };
   const verdict = { findings: count, gaps: missing };
   return { json, text: lines.map(oneLine).join("\n"), verdict, isFailure: count > 0 };
+}
+
+function findingLine(each: Scanned["findings"][number]): string {
+  const location = [each.commit?.slice(0, 12), each.file, each.line].filter(Boolean).join(":");
+  return `${location}: ${each.token === undefined ? nameOf(each) : `Holdfast ${each.token}`}`;
+}
+
+/** The pre-commit hook. It says nothing of an environment that is empty or closed to the caller. */
+export async function scanCommit(client: HoldfastClient, project: string): Promise<Output> {
+  const { isExampleDefault, scopeOf } = await import("./hook.ts");
+  const values = new KnownValues();
+  const coverage = await load(client, values, await scopeOf(project));
+  const isExcluded = exclusionOf([]);
+  const staged = await scanAll(
+    new Scanner(values),
+    gitInputs(stagedObjects(), isExcluded),
+    isExcluded,
+  );
+  const findings = staged.findings.filter(
+    ({ file, line, token }) => token !== undefined || !isExampleDefault(file, line),
+  );
+  const gaps = [...coverage.gaps.filter(({ isEmpty }) => isEmpty !== true), ...staged.gaps];
+  const missing = describeGaps(gaps, ["failed"]);
+  const isBlind = coverage.secrets === 0 && gaps.some(({ kind }) => kind === "denied");
+  const [first] = findings.filter(({ secret }) => secret !== undefined);
+  const lines = [
+    ...findings.map(findingLine),
+    ...missing,
+    ...(isBlind
+      ? ["Holdfast compared this commit with no value: you may read none of the project's."]
+      : []),
+    ...(first
+      ? [
+          `If that is no secret, mark it: holdfast secret tag ${first.secret ?? ""} ${plainTag}=${first.field ?? "true"}`,
+        ]
+      : []),
+  ];
+  const isFailure = findings.length + missing.length > 0;
+  if (isFailure) {
+    lines.push('Holdfast stopped this commit. "git commit --no-verify" skips the scan.');
+  }
+  return { text: lines.map(oneLine).join("\n"), isFailure };
 }
 
 const scopeHint = "Choose the secrets with --prefix, --secret or --readable-only.";

@@ -25,7 +25,7 @@ import {
 } from "./plan.ts";
 import { currentOf, TransferError, type Contents, type Secret } from "./secrets.ts";
 
-interface Options extends TransferOptions, FileOptions {
+export interface ExportFileOptions extends TransferOptions, FileOptions {
   readonly from?: string;
   readonly settings: FileSettings;
 }
@@ -33,7 +33,12 @@ interface Options extends TransferOptions, FileOptions {
 /** Rendering and checking a file takes several copies of its values. */
 const maxValueBytes = 128 * 1024 * 1024;
 
-export function exportFile(contents: Contents, file: string, ends: Ends, options: Options): Output {
+export function exportFile(
+  contents: Contents,
+  file: string,
+  ends: Ends,
+  options: ExportFileOptions,
+): Output {
   const { secrets, entries } = contents;
   const content = checkedContent(contents, file, options);
   if (file !== "-" && !write(file, content, options)) {
@@ -47,11 +52,11 @@ export function exportFile(contents: Contents, file: string, ends: Ends, options
   if (file === "-") return { raw: content };
   // The summary would end up in the file.
   if (/^\/dev\/(?:stdout|fd\/1)$/.test(file)) return { raw: "" };
-  return { json, text: `Wrote ${secretsText(secrets.length)} to ${file}.` };
+  return { json, text: `Wrote ${options.variables ?? secretsText(secrets.length)} to ${file}.` };
 }
 
 /** Renders the file and prints the plan's entries. Throws if they forbid the write. */
-function checkedContent(contents: Contents, file: string, options: Options): Buffer {
+function checkedContent(contents: Contents, file: string, options: ExportFileOptions): Buffer {
   const { secrets, entries } = contents;
   if (options.existing === "merge") {
     throw new UsageError("A file cannot be merged: use --existing overwrite");
@@ -71,7 +76,7 @@ function checkedContent(contents: Contents, file: string, options: Options): Buf
   return content;
 }
 
-function render(contents: Contents, options: Options): string {
+function render(contents: Contents, options: ExportFileOptions): string {
   const [secret] = contents.secrets;
   if (contents.bytes > maxValueBytes) {
     throw new TransferError(
@@ -111,7 +116,7 @@ function keysOf(
 }
 
 /** False if an existing file is kept. A dry run does all but the last step, without values. */
-function write(file: string, content: Buffer, options: Options): boolean {
+function write(file: string, content: Buffer, options: ExportFileOptions): boolean {
   const { existing, dryRun, settings } = options;
   try {
     using staged = stageFile(
@@ -136,7 +141,11 @@ function write(file: string, content: Buffer, options: Options): boolean {
   }
 }
 
-function isKept({ state }: StagedFile, file: string, existing: Options["existing"]): boolean {
+function isKept(
+  { state }: StagedFile,
+  file: string,
+  existing: ExportFileOptions["existing"],
+): boolean {
   if (state === "absent" || state === "stream") return false;
   if (existing === "fail") {
     throw new UsageError(`"${file}" exists: use --existing overwrite to replace it`);
@@ -148,7 +157,7 @@ function isKept({ state }: StagedFile, file: string, existing: Options["existing
 function droppedNames(
   previous: Buffer | undefined,
   content: Buffer,
-  { format, dialect = "dotenv" }: Options,
+  { format, dialect = "dotenv" }: ExportFileOptions,
 ): string | undefined {
   const namesIn = (bytes: Buffer): string[] => {
     const { secrets, entries } = parseFile(decodeText(bytes), { format, dialect });

@@ -24,10 +24,10 @@ import {
 import { valueAsJson, valueInJson } from "../../base/json-value.ts";
 import { yamlDocumentsAsJson } from "../../base/yaml-text.ts";
 import type { Dialect } from "../../base/dotenv-dialects.ts";
-import { renderDotenv } from "../../base/dotenv-export.ts";
+import { renderDotenv, renderOrdinaryDotenv } from "../../base/dotenv-export.ts";
 import { requirePlainFile, requirePlainValues, wrappingIn } from "../../base/ciphertext.ts";
 import { type Note, matchCount } from "../../base/text.ts";
-import { controlsLoading } from "../run/environment.ts";
+import { controlsLoading } from "../../contract/environment/guarded-names.ts";
 import { requireNoEnvelope } from "./envelopes.ts";
 import { jsonTokens } from "../../base/json-tokens.ts";
 
@@ -39,6 +39,8 @@ export interface FileOptions {
   /** All keys become one JSON secret of this name. Otherwise each key becomes a secret. */
   readonly into?: string | undefined;
   readonly prefix?: string | undefined;
+  /** For the export of an environment, what it holds. Its .env file needs no dialect. */
+  readonly variables?: string;
 }
 
 /** Keys, and their values as JSON text. */
@@ -59,6 +61,7 @@ export function parseFile(text: string, options: FileOptions): Contents {
     const { fields, entries } = envFields(text, dialect);
     for (const entry of entries) contents.entries.push(entry);
     addFields(fields, options, contents);
+    noteSurprises(text, fields, options, contents);
     return contents;
   }
   requirePlainFile(text);
@@ -79,6 +82,33 @@ export function parseFile(text: string, options: FileOptions): Contents {
   checkWrappings(fields, contents);
   addFields(fields, options, contents);
   return contents;
+}
+
+/** Where --prefix and --into do not give a program what the file would. */
+function noteSurprises(
+  text: string,
+  fields: Fields,
+  options: FileOptions,
+  contents: Contents,
+): void {
+  const { into, prefix } = options;
+  if ((into ?? prefix) === undefined) return;
+  const folder = prefix ? prefix.replace(/\/?$/, "/") : "FOLDER";
+  const note = (name: string, what: string): void => {
+    contents.report("note", name, `${what}; import with -e ${folder} instead`);
+  };
+  if (/[A-Za-z\d]$/.test(prefix ?? "")) {
+    note(prefix ?? "", "it has no final slash, so the keys are appended to it");
+  }
+  for (const [key, json] of prefix === undefined ? [] : fields) {
+    if (json === '""') note(key, "its empty value is lost");
+    if (json.startsWith('"{') && jsonFields(plainValue(json)) !== undefined) {
+      note(key, "--from-prefix and a project file of version 1 will split it into its keys");
+    }
+  }
+  for (const [, key = "", other = ""] of text.matchAll(/^(\w+)=(?!')[^$\n]*\$\{(\w+)\}/gm)) {
+    if (fields.has(other)) note(key, `it will not follow changes to ${other}`);
+  }
 }
 
 /** A lower bound on the number of top-level keys, much faster to compute than a full parse. */
@@ -172,22 +202,29 @@ export interface Rendered {
   readonly notes: readonly Note[];
 }
 
-const misreadings = {
+const misreadings: Readonly<Record<string, string>> = {
   shell: "a shell that sources the file would misread or run this; use --dialect shell",
   node: '"node --env-file" would misread this',
 };
 
 /** Each key is checked by parsing it. In a .env file, a number or other JSON becomes text. */
-export function renderFields(fields: Fields, { format, dialect }: FileOptions): Rendered {
+export function renderFields(fields: Fields, options: FileOptions): Rendered {
+  const { format, dialect } = options;
   if (format === "env") {
     requireNone(
       [...fields].filter(([, json]) => typeof valueInJson(json) !== "string").map(([key]) => key),
     );
     const variables = new Map(Array.from(fields, ([key, json]) => [key, plainValue(json)]));
-    const { text, misread } = renderDotenv(variables, dialect);
+    const isOrdinary = options.variables !== undefined && dialect === undefined;
+    const { text, misread } = isOrdinary
+      ? renderOrdinaryDotenv(variables)
+      : renderDotenv(variables, dialect);
     const notes = [...misread]
       .filter(([, keys]) => keys.length > 0)
-      .map(([reader, keys]) => ({ name: keys.join(", "), detail: misreadings[reader] }));
+      .map(([reader, keys]) => ({
+        name: keys.join(", "),
+        detail: misreadings[reader] ?? `the ${reader} dialect would misread this; see --dialect`,
+      }));
     return { text, notes };
   }
   const changed: string[] = [];

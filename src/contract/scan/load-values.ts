@@ -28,6 +28,8 @@ export interface Gap {
   readonly kind: "denied" | "failed" | "skipped";
   readonly name: string;
   readonly reason: string;
+  /** There was nothing to compare. */
+  readonly isEmpty?: true;
 }
 
 export interface Coverage {
@@ -78,9 +80,9 @@ export class ValueLoader {
 
   #requireValues(): void {
     const values = [...this.#values.origins.keys()];
-    if (this.#read.size === 0) this.#gap("failed", "all values", "no secret was read");
+    if (this.#read.size === 0) this.#empty("all values", "no secret was read");
     else if (values.length > 0 && !values.some(isSearchable)) {
-      this.#gap("failed", "all values", "none is long enough to search for");
+      this.#empty("all values", "none is long enough to search for");
     }
   }
 
@@ -128,7 +130,7 @@ export class ValueLoader {
     const { isPartial } = await client.listFolder({ prefix, maxResults: 0 });
     if (isPartial === true) {
       this.#gap("denied", `${prefix}*`, "you may not see all of these secrets");
-    } else if (count === 0) this.#gap("failed", `${prefix}*`, "no secret has this prefix");
+    } else if (count === 0) this.#empty(`${prefix}*`, "no secret has this prefix");
   }
 
   /** Checks first, because a denied read is audited and could raise an alarm. */
@@ -173,6 +175,10 @@ export class ValueLoader {
 
   #deny(origin: Origin): void {
     this.#gap("denied", nameOf(origin), "you may not read the value");
+  }
+
+  #empty(name: string, reason: string): void {
+    this.#gaps.push({ kind: "failed", name, reason, isEmpty: true });
   }
 
   #gap(kind: Gap["kind"], name: string, reason: string): void {

@@ -19,6 +19,9 @@ import {
   ownPrefixes,
   partialNotice,
 } from "../../core/services/listing/visible-secrets.ts";
+import { contentsOf } from "../../core/services/all-records.ts";
+import { requestableFolder, rulesId } from "../../core/services/authorization/grant-holders.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { overlaps } from "../../core/access/grant-scope.ts";
 
 /** Small, because the rest of a read is wasted when its first entry is in a folder. */
@@ -162,8 +165,27 @@ export const listFolder: Handler<"ListFolder"> = async (call, request) => {
   };
   const lookup = { index: "name", prefix } as const;
   const nextToken = await walkPage(call, request, { operation: "ListFolder", lookup, visit });
-  return { folders, secretList, nextToken, ...notice };
+  const isFirst = notice.isPartial === true && request.nextToken === undefined;
+  const requestableFolders = isFirst ? await requestableBelow(call, prefix) : [];
+  return { folders, secretList, nextToken, ...notice, requestableFolders };
 };
+
+/** Only rules decide it, so it reveals nothing about secrets. */
+async function requestableBelow(
+  { deps, caller }: OperationCall,
+  prefix: string,
+): Promise<string[]> {
+  const found: string[] = [];
+  const id = rulesId(prefix);
+  for await (const [rule] of contentsOf(deps.group.view, recordTables.approvalRules, id, id)) {
+    const wanted = { name: rule.prefix, level: "list" };
+    const isBelow = /^[^/]+\/$/.test(rule.prefix.slice(prefix.length));
+    if (isBelow && requestableFolder(deps.access.known.records, caller.principal, wanted)) {
+      found.push(rule.prefix);
+    }
+  }
+  return found;
+}
 
 type DeletedSecret = NonNullable<ResponseOf<"ListDeletedSecrets">["deletedSecrets"]>[number];
 

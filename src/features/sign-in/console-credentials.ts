@@ -24,6 +24,11 @@ export interface ConsoleSettings {
   readonly enabled: boolean;
   /** The origin at which users reach the console. Never taken from a request. */
   readonly url: string;
+  /** For `holdfast login URL`: the node's gRPC port, and the CAs that may have signed for it. */
+  readonly access?: () => {
+    readonly grpcPort: number | undefined;
+    readonly ca: string | undefined;
+  };
   readonly idleMs: number;
   readonly lifetimeMs: number;
   /** Identifies the credentials of the configuration file's administrator, who has no record. */

@@ -33,7 +33,8 @@ export interface Exchange {
   readonly readBody: (limitBytes: number) => Promise<Body>;
 }
 
-/** Every request of the page has it. Its value is `background` if the user did not cause it. */
+/** Every request of the page has it. Its value is `background` if the user did not cause it,
+ * and `login` if `holdfast login` looks for the region. */
 export const consoleHeader = "x-holdfast-console";
 
 const signOnRequest = z.object({
@@ -103,8 +104,12 @@ export class SignInRoutes {
       if (error.refusal.code === "node_locked") state = "sealed";
       else this.#session.clear(response);
     }
-    const { url } = credentials.settings;
-    sendJson(response, 200, { state, region, hasLeader: hasLeader(), url, sso: sso.providers() });
+    const { url, access } = credentials.settings;
+    const session = { state, region, hasLeader: hasLeader(), url, sso: sso.providers() };
+    sendJson(response, 200, {
+      ...session,
+      ...(http.headers[consoleHeader] === "login" && access?.()),
+    });
   }
 
   /** With a token or a link in the Authorization header. */

@@ -1,0 +1,76 @@
+// The commands that treat a folder as an environment. `run`, `import`, `export` and `diff` do that
+// too. The work is in ../environment, which loads only when one of them runs.
+import type { Command } from "commander";
+import { command } from "../core/command.ts";
+import { environmentOption, planOptions, yesOption } from "../core/input.ts";
+import type { EnvironmentOptions } from "../environment/session.ts";
+
+export const commands = [
+  command("setup", "write holdfast.yaml, with an environment for each folder", "shop")
+    .argument("<application>", "the folder that holds the environments' folders")
+    .option("--force", "replace an existing file")
+    .details("A new application gets dev, staging and prod.")
+    .call(async (client, application: string, options: { force?: true }) =>
+      (await import("../environment/setup.ts")).setup(client, application, options),
+    ),
+
+  command("list", "list the variables, their origins and the values of settings", "", "-e prod")
+    .addOption(environmentOption)
+    .run(async (options: EnvironmentOptions, self: Command) =>
+      (await import("../environment/show.ts")).list(options, self),
+    ),
+
+  command("get", "print the value that a program would get", "DATABASE_URL", "-e prod API_KEY")
+    .argument("<name>", "the variable")
+    .addOption(environmentOption)
+    .run(async (name: string, options: EnvironmentOptions, self: Command) =>
+      (await import("../environment/show.ts")).get(name, options, self),
+    ),
+
+  command(
+    "set",
+    "set variables, all or none",
+    "LOG_LEVEL=debug PORT=3000",
+    "-e prod STRIPE_KEY",
+    "cat key.pem | holdfast set SIGNING_KEY",
+  )
+    .argument("<name=value...>", "a name without = takes its value from a prompt or a pipe")
+    .addOptions([environmentOption, ...planOptions])
+    .details("A value may refer to another variable as {{holdfast:./NAME}}.")
+    .hook("preAction", () => {
+      // Overwrites the arguments in the process list.
+      process.title = "holdfast set";
+    })
+    .run(async (assignments: readonly string[], options: EnvironmentOptions, self: Command) =>
+      (await import("../environment/set.ts")).set(assignments, options, self),
+    ),
+
+  command("unset", "remove variables, all or none", "OLD_FLAG")
+    .argument("<name...>", "the variables")
+    .addOptions([environmentOption, ...planOptions])
+    .details('A variable\'s secret can be restored for 30 days, with "holdfast secret restore".')
+    .run(async (names: readonly string[], options: EnvironmentOptions, self: Command) =>
+      (await import("../environment/set.ts")).unset(names, options, self),
+    ),
+
+  command("edit", "edit the environment as a .env file, in $VISUAL or $EDITOR", "", "-e staging")
+    .addOptions([environmentOption, yesOption])
+    .details("Changes that cannot be saved are kept, and the next edit begins with them.")
+    .run(async (options: EnvironmentOptions, self: Command) =>
+      (await import("../environment/edit.ts")).edit(options, self),
+    ),
+
+  command(
+    "promote",
+    "copy variables to another environment, after a plan",
+    "dev staging",
+    "staging prod FEATURE_FLAGS TIMEOUT",
+  )
+    .argument("<from>", "an environment of holdfast.yaml, or a folder")
+    .argument("<to>", "another one")
+    .argument("[names...]", "the variables; default: those that the destination lacks")
+    .addOptions(planOptions)
+    .run(async (...[from, to, names, options, self]: [string, string, string[], object, Command]) =>
+      (await import("../environment/promote.ts")).promote([from, to], names, options, self),
+    ),
+];

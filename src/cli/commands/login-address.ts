@@ -1,0 +1,234 @@
+// `holdfast login URL`: from the one address that people know to the gRPC endpoint, the CA to trust
+// and the way of signing in. No credential is sent before all of that is settled.
+import { createHash, X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { mkdirSync } from "node:fs";
+import { connect as connectTcp, isIP } from "node:net";
+import { dirname, join } from "node:path";
+import { connect, type DetailedPeerCertificate } from "node:tls";
+import type { HiddenPrompt } from "../../base/hidden-prompt.ts";
+import { jsonIfAny } from "../../base/json-object.ts";
+import { failureOf, sendRequest, type TlsOptions } from "../../base/outbound-http.ts";
+import { connectTo, hostOf } from "../../base/outbound-proxy.ts";
+import { systemCas, textIn } from "../../base/system-cas.ts";
+import { oneLine } from "../../base/terminal.ts";
+import { readFailure } from "../../base/text-file.ts";
+import { writeWholeFile } from "../../base/whole-file.ts";
+import { CommandError, CommandFailure, exitCodes, UsageError } from "../core/errors.ts";
+import { profilesPath } from "../core/profiles.ts";
+
+export interface Found {
+  readonly origin: string;
+  readonly endpoint: string;
+  /** Undefined if the system's CAs verify the endpoint. */
+  readonly caFile: string | undefined;
+  readonly hasSso: boolean;
+}
+
+interface Given {
+  /** Of --endpoint. */
+  readonly endpoint: string | undefined;
+  readonly caFile: string | undefined;
+  readonly prompt: HiddenPrompt;
+}
+
+/** What a console says of its region. An older or a disabled one says nothing. */
+interface Discovery {
+  readonly url?: string;
+  readonly grpcPort?: number;
+  readonly ca?: string;
+  readonly sso?: readonly unknown[];
+}
+
+interface Server {
+  readonly url: URL;
+  readonly protocol: "h2" | "http/1.1";
+}
+
+interface Handshake {
+  /** Why the certificate was not verified. */
+  readonly distrust: string | undefined;
+  /** In PEM, from the server's own certificate upward. */
+  readonly chain: readonly string[];
+}
+
+class Unreachable extends CommandError {
+  override readonly exitCode = exitCodes.unreachable;
+  readonly hint = "Check the address, or name the gRPC port with --endpoint HOST:PORT.";
+}
+
+const timeoutMs = 5_000;
+const [usualGrpcPort, usualHttpsPort] = [7400, 7401];
+
+export async function findRegion(address: string, given: Given): Promise<Found> {
+  const typed = urlOf(address);
+  // People also type the gRPC port, or leave the port out.
+  const next = typed.port === "" ? usualHttpsPort : Number(typed.port) + 1;
+  const [web, first] = await firstServer([typed, withPort(typed, next)], "http/1.1");
+  const pinned = pinnedFile(web.url);
+  const known = [given.caFile, pinned].filter((file) => file !== undefined);
+  // Of a server that is not yet verified, only the CA is used, and only once the person accepts it.
+  const unverified = { ca: first.chain[0], allowPartialTrustChain: true };
+  const early = await discover(web.url, first.distrust === undefined ? {} : unverified);
+  const trusted = new Trust(known, pinned, early.ca ?? "", given.prompt);
+  const file = await trusted.fileFor(web, first);
+  const discovery = file === undefined ? early : await discover(web.url, { ca: textIn(file) });
+  const port = Number(web.url.port || 443);
+  const ports = [discovery.grpcPort ?? port - 1, usualGrpcPort];
+  const hosts = [
+    web.url,
+    ...(URL.canParse(discovery.url ?? "") ? [new URL(discovery.url ?? "")] : []),
+  ];
+  const candidates =
+    given.endpoint === undefined
+      ? hosts.flatMap((host) => ports.map((each) => withPort(host, each)))
+      : [urlOf(given.endpoint.replace(/,.*/, ""))];
+  const [grpc, handshake] = await firstServer(candidates, "h2");
+  return {
+    origin: web.url.origin,
+    endpoint: given.endpoint ?? `${grpc.url.hostname}:${grpc.url.port || 443}`,
+    caFile: await trusted.fileFor(grpc, handshake),
+    hasSso: (discovery.sso?.length ?? 0) > 0,
+  };
+}
+
+function urlOf(address: string): URL {
+  const text = address.includes("://") ? address : `https://${address}`;
+  const url = URL.canParse(text) && !/^hf[a-z]_/.test(address) ? new URL(text) : undefined;
+  if (url?.protocol === "https:" && url.username === "") return new URL(url.origin);
+  throw new UsageError("Expected the console's address, such as https://secrets.example.com");
+}
+
+function withPort(url: URL, port: number): URL {
+  return Object.assign(new URL(url), { port: String(port) });
+}
+
+async function firstServer(
+  urls: readonly URL[],
+  protocol: Server["protocol"],
+): Promise<readonly [Server, Handshake]> {
+  const failures = new Map<string, string>();
+  for (const url of urls) {
+    if (failures.has(url.host)) continue;
+    try {
+      return [{ url, protocol }, await shakeHands({ url, protocol }, systemCas())];
+    } catch (error) {
+      failures.set(
+        url.host,
+        `${url.host} (${readFailure(error).replace("ABORT_ERR", "no response")})`,
+      );
+    }
+  }
+  const what = protocol === "h2" ? "the gRPC port" : "Holdfast";
+  throw new Unreachable(`Cannot reach ${what} at ${[...failures.values()].join(" or ")}`);
+}
+
+/** Sends no data. gRPC connections take no proxy. */
+async function shakeHands({ url, protocol }: Server, ca: string): Promise<Handshake> {
+  const [host, port] = [hostOf(url), Number(url.port || 443)];
+  const signal = AbortSignal.timeout(timeoutMs);
+  const tcp =
+    protocol === "h2" ? connectTcp({ host, port }) : await connectTo({ host, port, signal });
+  const name = isIP(host) === 0 ? { servername: host } : {};
+  const options = { host, socket: tcp, ca, ALPNProtocols: [protocol], rejectUnauthorized: false };
+  const socket = connect({ ...options, ...name }).on("error", () => undefined);
+  try {
+    await once(socket, "secureConnect", { signal });
+    const chain = new Set<string>();
+    let next = socket.getPeerCertificate(true) as Partial<DetailedPeerCertificate> | undefined;
+    while (next?.raw && chain.size < chain.add(new X509Certificate(next.raw).toString()).size) {
+      next = next.issuerCertificate;
+    }
+    const distrust = socket.authorized ? undefined : String(socket.authorizationError);
+    return { distrust, chain: [...chain] };
+  } finally {
+    socket.destroy();
+    tcp.destroy();
+  }
+}
+
+async function discover(url: URL, trust: TlsOptions): Promise<Discovery> {
+  const response = await sendRequest(new URL("/console/api/session", url), {
+    ...trust,
+    method: "POST",
+    headers: { "content-type": "application/json", "x-holdfast-console": "login" },
+    body: "{}",
+    signal: AbortSignal.timeout(timeoutMs),
+    maxBytes: 64 * 1024,
+  }).catch((error: unknown) => {
+    throw new Unreachable(`Cannot reach the console at ${url.origin}: ${failureOf(error)}`);
+  });
+  const body = response.status === 200 ? jsonIfAny(response.body) : undefined;
+  const { url: own, grpcPort, ca, sso } = (body ?? {}) as Record<keyof Discovery, unknown>;
+  return {
+    ...(typeof own === "string" && { url: own }),
+    ...(typeof grpcPort === "number" && { grpcPort }),
+    ...(typeof ca === "string" && { ca }),
+    ...(Array.isArray(sso) && { sso }),
+  };
+}
+
+function pinnedFile({ host }: URL): string {
+  const name = createHash("sha256").update(host).digest("hex").slice(0, 16);
+  return join(dirname(profilesPath()), "ca", `${name}.pem`);
+}
+
+/** The CAs that the person has named or accepted for this address. */
+class Trust {
+  readonly #known: readonly string[];
+  readonly #pinned: string;
+  readonly #offered: readonly string[];
+  readonly #prompt: HiddenPrompt;
+  #accepted = "";
+
+  constructor(known: readonly string[], pinned: string, offered: string, prompt: HiddenPrompt) {
+    this.#known = known;
+    this.#pinned = pinned;
+    this.#offered =
+      offered.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g)?.slice(0, 4) ??
+      [];
+    this.#prompt = prompt;
+  }
+
+  /** The file that verifies the server, if the system's CAs do not. Throws if there is none. */
+  async fileFor(server: Server, { distrust, chain }: Handshake): Promise<string | undefined> {
+    if (distrust === undefined) return undefined;
+    const verifies = async (ca: string): Promise<boolean> =>
+      ca !== "" &&
+      (await shakeHands(server, ca).catch(() => ({ distrust }))).distrust === undefined;
+    for (const file of this.#known) if (await verifies(textIn(file))) return file;
+    for (const ca of [...chain.slice(-1), ...this.#offered]) {
+      if (!(await verifies(ca))) continue;
+      await this.#accept(new X509Certificate(ca), server.url);
+      return this.#pinned;
+    }
+    throw new CommandFailure(
+      "certificate_untrusted",
+      `Cannot verify the certificate of ${server.url.host} (${distrust})`,
+      "Use a host name that the certificate has, and name its CA with --ca-file.",
+    );
+  }
+
+  async #accept(ca: X509Certificate, { host }: URL): Promise<void> {
+    const hasChanged = this.#accepted === "" && textIn(this.#pinned) !== "";
+    const lines = [
+      hasChanged
+        ? `The CA of ${host} is not the one that you accepted before. Unless it was rotated, do not go on.`
+        : `The certificate of ${host} is from a CA that this machine does not trust.`,
+      `  ${oneLine(ca.subject.replaceAll("\n", ", "))}`,
+      `  SHA-256 ${ca.fingerprint256}`,
+      'Compare that with what your administrator gets from "holdfast cluster rotate-ca status".',
+      "Type yes to trust it for Holdfast: ",
+    ];
+    if (!(await this.#prompt.confirm(lines.join("\n")))) {
+      throw new UsageError('The CA was not accepted: type "yes", or name it with --ca-file');
+    }
+    this.#accepted += ca.toString();
+    try {
+      mkdirSync(dirname(this.#pinned), { recursive: true, mode: 0o700 });
+      writeWholeFile(this.#pinned, this.#accepted, "owner");
+    } catch (error) {
+      throw new UsageError(`Cannot write "${this.#pinned}": ${readFailure(error)}`);
+    }
+  }
+}

@@ -1,0 +1,212 @@
+// `holdfast import` and `export` of an environment.
+import type { Command } from "commander";
+import { textOf } from "../../base/bytes.ts";
+import type { Dialect } from "../../base/dotenv-dialects.ts";
+import { jsonFields, jsonObject, plainValue } from "../../base/json-object.ts";
+import { valueAsJson } from "../../base/json-value.ts";
+import { TextError } from "../../base/text.ts";
+import type { Step } from "../../contract/environment/changes.ts";
+import { isGuardedInEnvironment, powerOf } from "../../contract/environment/guarded-names.ts";
+import {
+  importedDotenv,
+  importedText,
+  type Imported,
+} from "../../contract/environment/imported.ts";
+import { referencesIn } from "../../contract/environment/links.ts";
+import { ResolveError } from "../../contract/references.ts";
+import { clientOptionsOf, connect } from "../core/connection.ts";
+import { regionEnd, type End } from "../core/ends.ts";
+import { CommandFailure, UsageError } from "../core/errors.ts";
+import { inFile, readText, type Input } from "../core/input.ts";
+import { printWarning, type Output } from "../core/output.ts";
+import { overrideSources } from "../run/listed-variables.ts";
+import { labelOf, type Environment } from "../run/project.ts";
+import { exportFile, type ExportFileOptions } from "../transfer/export-file.ts";
+import { parseFile, type FileOptions } from "../transfer/files.ts";
+import type { TransferOptions } from "../transfer/plan.ts";
+import { Contents, currentOf, secretOf } from "../transfer/secrets.ts";
+import { planFor, planOfPossible, save } from "./save.ts";
+import { connectToOneRegion, Session } from "./session.ts";
+
+/** `holdfast run` gives a program no more than 1 MiB. */
+const input: Input = { what: "the source", limitBytes: 1024 * 1024 };
+
+interface ImportOptions extends TransferOptions, FileOptions {
+  readonly dialect?: Dialect | undefined;
+  readonly plain?: readonly string[];
+  readonly kmsKey?: string;
+}
+
+export async function importEnvironment(
+  file: string,
+  environment: Environment,
+  options: ImportOptions,
+  self: Command,
+): Promise<Output> {
+  const text = await readText(file, input);
+  const all = inFile(file, input, () => variablesIn(text, options, self));
+  for (const name of options.plain ?? []) {
+    const each = all.get(name);
+    if (each === undefined) throw new UsageError(`--plain names ${name}, which the source lacks`);
+    all.set(name, { ...each, isSetting: true });
+  }
+  using client = await connectToOneRegion(self);
+  const session = await Session.open(client, environment);
+  const wanted = await withExistingKept(session, all, options, self);
+  const { plan, skipped } = options.skipInvalid
+    ? await planOfPossible(session, wanted, options.kmsKey)
+    : { plan: await planFor(session, wanted, options.kmsKey), skipped: [] };
+  if (options.existing === "fail") requireNew(session, plan.steps, wanted);
+  const output = await save(session, plan, { ...options, skipped }, self);
+  if (options.dryRun === true) return output;
+  for (const { name } of skipped) wanted.delete(name);
+  const { Mismatches, Unverified } = await readBack(
+    await Session.open(client, environment),
+    wanted,
+  );
+  const Verified = wanted.size - Mismatches.length - Unverified.length;
+  const lines = [
+    output.text ?? "",
+    ...Mismatches.map((name) => `${name} does not read back as it is in the file.`),
+    ...(Unverified.length > 0 ? [`You cannot read back ${Unverified.join(", ")}.`] : []),
+  ];
+  return {
+    json: { ...output.json, Verified, Mismatches, Unverified },
+    text: lines.join("\n"),
+    isFailure: Mismatches.length > 0,
+  };
+}
+
+/** Throws `TextError`. */
+function variablesIn(text: string, options: ImportOptions, self: Command): Map<string, Imported> {
+  if (options.format === "env") {
+    const { wanted, ignoredLines } = importedDotenv(text, options.dialect);
+    if (wanted.size === 0) throw new TextError("it has no keys");
+    const lines = ignoredLines.slice(0, 20).join(", ");
+    if (lines !== "") printWarning(`The dialect ignores these lines: ${lines}.`, self);
+    return new Map(wanted);
+  }
+  const { secrets, entries } = parseFile(text, { format: options.format, into: "all" });
+  for (const { name, detail = "" } of entries) printWarning(`${name}: ${detail}.`, self);
+  const value = secrets[0] && currentOf(secrets[0])?.value;
+  const fields = typeof value === "string" ? jsonFields(value) : undefined;
+  if (fields === undefined) throw new TextError("it has no keys");
+  return new Map(
+    Array.from(fields, ([name, json]) => [
+      name,
+      importedText(json === "null" ? "" : plainValue(json)),
+    ]),
+  );
+}
+
+/**
+ * An exported file has its references resolved. Importing it again must not freeze them, so a
+ * variable stays as it is stored if it would give the file's value anyway.
+ */
+async function withExistingKept(
+  session: Session,
+  all: ReadonlyMap<string, Imported>,
+  { existing }: ImportOptions,
+  self: Command,
+): Promise<Map<string, Imported>> {
+  const present = [...session.variables.values()].filter(({ name }) => all.has(name));
+  const wanted = new Map(all);
+  if (existing === "skip") {
+    for (const { name } of present) wanted.delete(name);
+    const names = present.map(({ name }) => name).join(", ");
+    if (names !== "") printWarning(`These exist, and stay as they are: ${names}.`, self);
+    // What refers to a variable that stays would not get the file's value of it.
+    for (const [name, each] of wanted) {
+      const ids = referencesIn(String(each.value)).map(({ secretId }) => secretId.slice(2));
+      if (ids.some((id) => !wanted.has(id))) {
+        wanted.set(name, { ...each, ...importedText(each.expected) });
+      }
+    }
+    return wanted;
+  }
+  await session.read(all.keys());
+  for (const variable of present) {
+    overrideSources(variable, [all.get(variable.name)?.expected ?? ""], session.resolver);
+  }
+  for (const [name, each] of all) {
+    const variable = session.variables.get(name);
+    const value = variable?.value;
+    if (!variable || typeof value !== "string" || referencesIn(value).length === 0) continue;
+    const outcome = await session.outcome(variable);
+    if (!("reason" in outcome) && textOf(outcome) === each.expected) {
+      wanted.set(name, { ...each, value, notes: [] });
+    }
+  }
+  return wanted;
+}
+
+function requireNew(
+  { variables }: Session,
+  steps: readonly Step[],
+  wanted: ReadonlyMap<string, Imported>,
+): void {
+  const names = steps
+    .filter(
+      ({ name, action }) =>
+        action === "update" && variables.get(name)?.value !== wanted.get(name)?.value,
+    )
+    .map(({ name }) => name);
+  if (names.length === 0) return;
+  const message = `Nothing was changed: these exist with another value: ${names.join(", ")}`;
+  throw new CommandFailure("variable_exists", message, "Use --existing skip or overwrite.");
+}
+
+async function readBack(
+  session: Session,
+  wanted: ReadonlyMap<string, Imported>,
+): Promise<Record<"Mismatches" | "Unverified", string[]>> {
+  const [Mismatches, Unverified] = [[] as string[], [] as string[]];
+  await session.read(wanted.keys());
+  for (const [name, { expected }] of wanted) {
+    const variable = session.variables.get(name);
+    const isHidden = variable
+      ? session.unreadable.has(variable.secret.name)
+      : session.partial.size + session.unreadable.size > 0;
+    if (isHidden) {
+      Unverified.push(name);
+      continue;
+    }
+    const outcome = variable && (await session.outcome(variable));
+    if (outcome === undefined || "reason" in outcome || textOf(outcome) !== expected) {
+      Mismatches.push(name);
+    }
+  }
+  return { Mismatches, Unverified };
+}
+
+/** The file is for another program, so it has references resolved and none of the overrides. */
+export async function exportEnvironment(
+  destination: End,
+  environment: Environment,
+  options: ExportFileOptions & { readonly file: string },
+  self: Command,
+): Promise<Output> {
+  // Another region has only some of the secrets.
+  const access = { ...clientOptionsOf(self), otherRegions: [] };
+  using client = await connect(access);
+  const session = await Session.open(client, environment);
+  const contents = new Contents();
+  for (const gap of session.gaps()) contents.report("invalid", environment.name, gap);
+  if (session.variables.size === 0) {
+    throw new ResolveError(`There is no variable in ${labelOf(environment)}`);
+  }
+  await session.read();
+  const fields = new Map<string, string>();
+  for (const [name, variable] of session.variables) {
+    const outcome = await session.outcome(variable);
+    if ("reason" in outcome) contents.report("invalid", name, outcome.reason);
+    else fields.set(name, valueAsJson(textOf(outcome) ?? outcome));
+    if (isGuardedInEnvironment(name)) contents.report("note", name, `it controls ${powerOf(name)}`);
+  }
+  for (const notice of session.resolver.expiryNotices) printWarning(notice, self);
+  const name = session.home.replace(/\/$/, "");
+  contents.add(secretOf(name, jsonObject(fields)));
+  const ends = { Source: (await regionEnd(client, access)).end, Destination: destination };
+  const variables = `${fields.size} variable${fields.size === 1 ? "" : "s"} of ${labelOf(environment)}`;
+  return exportFile(contents, options.file, ends, { ...options, from: name, variables });
+}

@@ -1,0 +1,153 @@
+// `holdfast promote`, and `holdfast diff` of two environments.
+import type { Command } from "commander";
+import { textOf } from "../../base/bytes.ts";
+import { isSameContent, type Step, type Wanted } from "../../contract/environment/changes.ts";
+import { promoted } from "../../contract/environment/promotion.ts";
+import { isSetting, type Variable } from "../../contract/environment/variables.ts";
+import type { DiffOptions } from "../changes/compare.ts";
+import { CommandFailure, UsageError } from "../core/errors.ts";
+import type { PlanOptions } from "../core/input.ts";
+import { printWarning, type Output } from "../core/output.ts";
+import { referenceTo } from "../run/listed-variables.ts";
+import { environmentOf, labelOf } from "../run/project.ts";
+import { planFor, planOfPossible, requirePossible, save } from "./save.ts";
+import { connectToOneRegion, Session } from "./session.ts";
+import { aligned } from "./show.ts";
+
+type Pair = readonly [string, string];
+
+export async function promote(
+  [from, to]: Pair,
+  names: readonly string[],
+  options: PlanOptions,
+  self: Command,
+): Promise<Output> {
+  const [origin, destination] = [await environmentOf(from), await environmentOf(to)];
+  using client = await connectToOneRegion(self);
+  const source = await Session.open(client, origin);
+  const target = await Session.open(client, destination);
+  if (target.home.startsWith(source.home) || source.home.startsWith(target.home)) {
+    throw new UsageError("Cannot promote: the folders are the same, or one lies inside the other");
+  }
+  const isPartial = names.length === 0 && source.warnOfGaps(self);
+  if (source.variables.size === 0) throw empty(labelOf(origin));
+  const missing = [...source.variables.keys()].filter((name) => !target.variables.has(name));
+  const chosen = names.length > 0 ? names : missing;
+  await source.read(chosen);
+  const [wanted, refused] = [new Map<string, Wanted>(), [] as Step[]];
+  for (const variable of chosen.map((name) => source.require(name))) {
+    const { name, secret } = variable;
+    referenceTo(variable);
+    if (source.unreadable.has(secret.name)) throw source.unreadable.get(secret.name);
+    const wish = promoted(variable, source.home);
+    if ("reason" in wish) refused.push({ name, action: "cannot", notes: [wish.reason] });
+    else wanted.set(name, wish);
+  }
+  if (names.length > 0) {
+    requirePossible(target, refused);
+    return await save(target, await planFor(target, wanted), options, self);
+  }
+  // A variable that the caller cannot see is not missing.
+  if (target.variables.size > 0 && target.warnOfGaps(self)) {
+    throw new UsageError(`Cannot tell what ${destination.name} lacks: name the variables`);
+  }
+  const { plan, skipped } = await planOfPossible(target, wanted);
+  const left = [...refused, ...skipped];
+  const output = await save(target, plan, { ...options, skipped: left }, self);
+  if (missing.length === 0) {
+    const advice = `To replace a value, name its variable; "holdfast diff ${from} ${to}" shows those that differ.`;
+    printWarning(`${destination.name} has every variable of ${origin.name}. ${advice}`, self);
+  }
+  return { ...output, isFailure: isPartial || left.length > 0 };
+}
+
+function empty(label: string): CommandFailure {
+  const hint = 'Add some with "holdfast import" or "holdfast set".';
+  return new CommandFailure("variable_not_found", `There is no variable in ${label}`, hint);
+}
+
+interface Difference {
+  readonly Name: string;
+  readonly Difference: "only left" | "only right" | "changed" | "unreadable";
+  /** The two have the same text, and differ in what it refers to. */
+  readonly ByReference?: true | undefined;
+  readonly Left?: string | undefined;
+  readonly Right?: string | undefined;
+  readonly Error?: string | undefined;
+}
+
+/** Compares what programs would get. A variable that only one side has need not be read. */
+export async function diffEnvironments(
+  pair: Pair,
+  { showValues, exitCode }: DiffOptions,
+  self: Command,
+): Promise<Output> {
+  const [one, other] = [await environmentOf(pair[0]), await environmentOf(pair[1])];
+  using client = await connectToOneRegion(self);
+  const sides = [await Session.open(client, one), await Session.open(client, other)] as const;
+  const isPartial = sides.filter((side) => side.warnOfGaps(self)).length > 0;
+  const names = [...new Set(sides.flatMap(({ variables }) => [...variables.keys()]))].sort();
+  if (names.length === 0) throw empty(`${labelOf(one)} or ${labelOf(other)}`);
+  const isRead = (name: string): boolean => {
+    const found = sides.flatMap(({ variables }) => variables.get(name) ?? []);
+    return showValues === true || found.length === 2 || found.some(isSetting);
+  };
+  for (const side of sides) await side.read(names.filter(isRead));
+  const Differences: Difference[] = [];
+  for (const name of names) {
+    const [left, right] = await Promise.all(sides.map((side) => cellOf(side, name, showValues)));
+    Differences.push(...differenceOf(name, left, right));
+  }
+  const hasErrors = Differences.some((row) => row.Error !== undefined);
+  const none = isPartial ? "No differences in what you may see." : "No differences.";
+  return {
+    json: { Differences },
+    text: Differences.length === 0 ? none : tableOf(Differences, [one.name, other.name]),
+    isFailure: hasErrors || isPartial || (exitCode === true && Differences.length > 0),
+  };
+}
+
+interface Cell {
+  readonly variable: Variable;
+  readonly value?: Uint8Array;
+  readonly shown?: string | undefined;
+  readonly reason?: string;
+}
+
+async function cellOf(side: Session, name: string, showValues?: true): Promise<Cell | undefined> {
+  const variable = side.variables.get(name);
+  if (variable === undefined) return undefined;
+  if (variable.value === undefined && !side.unreadable.has(variable.secret.name)) {
+    return { variable };
+  }
+  const value = await side.outcome(variable);
+  if ("reason" in value) return { variable, reason: value.reason };
+  if (showValues) return { variable, value, shown: textOf(value) ?? value.toString("base64") };
+  // Unresolved, because a setting may refer to a secret.
+  const isShown = isSetting(variable) && typeof variable.value === "string";
+  return { variable, value, shown: isShown ? variable.value : undefined };
+}
+
+function differenceOf(Name: string, left?: Cell, right?: Cell): Difference[] {
+  const row = { Name, Left: left?.shown, Right: right?.shown };
+  if (left === undefined) return [{ ...row, Difference: "only right" }];
+  if (right === undefined) return [{ ...row, Difference: "only left" }];
+  const reason = left.reason ?? right.reason;
+  if (reason !== undefined) return [{ ...row, Difference: "unreadable", Error: reason }];
+  if (isSameContent(left.value, right.value)) return [];
+  const ByReference = isSameContent(left.variable.value, right.variable.value) || undefined;
+  return [{ ...row, Difference: "changed", ByReference }];
+}
+
+function tableOf(rows: readonly Difference[], [one, other]: Pair): string {
+  const words = { "only left": `only in ${one}`, "only right": `only in ${other}` };
+  const lines = rows.map(({ Name, Difference, ByReference, Left, Right, Error }) => [
+    Name,
+    Difference === "only right" ? "" : (Left ?? "*****"),
+    Difference === "only left" ? "" : (Right ?? "*****"),
+    Difference === "changed" || Difference === "unreadable"
+      ? (Error ?? (ByReference ? "differs in what it refers to" : "differs"))
+      : words[Difference],
+  ]);
+  return aligned([["", one, other, ""], ...lines]);
+}

@@ -1,0 +1,157 @@
+// An environment as it is at one moment: its secrets, the values that were read, and its variables.
+import type { Command } from "commander";
+import { closestWord } from "../../base/closest-word.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { Resolver } from "../../client/resolver.ts";
+import {
+  hasVariables,
+  isNamedByValue,
+  variablesOf,
+  type Folder,
+  type FolderSecret,
+  type Variable,
+} from "../../contract/environment/variables.ts";
+import { ResolveError } from "../../contract/references.ts";
+import { readProblem } from "../changes/read-secrets.ts";
+import { clientOptionsOf, connect } from "../core/connection.ts";
+import { CommandFailure } from "../core/errors.ts";
+import type { PlanOptions } from "../core/input.ts";
+import { printWarning } from "../core/output.ts";
+import { partialListWarning } from "../core/partial-list.ts";
+import { referenceTo } from "../run/listed-variables.ts";
+import { Listing } from "../run/listing.ts";
+import type { Environment } from "../run/project.ts";
+
+export interface EnvironmentOptions extends PlanOptions {
+  readonly environment?: string | undefined;
+}
+
+/** A plan and its batch must come from one region, and another has only some of the secrets. */
+export function connectToOneRegion(self: Command): Promise<HoldfastClient> {
+  return connect({ ...clientOptionsOf(self), deadlineMs: 30_000, otherRegions: [] });
+}
+
+export class Session {
+  readonly client: HoldfastClient;
+  readonly environment: Environment;
+  readonly resolver: Resolver;
+  /** What to say about each folder that the caller may not see all of. */
+  readonly partial = new Map<string, string>();
+  /** Why each of these secrets could not be read. */
+  readonly unreadable = new Map<string, unknown>();
+  folders: readonly Folder[] = [];
+  variables: ReadonlyMap<string, Variable> = new Map();
+  readonly #listing: Listing;
+
+  /** Reads only the secrets whose names do not say which variables they hold. */
+  static async open(client: HoldfastClient, environment: Environment): Promise<Session> {
+    const session = new Session(client, environment);
+    const folders: Folder[] = [];
+    for (const prefix of environment.folders) {
+      folders.push({ prefix, secrets: await session.#listing.list(prefix, "with deleted") });
+      const warning = await partialListWarning(client, prefix);
+      if (warning !== undefined) session.partial.set(prefix, warning);
+    }
+    session.folders = folders;
+    await session.#read((secret, prefix) => isNamedByValue(prefix, secret));
+    return session;
+  }
+
+  private constructor(client: HoldfastClient, environment: Environment) {
+    this.client = client;
+    this.environment = environment;
+    this.#listing = new Listing(client);
+    this.resolver = new Resolver(this.#listing, "environment");
+  }
+
+  /** The folder that takes the writes. */
+  get home(): string {
+    return this.environment.folders.at(-1) ?? "";
+  }
+
+  /** Each read is audited, and counts among the values that the caller has seen. */
+  async read(names: Iterable<string> = this.variables.keys()): Promise<void> {
+    const wanted = new Set(Array.from(names, (name) => this.variables.get(name)?.secret));
+    await this.#read((secret) => wanted.has(secret));
+  }
+
+  async #read(isWanted: (secret: FolderSecret, prefix: string) => boolean): Promise<void> {
+    const withValue = async (secret: FolderSecret, prefix: string): Promise<FolderSecret> => {
+      const { name: secretId, value } = secret;
+      if (value !== undefined || !hasVariables(secret) || !isWanted(secret, prefix)) return secret;
+      try {
+        const { versionId } = await this.resolver.read({ secretId });
+        return { ...secret, versionId, value: (await this.resolver.content({ secretId })).value };
+      } catch (error) {
+        readProblem(error);
+        this.unreadable.set(secretId, error);
+        return secret;
+      }
+    };
+    this.folders = await Promise.all(
+      this.folders.map(async ({ prefix, secrets }) => ({
+        prefix,
+        secrets: await Promise.all(secrets.map((secret) => withValue(secret, prefix))),
+      })),
+    );
+    this.variables = variablesOf(this.folders);
+  }
+
+  /** As a program gets it. Rejects as the resolver does. */
+  async resolve(variable: Variable): Promise<Buffer> {
+    return this.resolver.render([referenceTo(variable)]);
+  }
+
+  /** The value, or why there is none. */
+  async outcome(variable: Variable): Promise<Buffer | { readonly reason: string }> {
+    try {
+      return await this.resolve(variable);
+    } catch (error) {
+      return { reason: error instanceof ResolveError ? error.message : readProblem(error) };
+    }
+  }
+
+  /** Why `variables` may lack some. Throws if the caller sees nothing of a folder. */
+  gaps(): readonly string[] {
+    for (const { prefix, secrets } of this.folders) {
+      const warning = this.partial.get(prefix);
+      if (warning !== undefined && secrets.length === 0) throw noAccess(warning);
+    }
+    const unknown = this.folders.flatMap(({ prefix, secrets }) =>
+      secrets.filter((each) => this.unreadable.has(each.name) && isNamedByValue(prefix, each)),
+    );
+    return [
+      ...this.partial.values(),
+      ...unknown.map(({ name }) => `You cannot read ${name}, so its variables are not known.`),
+    ];
+  }
+
+  /** Returns whether there are gaps. */
+  warnOfGaps(self: Command): boolean {
+    const gaps = this.gaps();
+    for (const gap of gaps) printWarning(gap, self);
+    return gaps.length > 0;
+  }
+
+  /** Throws `CommandFailure`. */
+  require(name: string): Variable {
+    const variable = this.variables.get(name);
+    if (variable !== undefined) return variable;
+    const message = `${this.environment.name} has no variable ${name}`;
+    throw new CommandFailure("variable_not_found", message, this.adviceFor(name));
+  }
+
+  /** For a name that is not among the variables. */
+  adviceFor(name: string): string {
+    const [gap] = this.gaps();
+    const near = closestWord(name, this.variables.keys());
+    if (name.includes("/")) return `For a secret, use "holdfast secret get ${name}".`;
+    if (near !== undefined && name.length > 3) return `Did you mean ${near}?`;
+    return gap ?? `Run "holdfast list -e ${this.environment.name}" to see the variables.`;
+  }
+}
+
+function noAccess(warning: string): CommandFailure {
+  const [message = "", advice = ""] = warning.split(/(?<=\.) (.*)/s);
+  return new CommandFailure("access_denied", message, advice);
+}

@@ -1,0 +1,122 @@
+// `holdfast get` and `list`: the environment as `run` would give it on this machine.
+import type { Command } from "commander";
+import { textOf } from "../../base/bytes.ts";
+import { oneLine } from "../../base/terminal.ts";
+import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
+import { isSetting, originOf, type Variable } from "../../contract/environment/variables.ts";
+import { inFolder, type Template } from "../../contract/references.ts";
+import { clientOptionsOf, connect } from "../core/connection.ts";
+import { printWarning, type Output } from "../core/output.ts";
+import { projectOverrides } from "../run/env-files.ts";
+import { embedded, type EnvFile } from "../run/environment.ts";
+import { overrideSources } from "../run/listed-variables.ts";
+import { environmentOf, labelOf, type Environment } from "../run/project.ts";
+import { Session, type EnvironmentOptions } from "./session.ts";
+
+function overridesOf(environment: Environment): EnvFile {
+  const [local] = projectOverrides(environment, { kind: "own", tokens: [] });
+  return local ?? { file: "", variables: {} };
+}
+
+export async function get(
+  name: string,
+  options: EnvironmentOptions,
+  self: Command,
+): Promise<Output> {
+  const environment = await environmentOf(options.environment);
+  const { file, variables } = overridesOf(environment);
+  using client = await connect(clientOptionsOf(self));
+  const session = await Session.open(client, environment);
+  const overrides = new Map<string, Template>();
+  for (const entry of Object.entries(variables)) {
+    const template = inFolder(embedded(entry, `"${file}"`).template, session.home);
+    const variable = session.variables.get(entry[0]);
+    if (variable !== undefined) overrideSources(variable, template, session.resolver);
+    overrides.set(entry[0], template);
+  }
+  const own = overrides.get(name);
+  const Origin = own === undefined ? originOf(session.require(name)) : file;
+  // A value that the caller cannot see might cover this one.
+  if (own === undefined && !Origin.startsWith(session.home)) session.warnOfGaps(self);
+  if (own !== undefined) printWarning(`This value is from "${file}".`, self);
+  const value = await (own === undefined
+    ? session.resolve(session.require(name))
+    : session.resolver.render(own));
+  const text = textOf(value);
+  const content = text === undefined ? { Binary: value.toString("base64") } : { Value: text };
+  const ending = process.stdout.isTTY && text?.endsWith("\n") === false ? "\n" : "";
+  return {
+    json: { Name: name, ...content, Origin },
+    raw: Buffer.concat([value, Buffer.from(ending)]),
+  };
+}
+
+export async function list(options: EnvironmentOptions, self: Command): Promise<Output> {
+  const environment = await environmentOf(options.environment);
+  const local = overridesOf(environment);
+  using client = await connect(clientOptionsOf(self));
+  const session = await Session.open(client, environment);
+  const isFailure = session.warnOfGaps(self);
+  const settings = [...session.variables.values()].filter(isSetting);
+  await session.read(settings.map(({ name }) => name));
+  const rows = new Map(Array.from(session.variables, ([name, each]) => [name, rowOf(each)]));
+  for (const Name of Object.keys(local.variables)) {
+    const stored = rows.get(Name)?.Origin;
+    const Note = stored === undefined ? undefined : `overrides ${stored}`;
+    rows.set(Name, { Name, Setting: false, Value: undefined, Origin: local.file, Note });
+  }
+  for (const { name, isLeased, isDeleted } of session.folders.flatMap(({ secrets }) => secrets)) {
+    if (isLeased !== true || isDeleted === true) continue;
+    printWarning(`The leased secret ${name} gives no variable unless one refers to it.`, self);
+  }
+  const Variables = [...rows.values()].sort((one, other) => (one.Name < other.Name ? -1 : 1));
+  const lines = Variables.map(({ Name, Value, Origin, Note }) => [
+    Name,
+    Value === undefined ? "*****" : shortened(Value),
+    Note === undefined ? Origin : `${Origin} (${Note})`,
+  ]);
+  return {
+    json: { Environment: environment.name, Variables },
+    text: lines.length === 0 ? `${labelOf(environment)} has no variables.` : aligned(lines),
+    isFailure,
+  };
+}
+
+interface Row {
+  readonly Name: string;
+  readonly Setting: boolean;
+  readonly Value: string | undefined;
+  readonly Origin: string;
+  readonly Note: string | undefined;
+}
+
+function rowOf(variable: Variable): Row {
+  const { name, value, rivals, secret } = variable;
+  const notes = [
+    secret.isRotated === true && "rotated",
+    rivals.length > 0 && `collides with ${rivals.map(originOf).join(", ")}`,
+    isGuardedInEnvironment(name) && "guarded",
+  ];
+  const Setting = isSetting(variable);
+  return {
+    Name: name,
+    Setting,
+    Value: Setting && typeof value === "string" ? value : undefined,
+    Origin: originOf(variable),
+    Note: notes.filter(Boolean).join("; ") || undefined,
+  };
+}
+
+function shortened(value: string): string {
+  return value.replace(/^(.{47}).{2,}$/su, "$1…");
+}
+
+/** Columns that a terminal, `grep` and `awk` can read. */
+export function aligned(rows: readonly (readonly string[])[]): string {
+  const cells = rows.map((row) => row.map(oneLine));
+  const widths = (cells[0] ?? []).map((_, at) =>
+    Math.min(48, Math.max(...cells.map((row) => row[at]?.length ?? 0))),
+  );
+  const lines = cells.map((row) => row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  "));
+  return lines.map((line) => line.trimEnd()).join("\n");
+}

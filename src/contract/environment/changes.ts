@@ -1,0 +1,344 @@
+// Turns changed variables into one batch of changes to secrets: the inverse of variables.ts.
+import { limitProblem } from "../../base/import-plan.ts";
+import { isJson, jsonFields, withField } from "../../base/json-object.ts";
+import type { SecretChange } from "../../generated/public-contract.ts";
+import { folderOf, withAbsoluteReferences } from "../references.ts";
+import { plainTag } from "../sensitive.ts";
+import { isSameValue, type Value } from "../undo/values.ts";
+import { isGuardedInEnvironment, powerOf } from "./guarded-names.ts";
+import { brokenReferences, referencesIn, withVariablesLocated } from "./links.ts";
+import { looksLikeSetting } from "./settings.ts";
+import {
+  hasVariables,
+  isNamedByValue,
+  isSetting,
+  maxSecretsInFolder,
+  originOf,
+  sourcesIn,
+  variablesOf,
+  wrappedValue,
+  type Content,
+  type Folder,
+  type FolderSecret,
+  type Source,
+  type Variable,
+} from "./variables.ts";
+
+export interface Wanted {
+  /** Its references are live, and `./` is the last folder. Undefined removes the variable. */
+  readonly value: Content | undefined;
+  /** Marks it as a setting, whatever it looks like. */
+  readonly isSetting?: boolean;
+  /** The variable that it copies. A new one is stored in the same way, so references still fit. */
+  readonly like?: Source;
+  /** For the plan. */
+  readonly notes?: readonly string[];
+}
+
+/** A line of the plan. It never holds a value. */
+export interface Step {
+  readonly name: string;
+  readonly action: "create" | "update" | "restore" | "delete" | "unchanged" | "cannot";
+  readonly isSetting?: boolean;
+  /** For `cannot`, the reason. */
+  readonly notes: readonly string[];
+  /** For `cannot`, what a caller may have a remedy for. */
+  readonly obstacle?: "rotated" | "shared" | "missing" | "reference" | undefined;
+  readonly source?: Source | undefined;
+}
+
+export interface Plan {
+  readonly steps: readonly Step[];
+  /** Each expects the version that was listed. Apply them only if no step is `cannot`. */
+  readonly changes: readonly SecretChange[];
+}
+
+export interface PlanChoices {
+  /** False for a caller who may not tag secrets. */
+  readonly marksSettings: boolean;
+  /** The key of new secrets. By default, the one that the folder's secrets share. */
+  readonly kmsKeyId?: string | undefined;
+}
+
+/**
+ * Writes go to the last folder. The secrets for which `isNamedByValue` holds should have been read.
+ * Any other that has not is replaced without a comparison.
+ */
+export function changesFor(
+  folders: readonly Folder[],
+  wanted: ReadonlyMap<string, Wanted>,
+  choices: PlanChoices,
+): Plan {
+  // Where a variable is stored, and so how to refer to it, is known only after a first pass.
+  const first = new Planner(folders, choices);
+  for (const [name, each] of wanted) first.apply(name, each);
+  const locate = withVariablesLocated(first.result);
+  const planner = new Planner(folders, choices);
+  const steps = new Map<string, Step>();
+  for (const [name, each] of wanted) {
+    const value = typeof each.value === "string" ? locate(each.value) : each.value;
+    const step = planner.apply(name, { ...each, value });
+    const isMade = step.action !== "cannot" && step.action !== "unchanged";
+    steps.set(name, isMade ? { ...step, notes: [...(each.notes ?? []), ...step.notes] } : step);
+  }
+  const brokenBefore = brokenReferences(folders);
+  for (const [name, reason] of brokenReferences(planner.result)) {
+    const { action = "unchanged" } = steps.get(name) ?? {};
+    if (action === "cannot" || (action === "unchanged" && brokenBefore.has(name))) continue;
+    steps.set(name, cannot(name, reason, "reference"));
+  }
+  return { steps: [...steps.values()], changes: planner.changes };
+}
+
+function cannot(name: string, reason: string, obstacle?: Step["obstacle"], source?: Source): Step {
+  return { name, action: "cannot", notes: [reason], obstacle, source };
+}
+
+export function isVariableName(name: string): boolean {
+  return /^[\w.-]{1,256}$/.test(name);
+}
+
+interface Write {
+  readonly secret: FolderSecret;
+  readonly key?: string | undefined;
+  /** The secret's whole new value. */
+  readonly content: Content;
+}
+
+class Planner {
+  readonly #earlier: readonly Folder[];
+  readonly #prefix: string;
+  readonly #choices: PlanChoices;
+  readonly #variables: ReadonlyMap<string, Variable>;
+  readonly #before: ReadonlyMap<string, FolderSecret>;
+  readonly #after: Map<string, FolderSecret>;
+
+  constructor(folders: readonly Folder[], choices: PlanChoices) {
+    const { prefix = "", secrets = [] } = folders.at(-1) ?? {};
+    this.#earlier = folders.slice(0, -1);
+    this.#prefix = prefix;
+    this.#choices = choices;
+    this.#variables = variablesOf(folders);
+    this.#before = new Map(secrets.map((secret) => [secret.name, secret]));
+    this.#after = new Map(this.#before);
+  }
+
+  get result(): readonly Folder[] {
+    return [...this.#earlier, { prefix: this.#prefix, secrets: [...this.#after.values()] }];
+  }
+
+  get changes(): readonly SecretChange[] {
+    return [...this.#after.values()].flatMap((after) => {
+      const before = this.#before.get(after.name);
+      return before === after ? [] : [changeBetween(before, after)];
+    });
+  }
+
+  apply(name: string, wanted: Wanted): Step {
+    const current = this.#variables.get(name);
+    const { value } = wanted;
+    if (value === undefined) return this.#remove(name, current);
+    if (!isVariableName(name)) {
+      return cannot(name, "a name has up to 256 letters, digits and characters of _.-");
+    }
+    const isSettled = current?.rivals.length === 0;
+    if (isSettled && isSameContent(current.value, value)) return this.#keep(current, wanted);
+    const isHere = isSettled && current.prefix === this.#prefix;
+    if (isHere && current.secret.isRotated === true) return rotated(current);
+    const write =
+      this.#inPlace(name, value, isHere ? current : wanted.like) ?? this.#named(name, value);
+    if (typeof write === "string") return cannot(name, write);
+    const problem = this.#problemWith(write, value);
+    if (problem !== undefined) return cannot(name, problem);
+    return this.#store(name, write, wanted);
+  }
+
+  #keep(current: Variable, wanted: Wanted): Step {
+    const { name, secret, key, prefix } = current;
+    const step = { name, isSetting: isSetting(current), notes: [] };
+    if (step.isSetting || key !== undefined || prefix !== this.#prefix) {
+      return { ...step, action: "unchanged" };
+    }
+    if (!this.#marks(name, wanted)) return { ...step, action: "unchanged" };
+    this.#after.set(secret.name, { ...secret, mark: "true" });
+    return { name, action: "update", isSetting: true, notes: ["its value stays"] };
+  }
+
+  /** In the secret that `model` is derived from, or in its namesake in this folder. */
+  #inPlace(name: string, value: Content, model: Source | undefined): Write | undefined {
+    if (model === undefined || model.isOwn) return undefined;
+    const secretName = this.#prefix + model.secret.name.slice(model.prefix.length);
+    const secret = this.#after.get(secretName) ?? { name: secretName };
+    const stored = hasVariables(secret) ? secret.value : "{}";
+    if (stored === undefined || secret.isRotated === true || secret.isLeased === true) {
+      return undefined;
+    }
+    const { key } = model;
+    const folder = folderOf(secretName);
+    const text =
+      typeof value === "string" && folder !== this.#prefix
+        ? withAbsoluteReferences(value, this.#prefix)
+        : value;
+    const content = key === undefined ? text : withKey(stored, model, text);
+    if (content === undefined || content.length === 0) return undefined;
+    // The secret must stand for this variable, and go on standing for its others.
+    const namesIn = (held: Content | undefined): string[] =>
+      sourcesIn(this.#prefix, { name: secretName, value: held }).map((each) => each.name);
+    const [was, now] = [hasVariables(secret) ? namesIn(stored) : [], namesIn(content)];
+    const fits = [name, ...was].every((each) => now.includes(each));
+    const isAlone = this.#variables.get(name)?.rivals.length !== 0 && this.#variables.has(name);
+    return fits && !isAlone ? { secret, key, content } : undefined;
+  }
+
+  /** In the secret that is named after the variable. Otherwise, why that is impossible. */
+  #named(name: string, value: Content): Write | string {
+    const secret = this.#after.get(this.#prefix + name) ?? { name: this.#prefix + name };
+    const isOwn = sourcesIn(this.#prefix, secret).some((source) => source.isOwn);
+    if (secret.isLeased === true || secret.isRotated === true || (hasVariables(secret) && !isOwn)) {
+      return `the secret ${secret.name} holds something else`;
+    }
+    const isBare = !isNamedByValue(this.#prefix, secret) && value.length > 0;
+    if (typeof value !== "string") {
+      return isBare ? { secret, content: value } : "a binary value needs a name with a capital";
+    }
+    const isExact = isBare && wrappedValue(secret.name, value) === undefined;
+    return { secret, content: isExact ? value : JSON.stringify({ [name]: value }) };
+  }
+
+  #problemWith({ secret, content }: Write, value: Content): string | undefined {
+    if (typeof value === "string" && value.includes("\0")) return "its value has a NUL character";
+    const isFull = (): boolean =>
+      [...this.#after.values()].filter(hasVariables).length >= maxSecretsInFolder;
+    if (!hasVariables(secret) && isFull()) {
+      return `an environment's folder holds at most ${maxSecretsInFolder} secrets`;
+    }
+    const versions = [{ value: content, labels: ["AWSCURRENT"] }];
+    return limitProblem({ name: secret.name, versions });
+  }
+
+  #store(name: string, { secret, key, content }: Write, wanted: Wanted): Step {
+    const current = this.#variables.get(name);
+    const mark = markAfter(secret.mark, key, this.#marks(name, wanted) ? "setting" : "secret");
+    const kmsKeyId = this.#before.has(secret.name) ? secret.kmsKeyId : this.#keyFor(wanted);
+    const versionId = secret.versionId ?? "";
+    const after = { ...secret, versionId, value: content, mark, kmsKeyId, isDeleted: false };
+    this.#after.set(secret.name, after);
+    const source = sourcesIn(this.#prefix, after).find((each) => each.name === name);
+    const isNowSetting = source !== undefined && isSetting(source);
+    const notes = [
+      source?.isOwn === false && `in ${originOf(source)}`,
+      current !== undefined &&
+        current.secret.name !== secret.name &&
+        `in place of ${[current, ...current.rivals].map(originOf).join(" and ")}`,
+      secret.mark !== undefined && mark !== secret.mark && "no longer a setting",
+      droppedReferences(current?.value, wanted.value),
+      isGuardedInEnvironment(name) &&
+        `"holdfast run" will not start with it unless --env names it, because it controls ${powerOf(name)}`,
+    ].filter((note) => typeof note === "string");
+    const isNew = current === undefined;
+    const action = secret.isDeleted === true ? "restore" : isNew ? "create" : "update";
+    return { name, action, isSetting: isNowSetting, notes, source };
+  }
+
+  #marks(name: string, { value, isSetting: isChosen }: Wanted): boolean {
+    const isObvious = typeof value === "string" && looksLikeSetting(name, value);
+    return isChosen === true || (isObvious && this.#choices.marksSettings);
+  }
+
+  /** The key of its neighbours or of its original, so that it is not open to more readers. */
+  #keyFor({ like }: Wanted): string | undefined {
+    const keys = new Set([...this.#before.values()].filter(hasVariables).map((s) => s.kmsKeyId));
+    return this.#choices.kmsKeyId ?? (keys.size === 1 ? [...keys][0] : like?.secret.kmsKeyId);
+  }
+
+  /** From every secret of the folder, or a covered one would take its place. */
+  #remove(name: string, current: Variable | undefined): Step {
+    if (current === undefined) return cannot(name, "there is no such variable", "missing");
+    const all = [current, ...current.covered];
+    const own = all.filter(({ prefix }) => prefix === this.#prefix);
+    if (own.length === 0) {
+      return cannot(name, `it comes from the shared folder ${current.prefix}`, "shared", current);
+    }
+    const [login] = own.filter(({ secret }) => secret.isRotated === true);
+    if (login === current) return rotated(login);
+    // Removing a variable that covers a rotated login's brings that one back.
+    const removed = own.filter(({ secret }) => secret.isRotated !== true);
+    for (const { secret, key } of removed) {
+      const latest = this.#after.get(secret.name) ?? secret;
+      const rest =
+        key === undefined || typeof latest.value !== "string"
+          ? undefined
+          : withField(latest.value, key, undefined);
+      this.#after.set(secret.name, { ...latest, value: rest, isDeleted: rest === undefined });
+    }
+    const next = all.find((each) => !removed.includes(each));
+    const notes = [
+      ...removed.filter(({ isOwn }) => !isOwn).map((each) => `from ${originOf(each)}`),
+      ...(next === undefined ? [] : [`it now comes from ${originOf(next)}`]),
+    ];
+    return { name, action: "delete", notes, source: current };
+  }
+}
+
+function rotated(source: Source): Step {
+  const reason = `it comes from ${source.secret.name}, which is rotated`;
+  return cannot(source.name, reason, "rotated", source);
+}
+
+/** A number, a boolean or a collection stays one if the new value can be. */
+function withKey(object: Content, model: Source, value: Content): string | undefined {
+  const fields = typeof object === "string" ? jsonFields(object) : undefined;
+  if (typeof object !== "string" || typeof value !== "string" || !fields) return undefined;
+  const { key = "", secret } = model;
+  const old = typeof secret.value === "string" ? jsonFields(secret.value)?.get(key) : undefined;
+  const types = [/^-?\d/, /^(?:true|false)$/, /^\[/, /^\{/];
+  const isTyped = types.some((type) => type.test(old ?? "") && type.test(value));
+  const isExact = isTyped && isJson(value) && value === value.trim();
+  return withField(object, key, isExact ? value : JSON.stringify(value));
+}
+
+/** A key of a JSON secret is never marked, because the tag has room for only a few. */
+function markAfter(
+  mark: string | undefined,
+  key: string | undefined,
+  kind: "setting" | "secret",
+): string | undefined {
+  if (kind === "setting") return key === undefined ? "true" : mark;
+  const others = mark?.split(" ").filter((each) => ![key, "true", ""].includes(each)) ?? [];
+  return key === undefined || others.length === 0 ? undefined : others.join(" ");
+}
+
+function droppedReferences(before: Content | undefined, after: Content | undefined): unknown {
+  const idsIn = (value: Content | undefined): string[] =>
+    typeof value === "string" ? referencesIn(value).map(({ secretId }) => secretId) : [];
+  const dropped = new Set(idsIn(before).filter((id) => !idsIn(after).includes(id)));
+  return dropped.size > 0 && `no longer refers to ${[...dropped].join(", ")}`;
+}
+
+function changeBetween(before: FolderSecret | undefined, after: FolderSecret): SecretChange {
+  const { name, value = "", mark, kmsKeyId } = after;
+  const tags = mark === undefined || mark === before?.mark ? [] : [{ key: plainTag, value: mark }];
+  const versions = [storedValue(value)];
+  if (before === undefined) return { name, action: "create", versions, tags, kmsKeyId };
+  const expectedVersionId = before.versionId ?? "";
+  if (after.isDeleted === true) return { name, action: "delete", expectedVersionId };
+  return {
+    name,
+    action: "update",
+    expectedVersionId,
+    restore: before.isDeleted === true || undefined,
+    versions: isSameContent(before.value, value) ? [] : versions,
+    tags,
+    removeTagKeys: mark === undefined && before.mark !== undefined ? [plainTag] : [],
+  };
+}
+
+function storedValue(content: Content): Value {
+  return typeof content === "string" ? { secretString: content } : { secretBinary: content };
+}
+
+/** False if one is unknown. */
+export function isSameContent(one: Content | undefined, other: Content | undefined): boolean {
+  if (one === undefined || other === undefined) return false;
+  return isSameValue(storedValue(one), storedValue(other));
+}

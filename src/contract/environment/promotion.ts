@@ -1,0 +1,23 @@
+// What a promotion wants in the destination, for `changesFor`.
+import type { Wanted } from "./changes.ts";
+import { referencesInto, withRelativeReferences } from "./links.ts";
+import { isSetting, type Variable } from "./variables.ts";
+
+/** For a variable that has been read, from the environment whose last folder is `from`. */
+export function promoted(variable: Variable, from: string): Wanted | { readonly reason: string } {
+  const { value, secret, prefix, key } = variable;
+  if (secret.isRotated === true) {
+    return { reason: `it comes from ${secret.name}, which is rotated; a copy would soon be dead` };
+  }
+  const common = { like: variable, isSetting: key === undefined && isSetting(variable) };
+  if (typeof value !== "string") return { ...common, value };
+  const relative = prefix === from ? withRelativeReferences(value, from) : value;
+  const [left] = referencesInto(relative, from);
+  if (left !== undefined) {
+    return { reason: `it would still refer to ${left}; write that as {{holdfast:./NAME}}` };
+  }
+  const notes = referencesInto(value, from).map(
+    (name) => `its reference to ${name} becomes ./${name.slice(from.length)}`,
+  );
+  return { ...common, value: relative, notes };
+}

@@ -1,0 +1,172 @@
+// The variables that the secrets of a folder stand for. docs/guides/environments.md has the rule.
+import { jsonFields, plainValue } from "../../base/json-object.ts";
+import type { SecretListEntry } from "../../generated/public-contract.ts";
+import { folderOf, withAbsoluteReferences } from "../references.ts";
+import { markIn, sensitivityOf } from "../sensitive.ts";
+import { isLeased } from "../skip-leased.ts";
+import { labelsOf } from "../undo/values.ts";
+
+/** Text, unless it is not UTF-8. */
+export type Content = string | Uint8Array;
+
+export interface FolderSecret {
+  readonly name: string;
+  /** Its current version. Absent if it has no value. */
+  readonly versionId?: string | undefined;
+  /** Absent until it has been read. */
+  readonly value?: Content | undefined;
+  /** The value of its tag `holdfast:plain`. */
+  readonly mark?: string | undefined;
+  readonly kmsKeyId?: string | undefined;
+  readonly isDeleted?: boolean;
+  readonly isRotated?: boolean;
+  readonly isLeased?: boolean;
+}
+
+export interface Folder {
+  /** With its final slash. */
+  readonly prefix: string;
+  readonly secrets: readonly FolderSecret[];
+}
+
+/** Where a variable comes from. */
+export interface Source {
+  readonly name: string;
+  readonly prefix: string;
+  readonly secret: FolderSecret;
+  /** The key of a JSON object that holds it. Absent if the secret holds only this variable. */
+  readonly key?: string;
+  /** The secret is named after the variable. Otherwise the variable's name is derived. */
+  readonly isOwn: boolean;
+  /** With its references unresolved. Absent if the secret has not been read. */
+  readonly value: Content | undefined;
+}
+
+export interface Variable extends Source {
+  /** Its other sources, which this one wins over. */
+  readonly covered: readonly Source[];
+  /** Those of them with an equal claim. While there is one, the variable has no value. */
+  readonly rivals: readonly Source[];
+}
+
+/** `keys` is the rule of `--from`, `--from-prefix` and project files of version 1. */
+export type Naming = "environment" | "keys";
+
+export const maxSecretsInFolder = 1_000;
+
+/** A later folder wins, and within a folder the secret that is named after the variable. */
+export function variablesOf(folders: readonly Folder[]): ReadonlyMap<string, Variable> {
+  const variables = new Map<string, Variable>();
+  for (const { prefix, secrets } of folders) {
+    const sources = secrets.filter(hasVariables).flatMap((secret) => sourcesIn(prefix, secret));
+    for (const source of sources.sort((one, other) => Number(one.isOwn) - Number(other.isOwn))) {
+      const before = variables.get(source.name);
+      const covered = before === undefined ? [] : [before, ...before.covered];
+      const rivals = source.isOwn ? [] : covered.filter((each) => each.prefix === prefix);
+      const value = relativeTo(folders.at(-1)?.prefix, source);
+      variables.set(source.name, { ...source, value, covered, rivals });
+    }
+  }
+  return new Map([...variables].sort(([one], [other]) => (one < other ? -1 : 1)));
+}
+
+/** In the value of a variable, `./` always means the folder that takes the writes. */
+function relativeTo(home: string | undefined, { secret, value }: Source): Content | undefined {
+  const folder = folderOf(secret.name);
+  return typeof value !== "string" || folder === home
+    ? value
+    : withAbsoluteReferences(value, folder);
+}
+
+/** A leased secret has none, because reading it would create a database user. */
+export function hasVariables({ versionId, isDeleted, isLeased }: FolderSecret): boolean {
+  return versionId !== undefined && isDeleted !== true && isLeased !== true;
+}
+
+/** Whether only its value can say which variables the secret stands for. */
+export function isNamedByValue(prefix: string, { name }: FolderSecret): boolean {
+  return !hasCapital(name.slice(prefix.length));
+}
+
+/** None if `isNamedByValue` holds and the secret has not been read. */
+export function sourcesIn(
+  prefix: string,
+  secret: FolderSecret,
+  naming: Naming = "environment",
+): Source[] {
+  const { name: secretName, value } = secret;
+  const word = wordFor(secretName, prefix, naming);
+  const common = { prefix, secret, isOwn: false };
+  if (naming === "environment") {
+    const wrapped = typeof value === "string" ? wrappedValue(secretName, value) : undefined;
+    if (wrapped !== undefined || hasCapital(word)) {
+      const name = word.replace(/[^\w.-]/g, "_");
+      return [{ ...common, name, isOwn: name === word, value: wrapped ?? value }];
+    }
+  }
+  if (value === undefined || word === "") return [];
+  const fields = typeof value === "string" ? jsonFields(value) : undefined;
+  if (fields === undefined) {
+    return [{ ...common, name: identifier(hasCapital(word) ? word : word.toUpperCase()), value }];
+  }
+  return Array.from(fields, ([key, json]) => {
+    const name = naming === "keys" ? identifier(key) : nameOfKey(word, key);
+    return { ...common, name, key, value: plainValue(json) };
+  });
+}
+
+function wordFor(name: string, prefix: string, naming: Naming): string {
+  const rest = name.slice(prefix.length);
+  if (naming === "environment") return rest;
+  const word = prefix === "" ? "" : rest.replace(/^[/._-]/, "");
+  return word || name.slice(folderOf(name).length) || "_";
+}
+
+function nameOfKey(word: string, key: string): string {
+  return hasCapital(key)
+    ? key.replace(/[^\w.-]/gu, "_")
+    : identifier(`${word}_${key}`.toUpperCase());
+}
+
+export function identifier(word: string): string {
+  return word.replace(/\W/gu, "_").replace(/^(?=\d|$)/, "_");
+}
+
+function hasCapital(word: string): boolean {
+  return /[A-Z]/.test(word);
+}
+
+/** The value in an object whose only key is the last part of the secret's name. */
+export function wrappedValue(secretName: string, text: string): string | undefined {
+  const fields = jsonFields(text);
+  const json = fields?.size === 1 ? fields.get(secretName.replace(/^.*\//, "")) : undefined;
+  return json === undefined ? undefined : plainValue(json);
+}
+
+/** As `shop/dev/db#password`. */
+export function originOf({ secret, key }: Source): string {
+  return key === undefined ? secret.name : `${secret.name}#${key}`;
+}
+
+export function isSetting({ secret, key, value }: Source): boolean {
+  const text = typeof value === "string" ? value : undefined;
+  return sensitivityOf(secret.mark)(key, text) !== "sensitive";
+}
+
+/** `shop/dev`, `shop/dev/` and `shop/dev/*` are one folder. Undefined if the text names none. */
+export function folderNamed(text: string): string | undefined {
+  const [, name] = /^([\w+=.@-][\w/+=.@!-]{0,500}?)(?:\/\*?)?$/.exec(text) ?? [];
+  return name === undefined ? undefined : `${name}/`;
+}
+
+export function folderSecret(entry: SecretListEntry): FolderSecret {
+  return {
+    name: entry.name ?? "",
+    versionId: labelsOf(entry.secretVersionsToStages).get("AWSCURRENT"),
+    mark: markIn(entry.tags),
+    kmsKeyId: entry.kmsKeyId,
+    isDeleted: entry.deletedDate !== undefined,
+    isRotated: entry.rotationEnabled === true,
+    isLeased: isLeased(entry),
+  };
+}

@@ -1,0 +1,79 @@
+// `holdfast login URL` against a real node, whose CA is private.
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, beforeEach, describe, it } from "mocha";
+import { closedPort } from "../support/private-server.ts";
+import { loopbackCertificate } from "../support/test-certificates.ts";
+import { startDevNode, type DevNode } from "./dev-node.ts";
+import { runHoldfast } from "./run-holdfast.ts";
+
+describe("holdfast login with an address", () => {
+  let node: DevNode;
+  let home: string;
+  const setting = (name: string) => node.environment[name] ?? assert.fail(name);
+  const url = () => setting("AWS_ENDPOINT_URL_SECRETS_MANAGER");
+  const token = () => `${setting("HOLDFAST_TOKEN")}\n`;
+
+  before(async () => (node = await startDevNode()));
+  after(() => node[Symbol.asyncDispose]());
+  beforeEach(() => (home = mkdtempSync(join(node.folder, "home"))));
+
+  function type(line: string, stdin = "", more = {}) {
+    return runHoldfast(line.split(" "), {
+      environment: { XDG_CONFIG_HOME: home, ...more },
+      stdin,
+      cwd: home,
+    });
+  }
+
+  it("shows the CA's fingerprint, and asks for it once", async () => {
+    const { fingerprint256 } = new X509Certificate(readFileSync(setting("HOLDFAST_CA_FILE")));
+
+    const first = await type(`login ${url()}/console/`, `yes\n${token()}`);
+    const second = await type(`login ${setting("HOLDFAST_ENDPOINT")}`, token());
+
+    assert.ok(first.stderr.includes(`SHA-256 ${fingerprint256}\n`), first.stderr);
+    assert.ok(first.stdout.startsWith(`Logged in to ${setting("HOLDFAST_ENDPOINT")} `));
+    assert.deepEqual([second.exitCode, second.stderr], [0, ""]);
+    assert.equal((await type("secret list")).exitCode, 0);
+  });
+
+  it("stores nothing unless the CA is accepted", async () => {
+    const { exitCode, stderr } = await type(`login ${url()}`, token());
+
+    assert.match(stderr, /The CA was not accepted/);
+    assert.doesNotMatch(stderr, /hft_/);
+    assert.equal(exitCode, 2);
+    assert.ok(!existsSync(join(home, "holdfast")));
+  });
+
+  it("says so if the CA is not the one that was accepted", async () => {
+    await type(`login ${url()}`, `yes\n${token()}`);
+    const [file = ""] = readdirSync(join(home, "holdfast/ca"));
+    writeFileSync(join(home, "holdfast/ca", file), (await loopbackCertificate()).cert);
+
+    assert.match((await type(`login ${url()}`, "no\n")).stderr, /not the one that you accepted/);
+  });
+
+  it("asks nothing about a CA that the system trusts", async () => {
+    const system = { SSL_CERT_FILE: setting("HOLDFAST_CA_FILE") };
+
+    const { exitCode, stderr } = await type(`login ${url()}`, token(), system);
+
+    assert.deepEqual([exitCode, stderr], [0, ""]);
+    assert.equal((await type("secret list", "", system)).exitCode, 0);
+    assert.equal((await type("secret list")).exitCode, 3);
+  });
+
+  it("names what it tried if nothing responds, and rejects what is no address", async () => {
+    const closed = await type(`login https://127.0.0.1:${closedPort}`);
+
+    assert.match(closed.stderr, /Cannot reach Holdfast at 127.0.0.1:\d+ \(ECONNREFUSED\)/);
+    assert.equal(closed.exitCode, 3);
+    for (const text of ["http://127.0.0.1", token().trim()]) {
+      assert.match((await type(`login ${text}`)).stderr, /^Expected the console's address/);
+    }
+  });
+});
