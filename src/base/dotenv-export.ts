@@ -65,8 +65,11 @@ export function renderOrdinaryDotenv(variables: ReadonlyMap<string, string>): Re
 /** A line for the grammar `editor`, which reads back any value. */
 export function editorLine(key: string, value: string): string {
   if (plain.test(value)) return `${key}=${value}\n`;
-  if (!/['\r]/.test(value)) return `${key}='${value}'\n`;
-  return `${key}="${value.replace(/["\\$]/g, "\\$&").replaceAll("\r", "\\r")}"\n`;
+  const escaped = value.replace(/["\\$]/g, "\\$&").replaceAll("\r", "\\r");
+  const linked = escaped.replace(/\{\{holdfast:\.\/([\w.-]+)\}\}/g, "${$1}");
+  return linked === escaped && !/['\r]/.test(value)
+    ? `${key}='${value}'\n`
+    : `${key}="${linked}"\n`;
 }
 
 function furtherReaders(dialect: Dialect | undefined): readonly ("shell" | "node")[] {

@@ -165,8 +165,9 @@ export function parseDotenv(text: string, dialect?: Dialect | "ordinary" | "edit
 function ambiguity(assignments: readonly Assignment[]): TextError {
   return new TextError(
     `programs read ${firstOf(assignments.map(({ key, line }) => `${key} on line ${line}`))} in ` +
-      "different ways, because of a #, a backslash, a backtick or a $; put the value in single " +
-      `quotes, or name the program that reads the file with --dialect ${dialects.join("|")}`,
+      "different ways, because of a #, a backslash, a backtick, or a $ other than ${NAME} of an " +
+      "earlier line; write the value out in single quotes, or name the program that reads the " +
+      `whole file with --dialect ${dialects.join("|")}`,
   );
 }
 

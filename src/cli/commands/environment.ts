@@ -35,8 +35,11 @@ export const commands = [
     "cat key.pem | holdfast set SIGNING_KEY",
   )
     .argument("<name=value...>", "a name without = takes its value from a prompt or a pipe")
+    .option("--plain", "mark them as settings, which are shown in lists and are not masked")
     .addOptions([environmentOption, ...planOptions])
-    .details("A value may refer to another variable as {{holdfast:./NAME}}.")
+    .details(
+      "A value may refer to another variable as {{holdfast:./NAME}}.\nA value from a pipe loses its one final newline.",
+    )
     .hook("preAction", () => {
       // Overwrites the arguments in the process list.
       process.title = "holdfast set";

@@ -3,7 +3,9 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import { prefixForm } from "../../contract/scan/load-values.ts";
 import { collect, command } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
-import { UsageError } from "../core/errors.ts";
+import { reportFailure, SilentExit, UsageError } from "../core/errors.ts";
+import { print } from "../core/output.ts";
+import { printErr } from "../../base/terminal.ts";
 import type { ScanOptions } from "../scan/scan.ts";
 
 export const commands = [
@@ -41,12 +43,19 @@ export const commands = [
         }
         return (await import("../scan/hook.ts")).installHook();
       }
-      // Another region has only some of the secrets.
-      using client = await connect({ ...clientOptionsOf(self), otherRegions: [] });
       const { scan, scanCommit } = await import("../scan/scan.ts");
-      return await (options.hook === undefined
-        ? scan(client, paths, options)
-        : scanCommit(client, options.hook));
+      try {
+        // Another region has only some of the secrets.
+        using client = await connect({ ...clientOptionsOf(self), otherRegions: [] });
+        if (options.hook === undefined) return await scan(client, paths, options);
+        await print(await scanCommit(client, options.hook), self, "stderr");
+        return undefined;
+      } catch (error) {
+        if (options.hook === undefined) throw error;
+        const exitCode = reportFailure(error, self);
+        printErr('Holdfast stopped this commit. "git commit --no-verify" skips the scan.\n');
+        throw new SilentExit(exitCode);
+      }
     }),
 ];
 

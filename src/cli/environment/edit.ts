@@ -11,15 +11,16 @@ import { editBytes, wantsAnotherEdit } from "../local/editor.ts";
 import { environmentOf } from "../run/project.ts";
 import { DraftFile, draftIn, editableValues, editorText, type Draft } from "./draft.ts";
 import { planFor, save } from "./save.ts";
-import { connectToOneRegion, Session, type EnvironmentOptions } from "./session.ts";
+import { openEnvironment } from "./regions.ts";
+import type { EnvironmentOptions, Session } from "./session.ts";
 
 export async function edit(options: EnvironmentOptions, self: Command): Promise<Output> {
   const environment = await environmentOf(options.environment);
-  using client = await connectToOneRegion(self);
+  using first = await openEnvironment(environment, "write", self);
   const file = new DraftFile(clientOptionsOf(self).endpoints, environment.folders.at(-1) ?? "");
   let draft = file.read();
   for (let problem = ""; ;) {
-    const base = await Session.open(client, environment);
+    const base = problem === "" ? first : await first.reopened();
     base.warnOfGaps(self);
     await base.read();
     const bytes = await editBytes(editorText(base, draft, problem), "variables.env");
@@ -74,7 +75,10 @@ async function store(
   const [before, after] = [editableValues(base), parsed(bytes, self)];
   const names = [...new Set([...after.keys(), ...before.keys()])];
   const changed = names.filter((name) => before.get(name) !== after.get(name));
-  const latest = await Session.open(base.client, base.environment);
+  const latest = await base.reopened();
+  // A variable that the caller can no longer see has not been removed by a colleague.
+  const lost = latest.gaps().find((gap) => !base.gaps().includes(gap));
+  if (lost !== undefined) throw new CommandFailure("access_denied", "Nothing was changed", lost);
   await latest.read(changed);
   const wanted = new Map<string, Wanted>();
   const conflicts: string[] = [];

@@ -14,7 +14,7 @@ import {
 } from "../../contract/environment/imported.ts";
 import { referencesIn } from "../../contract/environment/links.ts";
 import { ResolveError } from "../../contract/references.ts";
-import { clientOptionsOf, connect } from "../core/connection.ts";
+import { clientOptionsOf } from "../core/connection.ts";
 import { regionEnd, type End } from "../core/ends.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
@@ -26,7 +26,8 @@ import { parseFile, type FileOptions } from "../transfer/files.ts";
 import type { TransferOptions } from "../transfer/plan.ts";
 import { Contents, currentOf, secretOf } from "../transfer/secrets.ts";
 import { planFor, planOfPossible, save } from "./save.ts";
-import { connectToOneRegion, Session } from "./session.ts";
+import { openEnvironment } from "./regions.ts";
+import type { Session } from "./session.ts";
 
 /** `holdfast run` gives a program no more than 1 MiB. */
 const input: Input = { what: "the source", limitBytes: 1024 * 1024 };
@@ -50,8 +51,7 @@ export async function importEnvironment(
     if (each === undefined) throw new UsageError(`--plain names ${name}, which the source lacks`);
     all.set(name, { ...each, isSetting: true });
   }
-  using client = await connectToOneRegion(self);
-  const session = await Session.open(client, environment);
+  using session = await openEnvironment(environment, "write", self);
   const wanted = await withExistingKept(session, all, options, self);
   const { plan, skipped } = options.skipInvalid
     ? await planOfPossible(session, wanted, options.kmsKey)
@@ -60,10 +60,7 @@ export async function importEnvironment(
   const output = await save(session, plan, { ...options, skipped }, self);
   if (options.dryRun === true) return output;
   for (const { name } of skipped) wanted.delete(name);
-  const { Mismatches, Unverified } = await readBack(
-    await Session.open(client, environment),
-    wanted,
-  );
+  const { Mismatches, Unverified } = await readBack(await session.reopened(), wanted);
   const Verified = wanted.size - Mismatches.length - Unverified.length;
   const lines = [
     output.text ?? "",
@@ -186,12 +183,19 @@ export async function exportEnvironment(
   options: ExportFileOptions & { readonly file: string },
   self: Command,
 ): Promise<Output> {
-  // Another region has only some of the secrets.
-  const access = { ...clientOptionsOf(self), otherRegions: [] };
-  using client = await connect(access);
-  const session = await Session.open(client, environment);
+  using session = await openEnvironment(environment, "read", self);
   const contents = new Contents();
-  for (const gap of session.gaps()) contents.report("invalid", environment.name, gap);
+  const leaveOut = (name: string, reason: string): void => {
+    if (options.skipInvalid === undefined) {
+      throw new CommandFailure(
+        "incomplete",
+        `Nothing was written. ${reason}`,
+        "To export the rest, use --skip-invalid.",
+      );
+    }
+    contents.report("skip", name, reason);
+  };
+  for (const gap of session.gaps()) leaveOut(environment.name, gap);
   if (session.variables.size === 0) {
     throw new ResolveError(`There is no variable in ${labelOf(environment)}`);
   }
@@ -199,14 +203,17 @@ export async function exportEnvironment(
   const fields = new Map<string, string>();
   for (const [name, variable] of session.variables) {
     const outcome = await session.outcome(variable);
-    if ("reason" in outcome) contents.report("invalid", name, outcome.reason);
+    if ("reason" in outcome) leaveOut(name, outcome.reason);
     else fields.set(name, valueAsJson(textOf(outcome) ?? outcome));
     if (isGuardedInEnvironment(name)) contents.report("note", name, `it controls ${powerOf(name)}`);
   }
   for (const notice of session.resolver.expiryNotices) printWarning(notice, self);
   const name = session.home.replace(/\/$/, "");
   contents.add(secretOf(name, jsonObject(fields)));
-  const ends = { Source: (await regionEnd(client, access)).end, Destination: destination };
+  const ends = {
+    Source: (await regionEnd(session.client, clientOptionsOf(self))).end,
+    Destination: destination,
+  };
   const variables = `${fields.size} variable${fields.size === 1 ? "" : "s"} of ${labelOf(environment)}`;
   return exportFile(contents, options.file, ends, { ...options, from: name, variables });
 }

@@ -11,7 +11,8 @@ import { printWarning, type Output } from "../core/output.ts";
 import { referenceTo } from "../run/listed-variables.ts";
 import { environmentOf, labelOf } from "../run/project.ts";
 import { planFor, planOfPossible, requirePossible, save } from "./save.ts";
-import { connectToOneRegion, Session } from "./session.ts";
+import { openEnvironment } from "./regions.ts";
+import type { Session } from "./session.ts";
 import { aligned } from "./show.ts";
 
 type Pair = readonly [string, string];
@@ -23,13 +24,20 @@ export async function promote(
   self: Command,
 ): Promise<Output> {
   const [origin, destination] = [await environmentOf(from), await environmentOf(to)];
-  using client = await connectToOneRegion(self);
-  const source = await Session.open(client, origin);
-  const target = await Session.open(client, destination);
+  using target = await openEnvironment(destination, "write", self);
+  using source = await openEnvironment(origin, "read", self);
   if (target.home.startsWith(source.home) || source.home.startsWith(target.home)) {
     throw new UsageError("Cannot promote: the folders are the same, or one lies inside the other");
   }
-  const isPartial = names.length === 0 && source.warnOfGaps(self);
+  const isPartial = source.warnOfGaps(self);
+  // A variable that the caller cannot see is not missing.
+  if (names.length === 0 && (isPartial || (target.variables.size > 0 && target.warnOfGaps(self)))) {
+    throw new CommandFailure(
+      "variable_not_found",
+      `Nothing was changed: it is not known what ${destination.name} lacks`,
+      "Name the variables.",
+    );
+  }
   if (source.variables.size === 0) throw empty(labelOf(origin));
   const missing = [...source.variables.keys()].filter((name) => !target.variables.has(name));
   const chosen = names.length > 0 ? names : missing;
@@ -38,7 +46,8 @@ export async function promote(
   for (const variable of chosen.map((name) => source.require(name))) {
     const { name, secret } = variable;
     referenceTo(variable);
-    if (source.unreadable.has(secret.name)) throw source.unreadable.get(secret.name);
+    // For the server's own error, which says how to get access.
+    if (source.unreadable.has(secret.name)) await source.resolve(variable);
     const wish = promoted(variable, source.home);
     if ("reason" in wish) refused.push({ name, action: "cannot", notes: [wish.reason] });
     else wanted.set(name, wish);
@@ -47,10 +56,6 @@ export async function promote(
     requirePossible(target, refused);
     return await save(target, await planFor(target, wanted), options, self);
   }
-  // A variable that the caller cannot see is not missing.
-  if (target.variables.size > 0 && target.warnOfGaps(self)) {
-    throw new UsageError(`Cannot tell what ${destination.name} lacks: name the variables`);
-  }
   const { plan, skipped } = await planOfPossible(target, wanted);
   const left = [...refused, ...skipped];
   const output = await save(target, plan, { ...options, skipped: left }, self);
@@ -58,7 +63,7 @@ export async function promote(
     const advice = `To replace a value, name its variable; "holdfast diff ${from} ${to}" shows those that differ.`;
     printWarning(`${destination.name} has every variable of ${origin.name}. ${advice}`, self);
   }
-  return { ...output, isFailure: isPartial || left.length > 0 };
+  return { ...output, isFailure: left.length > 0 };
 }
 
 function empty(label: string): CommandFailure {
@@ -83,8 +88,9 @@ export async function diffEnvironments(
   self: Command,
 ): Promise<Output> {
   const [one, other] = [await environmentOf(pair[0]), await environmentOf(pair[1])];
-  using client = await connectToOneRegion(self);
-  const sides = [await Session.open(client, one), await Session.open(client, other)] as const;
+  using first = await openEnvironment(one, "read", self);
+  using second = await openEnvironment(other, "read", self);
+  const sides = [first, second];
   const isPartial = sides.filter((side) => side.warnOfGaps(self)).length > 0;
   const names = [...new Set(sides.flatMap(({ variables }) => [...variables.keys()]))].sort();
   if (names.length === 0) throw empty(`${labelOf(one)} or ${labelOf(other)}`);

@@ -13,12 +13,11 @@ import {
 } from "../../contract/environment/variables.ts";
 import { ResolveError } from "../../contract/references.ts";
 import { readProblem } from "../changes/read-secrets.ts";
-import { clientOptionsOf, connect } from "../core/connection.ts";
 import { CommandFailure } from "../core/errors.ts";
 import type { PlanOptions } from "../core/input.ts";
 import { printWarning } from "../core/output.ts";
 import { partialListWarning } from "../core/partial-list.ts";
-import { referenceTo } from "../run/listed-variables.ts";
+import { emptyShared, referenceTo } from "../run/listed-variables.ts";
 import { Listing } from "../run/listing.ts";
 import type { Environment } from "../run/project.ts";
 
@@ -26,19 +25,18 @@ export interface EnvironmentOptions extends PlanOptions {
   readonly environment?: string | undefined;
 }
 
-/** A plan and its batch must come from one region, and another has only some of the secrets. */
-export function connectToOneRegion(self: Command): Promise<HoldfastClient> {
-  return connect({ ...clientOptionsOf(self), deadlineMs: 30_000, otherRegions: [] });
-}
+const maxChecks = 100;
 
-export class Session {
+export class Session implements Disposable {
   readonly client: HoldfastClient;
   readonly environment: Environment;
   readonly resolver: Resolver;
   /** What to say about each folder that the caller may not see all of. */
   readonly partial = new Map<string, string>();
   /** Why each of these secrets could not be read. */
-  readonly unreadable = new Map<string, unknown>();
+  readonly unreadable = new Map<string, string>();
+  /** Set if the nearest region did not respond, and this one has only replicas. */
+  fallback: string | undefined;
   folders: readonly Folder[] = [];
   variables: ReadonlyMap<string, Variable> = new Map();
   readonly #listing: Listing;
@@ -64,6 +62,15 @@ export class Session {
     this.resolver = new Resolver(this.#listing, "environment");
   }
 
+  [Symbol.dispose](): void {
+    this.client.close();
+  }
+
+  /** As it is now, through the same connection. */
+  reopened(): Promise<Session> {
+    return Session.open(this.client, this.environment);
+  }
+
   /** The folder that takes the writes. */
   get home(): string {
     return this.environment.folders.at(-1) ?? "";
@@ -76,25 +83,45 @@ export class Session {
   }
 
   async #read(isWanted: (secret: FolderSecret, prefix: string) => boolean): Promise<void> {
-    const withValue = async (secret: FolderSecret, prefix: string): Promise<FolderSecret> => {
-      const { name: secretId, value } = secret;
-      if (value !== undefined || !hasVariables(secret) || !isWanted(secret, prefix)) return secret;
+    const wanted = new Set(
+      this.folders.flatMap(({ prefix, secrets }) =>
+        secrets.filter(
+          (each) => each.value === undefined && hasVariables(each) && isWanted(each, prefix),
+        ),
+      ),
+    );
+    await this.#markDenied(Array.from(wanted, ({ name }) => name));
+    const withValue = async (secret: FolderSecret): Promise<FolderSecret> => {
+      const { name: secretId } = secret;
+      if (!wanted.has(secret) || this.unreadable.has(secretId)) return secret;
       try {
         const { versionId } = await this.resolver.read({ secretId });
         return { ...secret, versionId, value: (await this.resolver.content({ secretId })).value };
       } catch (error) {
-        readProblem(error);
-        this.unreadable.set(secretId, error);
+        this.unreadable.set(secretId, readProblem(error));
         return secret;
       }
     };
     this.folders = await Promise.all(
       this.folders.map(async ({ prefix, secrets }) => ({
         prefix,
-        secrets: await Promise.all(secrets.map((secret) => withValue(secret, prefix))),
+        secrets: await Promise.all(secrets.map(withValue)),
       })),
     );
     this.variables = variablesOf(this.folders);
+  }
+
+  /** Checks first, because a denied read is audited and could raise an alarm. */
+  async #markDenied(names: readonly string[]): Promise<void> {
+    for (let at = 0; at < names.length; at += maxChecks) {
+      const checks = names
+        .slice(at, at + maxChecks)
+        .map((resource) => ({ action: "holdfast:GetSecretValue", resource }));
+      const { allowed } = await this.client.checkPermissions({ checks });
+      for (const { resource } of checks.filter((_, each) => allowed[each] === false)) {
+        this.unreadable.set(resource, `You may not read ${resource}.`);
+      }
+    }
   }
 
   /** As a program gets it. Rejects as the resolver does. */
@@ -104,6 +131,8 @@ export class Session {
 
   /** The value, or why there is none. */
   async outcome(variable: Variable): Promise<Buffer | { readonly reason: string }> {
+    const reason = this.unreadable.get(variable.secret.name);
+    if (reason !== undefined) return { reason };
     try {
       return await this.resolve(variable);
     } catch (error) {
@@ -120,8 +149,11 @@ export class Session {
     const unknown = this.folders.flatMap(({ prefix, secrets }) =>
       secrets.filter((each) => this.unreadable.has(each.name) && isNamedByValue(prefix, each)),
     );
+    const empty = this.folders.slice(0, -1).filter(({ secrets }) => !secrets.some(hasVariables));
     return [
+      ...(this.fallback === undefined ? [] : [this.fallback]),
       ...this.partial.values(),
+      ...empty.map(({ prefix }) => `${emptyShared(prefix)}.`),
       ...unknown.map(({ name }) => `You cannot read ${name}, so its variables are not known.`),
     ];
   }

@@ -1,43 +1,50 @@
 // `holdfast set` and `unset`.
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
-import type { HoldfastClient } from "../../client/client.ts";
 import { isVariableName, type Wanted } from "../../contract/environment/changes.ts";
 import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
 import { applyChanges } from "../core/batches.ts";
 import { UsageError } from "../core/errors.ts";
 import { promptForValues, splitAssignment } from "../core/typed-values.ts";
 import type { Output } from "../core/output.ts";
-import { environmentOf, type Environment } from "../run/project.ts";
+import { environmentOf } from "../run/project.ts";
 import { isConflict, planFor, requirePossible, save } from "./save.ts";
-import { connectToOneRegion, Session, type EnvironmentOptions } from "./session.ts";
+import { openEnvironment } from "./regions.ts";
+import type { EnvironmentOptions, Session } from "./session.ts";
+
+interface SetOptions extends EnvironmentOptions {
+  readonly plain?: true;
+}
 
 /** Every round has a winner, so this many concurrent writers all succeed. */
 const maxAttempts = 20;
 
 export async function set(
   assignments: readonly string[],
-  options: EnvironmentOptions,
+  options: SetOptions,
   self: Command,
 ): Promise<Output> {
   const given = assignments.map(splitAssignment);
   const prompted = given.filter(([, value]) => value === undefined).map(([name]) => name);
   requireWellFormed(given, prompted);
-  const environment = await environmentOf(options.environment);
-  using client = await connectToOneRegion(self);
+  using session = await openEnvironment(await environmentOf(options.environment), "write", self);
   const values = new Map(given.map(([name, value]) => [name, value ?? crypto.randomUUID()]));
   if (prompted.length > 0) {
     // What is typed at the prompt must not be lost to an error that was known before.
-    const session = await Session.open(client, environment);
-    const plan = await planFor(session, wishesFor(values, session));
+    const plan = await planFor(session, wishesFor(values, options));
     requirePossible(session, plan.steps);
-    await applyChanges(client, plan.changes, { dryRun: true });
+    await applyChanges(session.client, plan.changes, { dryRun: true });
   }
   const typed = await promptForValues(prompted);
   for (const [at, name] of prompted.entries()) {
     values.set(name, typed[at]?.replace(/\r?\n$/, "") ?? "");
   }
-  return await change({ client, environment }, values, options, self);
+  return await change(
+    prompted.length > 0 ? await session.reopened() : session,
+    values,
+    options,
+    self,
+  );
 }
 
 /** No message quotes an argument, which may be a value. */
@@ -62,40 +69,35 @@ function requireWellFormed(
 
 export async function unset(
   names: readonly string[],
-  options: EnvironmentOptions,
+  options: SetOptions,
   self: Command,
 ): Promise<Output> {
   if (names.some((name) => name.includes("="))) {
     throw new UsageError("Expected names without a value");
   }
-  const environment = await environmentOf(options.environment);
-  using client = await connectToOneRegion(self);
+  using session = await openEnvironment(await environmentOf(options.environment), "write", self);
   const values = new Map(names.map((name) => [name, undefined]));
-  return await change({ client, environment }, values, options, self);
+  return await change(session, values, options, self);
 }
 
 type Values = ReadonlyMap<string, string | undefined>;
 
-function wishesFor(values: Values, { variables }: Session): Map<string, Wanted> {
+function wishesFor(values: Values, { plain }: SetOptions): Map<string, Wanted> {
   return new Map(
-    Array.from(values, ([name, value]) => {
-      const [, other = ""] = /\$\{(\w+)\}/.exec(value ?? "") ?? [];
-      const note = `\${${other}} stays text; a reference is written {{holdfast:./${other}}}`;
-      return [name, { value, notes: variables.has(other) || values.has(other) ? [note] : [] }];
-    }),
+    Array.from(values, ([name, value]) => [name, { value, isSetting: plain === true }]),
   );
 }
 
 /** The values do not depend on what was there, so after a concurrent change they are set again. */
 async function change(
-  { client, environment }: { readonly client: HoldfastClient; readonly environment: Environment },
+  first: Session,
   values: Values,
-  options: EnvironmentOptions,
+  options: SetOptions,
   self: Command,
 ): Promise<Output> {
   for (let attempt = 1; ; attempt += 1) {
-    const session = await Session.open(client, environment);
-    const plan = await planFor(session, wishesFor(values, session));
+    const session = attempt === 1 ? first : await first.reopened();
+    const plan = await planFor(session, wishesFor(values, options));
     // A new guarded variable stops `run` for everyone, so that alone needs a confirmation.
     const isRisky = plan.steps.some(
       ({ name, action }) => isGuardedInEnvironment(name) && /^(?:create|restore)$/.test(action),

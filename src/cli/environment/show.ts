@@ -5,13 +5,13 @@ import { oneLine } from "../../base/terminal.ts";
 import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
 import { isSetting, originOf, type Variable } from "../../contract/environment/variables.ts";
 import { inFolder, type Template } from "../../contract/references.ts";
-import { clientOptionsOf, connect } from "../core/connection.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
 import { embedded, type EnvFile } from "../run/environment.ts";
 import { overrideSources } from "../run/listed-variables.ts";
 import { environmentOf, labelOf, type Environment } from "../run/project.ts";
-import { Session, type EnvironmentOptions } from "./session.ts";
+import { openEnvironment } from "./regions.ts";
+import type { EnvironmentOptions, Session } from "./session.ts";
 
 function overridesOf(environment: Environment): EnvFile {
   const [local] = projectOverrides(environment, { kind: "own", tokens: [] });
@@ -25,8 +25,7 @@ export async function get(
 ): Promise<Output> {
   const environment = await environmentOf(options.environment);
   const { file, variables } = overridesOf(environment);
-  using client = await connect(clientOptionsOf(self));
-  const session = await Session.open(client, environment);
+  using session = await openEnvironment(environment, "read", self);
   const overrides = new Map<string, Template>();
   for (const entry of Object.entries(variables)) {
     const template = inFolder(embedded(entry, `"${file}"`).template, session.home);
@@ -37,7 +36,8 @@ export async function get(
   const own = overrides.get(name);
   const Origin = own === undefined ? originOf(session.require(name)) : file;
   // A value that the caller cannot see might cover this one.
-  if (own === undefined && !Origin.startsWith(session.home)) session.warnOfGaps(self);
+  const isCertain = Origin.startsWith(session.home) && session.fallback === undefined;
+  if (own === undefined && !isCertain) session.warnOfGaps(self);
   if (own !== undefined) printWarning(`This value is from "${file}".`, self);
   const value = await (own === undefined
     ? session.resolve(session.require(name))
@@ -54,12 +54,13 @@ export async function get(
 export async function list(options: EnvironmentOptions, self: Command): Promise<Output> {
   const environment = await environmentOf(options.environment);
   const local = overridesOf(environment);
-  using client = await connect(clientOptionsOf(self));
-  const session = await Session.open(client, environment);
+  using session = await openEnvironment(environment, "read", self);
   const isFailure = session.warnOfGaps(self);
   const settings = [...session.variables.values()].filter(isSetting);
   await session.read(settings.map(({ name }) => name));
-  const rows = new Map(Array.from(session.variables, ([name, each]) => [name, rowOf(each)]));
+  const rows = new Map(
+    Array.from(session.variables, ([name, each]) => [name, rowOf(each, session)]),
+  );
   for (const Name of Object.keys(local.variables)) {
     const stored = rows.get(Name)?.Origin;
     const Note = stored === undefined ? undefined : `overrides ${stored}`;
@@ -90,10 +91,11 @@ interface Row {
   readonly Note: string | undefined;
 }
 
-function rowOf(variable: Variable): Row {
+function rowOf(variable: Variable, { unreadable }: Session): Row {
   const { name, value, rivals, secret } = variable;
   const notes = [
     secret.isRotated === true && "rotated",
+    unreadable.has(secret.name) && "unreadable",
     rivals.length > 0 && `collides with ${rivals.map(originOf).join(", ")}`,
     isGuardedInEnvironment(name) && "guarded",
   ];

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { Dialect } from "../../base/dotenv-dialects.ts";
 import { parseDotenv, parseOwnDotenv } from "../../base/dotenv.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
-import { maxFileBytes } from "../../base/text-file.ts";
+import { maxFileBytes, TextError } from "../../base/text-file.ts";
 import { withoutOwnCredentials } from "../../client/environment.ts";
 import { isReservedInProject, powerOf } from "../../contract/environment/guarded-names.ts";
 import { UsageError } from "../core/errors.ts";
@@ -15,8 +15,8 @@ import { overridesText, type Environment } from "./project.ts";
 const input = { what: "the env file", limitBytes: maxFileBytes.settings };
 
 export interface FileChoices {
-  /** `own`: it was written for Holdfast, so quotes and comments need no dialect. */
-  readonly kind: "own" | "foreign";
+  /** Unless `foreign`, it was written for Holdfast, so quotes and comments need no dialect. */
+  readonly kind: "own" | "project" | "foreign";
   readonly dialect?: Dialect | undefined;
   readonly tokens: readonly string[];
   /** Those of --env-file, which Node.js reads first. */
@@ -41,7 +41,7 @@ export function projectOverrides(environment: Environment, choices: FileChoices)
   const text = overridesText(environment, input);
   if (text === undefined || environment.overrides === undefined) return [];
   const { root, path } = environment.overrides;
-  const variables = variablesIn(join(root, path), text, choices);
+  const variables = variablesIn(join(root, path), text, { ...choices, kind: "project" });
   for (const entry of Object.entries(variables)) {
     const [name] = entry;
     const { template } = embedded(entry, `"${path}"`);
@@ -72,8 +72,15 @@ function variablesIn(file: string, text: string, choices: FileChoices): Variable
   const guarded = text.replace(/\{\{[ \t]*holdfast:[^\n{}]*\}\}/g, (each) =>
     each.replaceAll("#", "\ufdd0"),
   );
-  const parse = kind === "own" ? parseOwnDotenv : parseDotenv;
-  const parsed = inFile(file, input, () => parse(guarded, dialect));
+  const parsed = inFile(file, input, () => {
+    try {
+      return (kind === "foreign" ? parseDotenv : parseOwnDotenv)(guarded, dialect);
+    } catch (error) {
+      // Several commands read a project's overrides, and only one has --dialect.
+      if (kind !== "project" || !(error instanceof TextError)) throw error;
+      throw new TextError(error.message.replace(/, or [^,]* --dialect.*/, ""));
+    }
+  });
   const { variables: read, ignoredLines, notes } = parsed;
   const restored = (value: string): string =>
     guarded === text ? value : value.replaceAll("\ufdd0", "#");

@@ -47,8 +47,14 @@ export async function environmentVariables(
   if (empty.length > 0 && empty.length === prefixes.length) {
     throw new ResolveError(`${message} yet. Add some with "holdfast import", "set" or "promote"`);
   }
+  const shared = empty.find((prefix) => prefix !== prefixes.at(-1));
+  if (shared !== undefined) throw new ResolveError(emptyShared(shared));
   if (empty.length > 0) reader.warn(`${message}.`);
   return variablesOf(folders);
+}
+
+export function emptyShared(prefix: string): string {
+  return `The shared folder ${prefix} has no variable in this region: replicate it, add one, or remove it from the project file`;
 }
 
 /** Throws `ResolveError` for a variable that two secrets claim. */

@@ -1,4 +1,5 @@
 // Lists the secrets of a folder or a prefix for `holdfast run`, and reads them in batches.
+import { byName } from "../../base/objects.ts";
 import { codeOf } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type { Resolver } from "../../client/resolver.ts";
@@ -48,12 +49,14 @@ export class Listing implements SecretSource {
       }
     }
     for (const secret of secrets.filter(hasVariables)) this.#secrets.set(secret.name, secret);
-    return secrets.sort((one, other) => (one.name < other.name ? -1 : 1));
+    // Early, so that during an outage it waits along with the caller's next call.
+    if (this.#secrets.size > 2) this.#mayBatch ??= this.#isAllowed();
+    return secrets.sort(byName);
   }
 
   known(prefix: string): FolderSecret[] {
     const secrets = [...this.#secrets.values()].filter(({ name }) => name.startsWith(prefix));
-    return secrets.sort((one, other) => (one.name < other.name ? -1 : 1));
+    return secrets.sort(byName);
   }
 
   /** Another region lists only its replicas, so a name is dropped only if a read finds it gone. */
@@ -91,7 +94,7 @@ export class Listing implements SecretSource {
   async #flush(): Promise<void> {
     const waiting = this.#waiting;
     this.#waiting = [];
-    const isBatched = waiting.length > 2 && (await (this.#mayBatch ??= this.#isAllowed()));
+    const isBatched = waiting.length > 2 && (await this.#mayBatch) === true;
     for (let at = 0; at < waiting.length; at += batchSize) {
       const group = waiting.slice(at, at + batchSize);
       const entries = isBatched ? this.#batch(group.map(({ name }) => name)) : Promise.resolve([]);

@@ -40,6 +40,7 @@ const hashBits = 24;
  * decides the others.
  */
 export class Masker {
+  hasMasked = false;
   /** Sorted. */
   readonly #patterns: readonly string[];
   /** For each pattern, the index of the longest other one that it starts with, or -1. */
@@ -102,6 +103,7 @@ export class Masker {
       const match = this.#patterns[this.#longestPrefix(rest, above - 1)];
       if (rest.length < maxHeld && this.#patterns[above]?.startsWith(rest) === true) safe = at;
       else if (match !== undefined) {
+        this.hasMasked = true;
         passUpTo(at);
         covered = Math.max(covered, at + match.length);
       }

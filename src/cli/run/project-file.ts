@@ -158,7 +158,7 @@ export function folderProjectText(list: readonly string[], chosen: string | unde
   const entries = list.map((folder) => [parseSource(folder).name, folder] as const);
   const environments = Object.fromEntries(entries);
   const content = { version: 2, default: chosen, overrides: ".env.local", environments };
-  const text = `# The folder of each environment. Commit this file, but not .env.local.\n${yamlText(content)}`;
+  const text = `# Commit this file, but not .env.local. An environment may have several folders: [shared/, own/].\n${yamlText(content)}`;
   parseProject(text);
   return text;
 }

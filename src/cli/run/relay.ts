@@ -2,7 +2,7 @@
 // the wrapper has exited; a process of its own then takes the pipe over (relay-main.ts).
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { constants, mkdtempSync, openSync, rmSync, write } from "node:fs";
+import { constants, fstatSync, mkdtempSync, openSync, rmSync, write } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
@@ -11,6 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { serialize } from "node:v8";
 import { compiledProgram } from "../../base/package-folder.ts";
+import { printErr } from "../../base/terminal.ts";
 import { readFailure } from "../../base/text-file.ts";
 import { Masker, type MaskerState } from "./masking.ts";
 
@@ -80,6 +81,10 @@ export async function relay(
       else await writeAll(target, (masker ??= new Masker(patterns)).push(chunk));
     }
     if (masker !== undefined) await writeAll(target, masker.end());
+    // In a log that is expected, but a file may be a build's output.
+    if (masker?.hasMasked === true && isOwnFile(target)) {
+      printErr("holdfast: Values were masked in the output. If it is data, use --no-mask.\n");
+    }
     return undefined;
   } catch (error) {
     return readFailure(error) === "EPIPE" ? undefined : readFailure(error);
@@ -87,6 +92,11 @@ export async function relay(
     clearInterval(timer);
     source.destroy();
   }
+}
+
+/** Standard output is a file, and standard error goes elsewhere. */
+function isOwnFile(target: number): boolean {
+  return target === 1 && fstatSync(1).isFile() && fstatSync(1).ino !== fstatSync(2).ino;
 }
 
 /** Detached, so that only the end of the pipe ends it. */

@@ -11,6 +11,7 @@ import {
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { shellWord } from "../../base/env-file.ts";
 import { readFailure } from "../../base/text-file.ts";
+import { minBytes } from "../../contract/scan/values.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import type { Output } from "../core/output.ts";
 import { soleReference } from "../run/environment.ts";
@@ -51,7 +52,8 @@ export async function installHook(): Promise<Output> {
       created: `Installed the hook in "${hook}".`,
       added: `Installed the hook in "${hook}". The one that was there runs after it.`,
     }[Result];
-    return { json: { File: hook, Result }, text };
+    const scope = `It looks for the project's values that you may read, if they have ${minBytes} bytes or more.`;
+    return { json: { File: hook, Result }, text: `${text}\n${scope}` };
   } catch (error) {
     const message = `Cannot write "${hook}": ${readFailure(error)}`;
     throw new CommandFailure("command_failed", message, `Add this line to it: ${line}`);
@@ -83,11 +85,23 @@ function addLine(hook: string, line: string): "unchanged" | "created" | "added" 
   return found === undefined ? "created" : "added";
 }
 
+interface Scope {
+  readonly prefix: readonly string[];
+  readonly secret: readonly string[];
+  /** The path of the overrides, which hold values that no environment has. */
+  readonly overrides?: string | undefined;
+}
+
 /** The secrets of all of the project's environments. */
-export async function scopeOf(file: string): Promise<{ prefix: string[]; secret: string[] }> {
+export async function scopeOf(file: string): Promise<Scope> {
   const { project } = (await findProject(file)) ?? {};
   if (project?.version === 2) {
-    return { prefix: [...new Set(Object.values(project.environments).flat())], secret: [] };
+    const prefix = [...new Set(Object.values(project.environments).flat())];
+    return {
+      prefix,
+      secret: [],
+      overrides: project.overrides && join(dirname(file), project.overrides),
+    };
   }
   const all = Object.values(project?.environments ?? {});
   const references = all.flatMap(({ from = [], env = {} }) => [...from, ...Object.values(env)]);

@@ -92,36 +92,34 @@ function findingLine(each: Scanned["findings"][number]): string {
 export async function scanCommit(client: HoldfastClient, project: string): Promise<Output> {
   const { isExampleDefault, scopeOf } = await import("./hook.ts");
   const values = new KnownValues();
-  const coverage = await load(client, values, await scopeOf(project));
+  const scope = await scopeOf(project);
+  const coverage = await load(client, values, scope);
+  const objects = stagedObjects();
   const isExcluded = exclusionOf([]);
-  const staged = await scanAll(
-    new Scanner(values),
-    gitInputs(stagedObjects(), isExcluded),
-    isExcluded,
-  );
+  const staged = await scanAll(new Scanner(values), gitInputs(objects, isExcluded), isExcluded);
   const findings = staged.findings.filter(
     ({ file, line, token }) => token !== undefined || !isExampleDefault(file, line),
   );
   const gaps = [...coverage.gaps.filter(({ isEmpty }) => isEmpty !== true), ...staged.gaps];
   const missing = describeGaps(gaps, ["failed"]);
+  const personal = objects
+    .filter(({ name }) => name === scope.overrides)
+    .map(({ name }) => `${name}: it holds your own overrides; add it to .gitignore`);
   const isBlind = coverage.secrets === 0 && gaps.some(({ kind }) => kind === "denied");
-  const [first] = findings.filter(({ secret }) => secret !== undefined);
+  const marks = findings.flatMap(({ secret, field = "true" }) =>
+    secret === undefined ? [] : `  holdfast secret tag ${secret} ${plainTag}=${field}`,
+  );
   const lines = [
     ...findings.map(findingLine),
+    ...personal,
     ...missing,
     ...(isBlind
       ? ["Holdfast compared this commit with no value: you may read none of the project's."]
       : []),
-    ...(first
-      ? [
-          `If that is no secret, mark it: holdfast secret tag ${first.secret ?? ""} ${plainTag}=${first.field ?? "true"}`,
-        ]
-      : []),
+    ...(marks.length > 0 ? ["If a value is no secret, mark it as a setting:"] : []),
+    ...[...new Set(marks)].slice(0, 10),
   ];
-  const isFailure = findings.length + missing.length > 0;
-  if (isFailure) {
-    lines.push('Holdfast stopped this commit. "git commit --no-verify" skips the scan.');
-  }
+  const isFailure = findings.length + personal.length + missing.length > 0;
   return { text: lines.map(oneLine).join("\n"), isFailure };
 }
 

@@ -56,7 +56,7 @@ export interface Plan {
 export interface PlanChoices {
   /** False for a caller who may not tag secrets. */
   readonly marksSettings: boolean;
-  /** The key of new secrets. By default, the one that the folder's secrets share. */
+  /** The key of new secrets. By default, that of most of the folder's secrets. */
   readonly kmsKeyId?: string | undefined;
 }
 
@@ -159,7 +159,7 @@ class Planner {
     if (step.isSetting || key !== undefined || prefix !== this.#prefix) {
       return { ...step, action: "unchanged" };
     }
-    if (!this.#marks(name, wanted)) return { ...step, action: "unchanged" };
+    if (!this.#marks(name, wanted, secret)) return { ...step, action: "unchanged" };
     this.#after.set(secret.name, { ...secret, mark: "true" });
     return { name, action: "update", isSetting: true, notes: ["its value stays"] };
   }
@@ -218,7 +218,11 @@ class Planner {
 
   #store(name: string, { secret, key, content }: Write, wanted: Wanted): Step {
     const current = this.#variables.get(name);
-    const mark = markAfter(secret.mark, key, this.#marks(name, wanted) ? "setting" : "secret");
+    const mark = markAfter(
+      secret.mark,
+      key,
+      this.#marks(name, wanted, secret) ? "setting" : "secret",
+    );
     const kmsKeyId = this.#before.has(secret.name) ? secret.kmsKeyId : this.#keyFor(wanted);
     const versionId = secret.versionId ?? "";
     const after = { ...secret, versionId, value: content, mark, kmsKeyId, isDeleted: false };
@@ -232,6 +236,7 @@ class Planner {
         `in place of ${[current, ...current.rivals].map(originOf).join(" and ")}`,
       secret.mark !== undefined && mark !== secret.mark && "no longer a setting",
       droppedReferences(current?.value, wanted.value),
+      this.#dollarNote(wanted.value),
       isGuardedInEnvironment(name) &&
         `"holdfast run" will not start with it unless --env names it, because it controls ${powerOf(name)}`,
     ].filter((note) => typeof note === "string");
@@ -240,15 +245,28 @@ class Planner {
     return { name, action, isSetting: isNowSetting, notes, source };
   }
 
-  #marks(name: string, { value, isSetting: isChosen }: Wanted): boolean {
-    const isObvious = typeof value === "string" && looksLikeSetting(name, value);
-    return isChosen === true || (isObvious && this.#choices.marksSettings);
+  /** Its writer probably expected the variable's value there. */
+  #dollarNote(value: Content | undefined): string | undefined {
+    const found = typeof value === "string" ? [...value.matchAll(/\$\{(\w+)\}|\$(\w+)/g)] : [];
+    const isVariable = (name: string): boolean =>
+      this.#variables.has(name) || this.#after.has(this.#prefix + name);
+    const [all] = found.find(([, braced, bare = ""]) => isVariable(braced ?? bare)) ?? [];
+    return all && `${all} stays text; a reference is {{holdfast:./${all.replace(/\W/g, "")}}}`;
   }
 
-  /** The key of its neighbours or of its original, so that it is not open to more readers. */
+  #marks(name: string, { value, isSetting: isChosen }: Wanted, { mark }: FolderSecret): boolean {
+    const isObvious = typeof value === "string" && looksLikeSetting(name, value);
+    return isChosen === true || (isObvious && (this.#choices.marksSettings || mark !== undefined));
+  }
+
+  /** Its neighbours' usual key, or its original's, so that it is not open to more readers. */
   #keyFor({ like }: Wanted): string | undefined {
-    const keys = new Set([...this.#before.values()].filter(hasVariables).map((s) => s.kmsKeyId));
-    return this.#choices.kmsKeyId ?? (keys.size === 1 ? [...keys][0] : like?.secret.kmsKeyId);
+    const counts = new Map<string | undefined, number>();
+    for (const { kmsKeyId } of [...this.#before.values()].filter(hasVariables)) {
+      counts.set(kmsKeyId, (counts.get(kmsKeyId) ?? 0) + 1);
+    }
+    const [usual = [like?.secret.kmsKeyId]] = [...counts].sort(([, one], [, other]) => other - one);
+    return this.#choices.kmsKeyId ?? usual[0];
   }
 
   /** From every secret of the folder, or a covered one would take its place. */

@@ -3,9 +3,10 @@ import type { Wanted } from "./changes.ts";
 import { referencesInto, withRelativeReferences } from "./links.ts";
 import { isSetting, type Variable } from "./variables.ts";
 
-/** For a variable that has been read, from the environment whose last folder is `from`. */
+/** For a variable of the environment whose last folder is `from`. */
 export function promoted(variable: Variable, from: string): Wanted | { readonly reason: string } {
   const { value, secret, prefix, key } = variable;
+  if (value === undefined) return { reason: "its value cannot be read" };
   if (secret.isRotated === true) {
     return { reason: `it comes from ${secret.name}, which is rotated; a copy would soon be dead` };
   }
@@ -19,5 +20,7 @@ export function promoted(variable: Variable, from: string): Wanted | { readonly 
   const notes = referencesInto(value, from).map(
     (name) => `its reference to ${name} becomes ./${name.slice(from.length)}`,
   );
-  return { ...common, value: relative, notes };
+  // A host or a mode of the source is often wrong in the destination.
+  const shown = common.isSetting ? [`= ${relative.slice(0, 80)}`] : [];
+  return { ...common, value: relative, notes: [...shown, ...notes] };
 }

@@ -6,17 +6,22 @@ const credentialName =
 
 /** Under such a name, any plain words are a setting. */
 const settingName =
-  /(?:^|_)(?:ENV|ENVIRONMENT|LEVEL|MODE|HOST|HOSTNAME|DOMAIN|REGION|ZONE|TZ|TIMEZONE|LOCALE|LANG|LANGUAGE|DRIVER|PROVIDER|FORMAT|BUCKET|QUEUE|DIR|NAME|TITLE|FROM|EMAIL|ADDRESS|MODEL|VERSION|DB|DATABASE)$/i;
+  /(?:^|_)(?:ENV|ENVIRONMENT|LEVEL|MODE|HOSTS?|HOSTNAME|DOMAINS?|REGION|ZONE|TZ|TIMEZONE|LOCALE|LANG|LANGUAGE|DRIVER|PROVIDER|FORMAT|BUCKET|QUEUE|DIR|NAME|TITLE|FROM|EMAIL|ADDRESS|MODEL|VERSION|DB|DATABASE|CONNECTION|ROOT|PATH|STORE|CHANNEL|MAILER|DISK|SCHEME|PROTOCOL|PREFIX|MODULE)$/i;
 
 const commonValue =
-  /^(?:true|false|yes|no|on|off|enabled|disabled|dev|development|prod|production|staging|test|local|trace|debug|info|warn(?:ing)?|error|localhost|127\.0\.0\.1|0\.0\.0\.0|\d{1,5}(?:\.\d{1,3})?|\d{1,6}(?:ms|[smhd]|[kmg]i?b))$/i;
+  /^(?:true|false|yes|no|on|off|enabled|disabled|dev|development|prod|production|staging|test|local|trace|debug|info|warn(?:ing)?|error|localhost|127\.0\.0\.1|0\.0\.0\.0|\d{1,5}(?:\.\d{1,3})?|\d{1,6}(?:ms|[smhd]|[kmg]i?b)|#[\da-f]{6})$/i;
 
 /** Without a user or a query. */
 const url = /^[a-z][a-z\d+]*:\/\/[\w.-]+(?::\d+)?(?<path>\/[\w./-]*)?$/i;
 
-export function looksLikeSetting(name: string, value: string): boolean {
-  if (value.length > 256 || credentialName.test(name)) return false;
-  if (commonValue.test(value)) return true;
+/** A JSON object of switches and small numbers. */
+const flags = /^\{(?:\s*"[A-Za-z_.-]{1,40}"\s*:\s*(?:true|false|\d{1,5})\s*[,}])+$/;
+
+/** What a reference inserts is judged by its own mark. */
+export function looksLikeSetting(name: string, text: string): boolean {
+  if (text.length > 1_024 || credentialName.test(name)) return false;
+  const value = text.replace(/\{\{holdfast:[\w./#-]+\}\}/g, "0");
+  if (commonValue.test(value) || flags.test(value)) return true;
   const address = url.exec(value);
   if (address !== null) return isPlainWords(address.groups?.["path"] ?? "") && !hasToken(value);
   return value !== "" && settingName.test(name) && isPlainWords(value);
@@ -24,9 +29,8 @@ export function looksLikeSetting(name: string, value: string): boolean {
 
 /** Such as `eu-west-1`, `/api/v2` or `Acme Shop`, but nothing that looks generated. */
 function isPlainWords(text: string): boolean {
-  return text
-    .split(/[ ./@_-]/)
-    .every((word) => /^(?:[A-Z]?[a-z]{0,14}|[A-Z]{2,4})\d{0,3}$/.test(word));
+  const word = /^(?:\p{Lu}?\p{Ll}{0,14}|[A-Z]{2,4})\d{0,3}$/u;
+  return text.split(/[ ,./<>@_-]/).every((each) => word.test(each));
 }
 
 /** Some services put the credential into the host's name. */

@@ -18,6 +18,8 @@ export interface FolderSecret {
   /** The value of its tag `holdfast:plain`. */
   readonly mark?: string | undefined;
   readonly kmsKeyId?: string | undefined;
+  /** Absent unless it is replicated. */
+  readonly primaryRegion?: string | undefined;
   readonly isDeleted?: boolean;
   readonly isRotated?: boolean;
   readonly isLeased?: boolean;
@@ -165,6 +167,7 @@ export function folderSecret(entry: SecretListEntry): FolderSecret {
     versionId: labelsOf(entry.secretVersionsToStages).get("AWSCURRENT"),
     mark: markIn(entry.tags),
     kmsKeyId: entry.kmsKeyId,
+    primaryRegion: entry.primaryRegion,
     isDeleted: entry.deletedDate !== undefined,
     isRotated: entry.rotationEnabled === true,
     isLeased: isLeased(entry),

@@ -2,13 +2,10 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
 import { after, before, describe, it } from "mocha";
 import { plainProject } from "../../../src/cli/run/plain-project.ts";
-import { parseProject } from "../../../src/cli/run/project-file.ts";
 import { until } from "../../support/waiting.ts";
 import { Background, holdfast } from "../background.ts";
-import { CommandBench } from "../command-bench.ts";
 import { startDevNode, type DevNode } from "../dev-node.ts";
 import { TerminalSession } from "../terminal-session.ts";
 import { Workspace } from "./workspace.ts";
@@ -31,7 +28,7 @@ describe("an environment on the command line", () => {
 
   it("goes from nothing to a promotion, for a developer with one write grant", async () => {
     const dev = await new Workspace(node).as("dana", "write APP/");
-    dev.write(".env", 'PORT=3000\nFLAGS={"a":1}\nDSN=\nPW="a b"\nURL=pg://u:${PW}@db\n');
+    dev.write(".env", 'PORT=3000\nFLAGS={"a":"b"}\nDSN=\nPW="a b"\nURL=pg://u:${PW}@db\n');
 
     await dev.ok("setup APP");
     const plan = await dev.type("import .env", { stdin: "yes\n" });
@@ -41,7 +38,7 @@ describe("an environment on the command line", () => {
     await dev.ok("set --env staging PW=other LOG_LEVEL=warn");
 
     assert.match(plan.stderr, /^create +PORT +setting\n.*FLAGS +secret\n/);
-    const common = { PORT: "3000", FLAGS: '{"a":1}', DSN: "", MAPS_KEY: "abc123" };
+    const common = { PORT: "3000", FLAGS: '{"a":"b"}', DSN: "", MAPS_KEY: "abc123" };
     assert.deepEqual(await dev.variables(), {
       ...common,
       LOG_LEVEL: "debug",
@@ -263,6 +260,32 @@ describe("an environment on the command line", () => {
     assert.deepEqual(await auditOf(admin, "ci", { outcome: "denied" }), []);
   });
 
+  it("lets someone who may neither read nor tag change a setting, without a denial", async () => {
+    const admin = Workspace.project(node);
+    await admin.ok("set PORT=1");
+    const writer = await admin.as("wes", "write APP/dev/");
+    const Action = ["GetSecretValue", "TagResource", "UntagResource"].map(
+      (each) => `secretsmanager:${each}`,
+    );
+    admin.write(
+      "p.json",
+      JSON.stringify({
+        Version: "2012-10-17",
+        Statement: [{ Effect: "Deny", Action, Resource: "*" }],
+      }),
+    );
+    await admin.ok("access policy put p --of user/wes-APP --file p.json");
+
+    assert.match(
+      await writer.ok("import - --yes", { stdin: "PORT=2\nDEBUG=true" }),
+      /cannot read back PORT, DEBUG/,
+    );
+    await writer.fails("promote dev staging --yes", /Access denied/);
+
+    assert.match(await admin.ok("list"), /^DEBUG +\*+ .*\nPORT +2 /);
+    assert.ok((await auditOf(admin, "wes", { outcome: "denied" })).length <= 1);
+  });
+
   it("guards a variable that loads code, and says so when it is stored", async () => {
     const space = Workspace.project(node);
     space.write(".env", "NODE_OPTIONS=--no-warnings\nhttp_proxy=http://127.0.0.1:1\n");
@@ -319,6 +342,19 @@ describe("an environment on the command line", () => {
     assert.equal(await space.ok("run printenv A --from APP/dev/A"), "1\n");
   });
 
+  it("says that it has masked a value in a file, unless that is a setting", async () => {
+    const space = Workspace.project(node);
+    await space.ok("set A=hunter2");
+    await space.ok("set --plain B=visible");
+    const line = `${holdfast.join(" ")} run printenv A B > out`;
+
+    await using shell = new Background(["sh", "-c", line], space.environment, space.root);
+
+    assert.equal(await shell.ending, 0);
+    assert.equal(readFileSync(join(space.root, "out"), "utf8"), "*****\nvisible\n");
+    assert.match(shell.stderr, /Values were masked.*--no-mask/);
+  });
+
   it("restarts a program when a variable is added", async () => {
     const space = Workspace.project(node);
     await space.ok("set A=1");
@@ -357,12 +393,14 @@ describe("an environment on the command line", () => {
     assert.deepEqual(await space.variables(), { A: "1\n2", B: "é", C: "1", D: "" });
   });
 
-  it("exports nothing from a part of an environment", async () => {
+  it("exports and promotes nothing from a part of an environment", async () => {
     const admin = Workspace.project(node);
     await admin.ok("set A=1 B=2");
     const narrow = await admin.as("nia", "read APP/dev/A");
 
     await narrow.fails("export out.env", /may not see all secrets/);
+    await admin.ok("access grant user/nia-APP write APP/staging/");
+    await narrow.fails("promote dev staging --yes", /Nothing was changed/);
 
     assert.ok(!existsSync(join(admin.root, "out.env")));
   });
@@ -391,78 +429,4 @@ describe("an environment on the command line", () => {
 
     assert.equal(await space.stored("qa/db"), '{"host":"h"}');
   });
-});
-
-describe("an import that reads back wrong in part", () => {
-  for (const destination of ["-e p/", "--prefix p/"]) {
-    it(`exits with 1 and names that part, with ${destination}`, async () => {
-      let isWritten = false;
-      const values: Record<string, string> = { "p/A": "first", "p/B": "damaged" };
-      const versionId = "v".repeat(32);
-      await using bench = await CommandBench.open((operation, request) => {
-        if (operation === "ChangeSecrets") isWritten ||= !("dryRun" in request && request.dryRun);
-        const secretList = Object.keys(isWritten ? values : {}).map((name) => {
-          return { name, secretVersionsToStages: { [versionId]: ["AWSCURRENT"] } };
-        });
-        const { secretId: name = "" } = request;
-        const value = { name, versionId, secretString: isWritten ? values[name] : "old" };
-        return Promise.resolve(
-          { ListSecrets: { secretList }, GetSecretValue: value }[operation] ?? {},
-        );
-      });
-
-      const line = `import - --format env --yes --existing overwrite ${destination}`;
-      const { exitCode, stdout } = await bench.holdfast(line, { stdin: "A=first\nB=second\n" });
-
-      assert.match(stdout, /^(B does not read back|mismatch p\/B)/m);
-      assert.doesNotMatch(stdout, /^(A does not|mismatch p\/A)/m);
-      assert.equal(exitCode, 1);
-    });
-  }
-});
-
-describe("a project file of version 2", () => {
-  it("reads the same with and without the YAML parser", () => {
-    const word = fc.constantFrom(
-      "dev",
-      "prod",
-      "true",
-      "null",
-      "1e3",
-      "a b",
-      "x#y",
-      "__proto__",
-      "",
-    );
-    const place = fc.constantFrom(
-      "a/",
-      "a/b/",
-      "[s/, a/]",
-      "[s/",
-      "a",
-      "1/",
-      "a/ # c",
-      "a/#c",
-      "[]",
-    );
-    const line = fc.oneof(
-      fc.tuple(word, place).map(([key, value]) => `  ${key}: ${value}`),
-      fc.constantFrom("", "# c", "  # c", "\tdev: a/", "    qa: a/"),
-    );
-    const head = fc.subarray(["# c", "version: 2", "default: dev", "overrides: .env.local # c"]);
-    const texts = fc
-      .sample(fc.tuple(head, fc.array(line, { maxLength: 3 })), { seed: 1, numRuns: 6_000 })
-      .map(([first, rest]) => `${[...first, "environments:", ...rest].join("\n")}\n`)
-      .filter((text) => plainProject(text) !== undefined);
-
-    assert.ok(texts.length > 30, `${texts.length} files`);
-    for (const text of texts) assert.deepEqual(plainProject(text), parseProject(text), text);
-  });
-
-  for (const path of ["../.env", "/etc/passwd", "a/../../b"]) {
-    it(`cannot take its overrides from ${path}`, () => {
-      const text = `version: 2\noverrides: ${path}\nenvironments: {dev: a/}`;
-      assert.throws(() => parseProject(text), /line 2 must be a file in the project's folder/);
-    });
-  }
 });

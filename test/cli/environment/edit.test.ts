@@ -48,6 +48,7 @@ describe("holdfast edit", () => {
       PEM: start.PEM,
       URL: "u:a b",
     });
+    assert.match(seen(), /^URL="u:\$\{A\}"$/m);
     assert.deepEqual(readdirSync(drafts()), []);
   });
 
@@ -125,6 +126,20 @@ describe("holdfast edit", () => {
     await reader.ok("edit --yes", editor(":"));
 
     assert.equal(await space.stored("dev/C"), "3");
+  });
+
+  it("keeps a removal if access ends while the editor is open", async () => {
+    const temp = await space.as("tem", "write APP/dev/", "read APP/staging/");
+    const revoke = `HOLDFAST_TOKEN=${node.environment["HOLDFAST_TOKEN"]} holdfast access revoke user/tem-APP APP/dev/`;
+
+    await temp.fails(
+      "edit --yes",
+      /may not see all[^]*are kept/,
+      editor(`${revoke}; sed -i /^B=/d "$f"`),
+    );
+    await space.ok("edit --yes", editor(":"));
+
+    assert.equal((await space.variables())["B"], undefined);
   });
 
   it("removes nothing for an emptied file", async () => {

@@ -56,6 +56,19 @@ describe("the commit hook", () => {
     }
   });
 
+  it("stops the overrides file, and says how to commit while no node responds", async () => {
+    await space.ok("scan --install-hook");
+
+    const personal = await commit(".env.local", "MINE=1\n");
+    const offline = await shell(
+      "git reset -q; HOLDFAST_ENDPOINT=127.0.0.1:1 git commit --allow-empty -m x",
+    );
+
+    assert.match(personal.printed, /^.env.local: it holds your own overrides/);
+    assert.match(offline.printed, /Cannot reach[^]*--no-verify/);
+    assert.deepEqual([personal.exitCode, offline.exitCode], [1, 1]);
+  });
+
   const earlier = {
     "a shell script": "#!/usr/bin/env bash\ntouch ran\nexit 0\n",
     "a program in another language": `#!${process.execPath}\nprocess.getBuiltinModule("fs").writeFileSync("ran", "")\n`,

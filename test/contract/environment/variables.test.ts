@@ -174,6 +174,15 @@ describe("the batch for changed variables", () => {
     assert.match(reasonFor({ db: "x" }), /p\/db holds something else/);
   });
 
+  it("says that a variable's name after a dollar sign stays text", () => {
+    const { steps } = plan([folder("p/", { A: "1" })], { B: "x${A}", C: "$B", D: "pa$word" });
+
+    assert.deepEqual(
+      steps.map(({ notes }) => notes.join().split(";")[0]),
+      ["${A} stays text", "$B stays text", ""],
+    );
+  });
+
   it("gives a new secret the key that its neighbours share", () => {
     const { changes } = plan([folder("p/", { A: "1" }, { kmsKeyId: "alias/prod" })], { B: "2" });
 
@@ -192,7 +201,8 @@ describe("the batch for changed variables", () => {
 describe("obvious settings", () => {
   const settings =
     "PORT=3000 DEBUG=false LOG_LEVEL=info TTL=15m APP_URL=https://shop.example.com/api/v2 " +
-    "REDIS_URL=redis://localhost:6379/0 AWS_REGION=eu-west-1 MAIL_FROM=hello@example.com";
+    "REDIS_URL=redis://localhost:6379/0 AWS_REGION=eu-west-1 MAIL_FROM=hello@example.com " +
+    'FLAGS={"beta":true,"seats":5} ALLOWED_HOSTS=localhost,127.0.0.1 URL=http://{{holdfast:./HOST}}';
   const secrets =
     "APP_SECRET=false PORT= DB_PASS=1234 ADMIN_PIN=1234 ADMIN=opensesame DB_URL=pg://a:b@localhost " +
     "SLACK_URL=https://hooks.example.com/services/T0A1B2C3/x9YqZk3Lm SLACK_WEBHOOK=https://a.example " +
@@ -245,7 +255,12 @@ describe("a .env file for an environment", () => {
   });
 
   it("holds any value in the editor", () => {
-    const unit = fc.constantFrom(..."a '\"\\#$\n\r{}`".split(""), "${A}", "\\n");
+    const unit = fc.constantFrom(
+      ..."a '\"\\#$\n\r{}`".split(""),
+      "${A}",
+      "\\n",
+      "{{holdfast:./A}}",
+    );
     fc.assert(
       fc.property(fc.string({ unit }), (text) => {
         const { variables } = parseDotenv(`${editorLine("A", text)}B='1'\n`, "editor");
