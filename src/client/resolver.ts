@@ -3,7 +3,12 @@
 import { isUtf8 } from "node:buffer";
 import { wellFormed } from "../base/bytes.ts";
 import { jsonFields, plainValue, withField } from "../base/json-object.ts";
-import { wrappedValue, type Content, type Naming } from "../contract/environment/variables.ts";
+import {
+  markFor,
+  wrappedValue,
+  type Content,
+  type Naming,
+} from "../contract/environment/variables.ts";
 import { sensitiveParts, sensitivityOf } from "../contract/sensitive.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 import { HoldfastError } from "./call-errors.ts";
@@ -151,7 +156,8 @@ export class Resolver {
     const isVariable = key === undefined && (reference.isRelative ?? this.#naming !== "keys");
     const own = (isVariable ? wrappedValue(name, text) : undefined) ?? text;
     const value = await this.#expand(own, folderOf(name), chain);
-    for (const part of sensitiveParts(value.toString(), key, sensitivityOf(stored.plain))) {
+    const mark = markFor({ name, mark: stored.plain, value: stored.secretString });
+    for (const part of sensitiveParts(value.toString(), key, sensitivityOf(mark))) {
       this.revealed.add(part);
     }
     return value;

@@ -5,6 +5,8 @@ import { jsonTokens, tokenAt } from "../base/json-tokens.ts";
 
 /** Its value is the mark: `true`, or the keys of a JSON value, separated by spaces. */
 export const plainTag = "holdfast:plain";
+/** A tag outlives a value, so this mark holds only while `markFor` finds the value a setting. */
+export const autoMark = "auto";
 
 type Tags = readonly { readonly key?: string | undefined; readonly value?: string | undefined }[];
 

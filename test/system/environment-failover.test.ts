@@ -42,10 +42,15 @@ describe("an environment in two regions", () => {
       assert.match(await type(standby, line), /^1 [^]*shared\/ has no variable in this region/);
     }
 
+    assert.match(await type(standby, "set -e shared/ S=2"), /^0 update/);
+    assert.equal(await type(primary, "get S -e shared/", alone), "0 2");
+    assert.match(await type(standby, "set -e new/ N=1", alone), /^0 [^]*new\/ is new in eu-west-1/);
+
     await arrives("B");
     await fleet.stop({ kind: "region", region: primary }, "at_once");
     assert.match(await type(primary, "get B"), /^0 2Warning: The nearest region does not serve/);
     assert.match(await type(primary, "set C=3"), /^3 Cannot reach/);
+    assert.match(await type(standby, "set C=3"), /^1 .*only replicas.*does not respond/s);
     assert.match(
       await type(standby, `region failover --from ${primary} --to ${standby} --yes`),
       /^0 /,

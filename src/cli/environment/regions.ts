@@ -10,8 +10,8 @@ import type { Environment } from "../run/project.ts";
 import { Session } from "./session.ts";
 
 /**
- * The nearest region that responds, or for a write the folder's primary region. A new variable in a
- * folder of replicas would never reach that.
+ * The nearest region that responds, or for a write the folder's primary region. A variable that is
+ * written in any other would never reach that.
  */
 export async function openEnvironment(
   environment: Environment,
@@ -20,33 +20,67 @@ export async function openEnvironment(
 ): Promise<Session> {
   const { otherRegions = [], ...near } = clientOptionsOf(self);
   const failures: unknown[] = [];
-  for (const access of [near, ...otherRegions]) {
-    const client = await connect({ deadlineMs: 30_000, ...access });
-    try {
-      const session = await Session.open(client, environment);
-      const primary = await primaryElsewhere(session);
-      const isNear = access === near;
-      if (primary !== undefined && purpose === "write") throw onlyReplicas(session.home, primary);
-      if (isNear) return session;
+  const nearest = await openIn(near, environment, failures);
+  const primary = purpose === "write" && nearest ? await primaryElsewhere(nearest) : undefined;
+  if (nearest && primary === undefined && (purpose === "read" || hasHome(nearest))) return nearest;
+  for (const access of otherRegions) {
+    const session = await openIn(access, environment, failures, "any failure");
+    const isCopy = session !== undefined && (await primaryElsewhere(session)) !== undefined;
+    // Another region that lacks the folder says nothing about it.
+    if (session !== undefined && hasHome(session) && (!isCopy || purpose === "read")) {
       const other = `the region at ${access.endpoints.join()}`;
-      // Another region that lacks the folder says nothing about it.
-      const hasFolder = session.folders.at(-1)?.secrets.some(hasVariables) === true;
-      if (primary !== undefined) {
+      if (isCopy) {
         session.fallback = `The nearest region does not serve, and ${other} has only its replicas.`;
-      } else if (hasFolder) printWarning(`Using ${other}, which has ${session.home}.`, self);
-      if (hasFolder) return session;
-    } catch (error) {
-      const isRegional =
-        error instanceof CommandFailure || (isCallError(error) && isOutage(error.code));
-      if (!isRegional && (access === near || !isCallError(error))) {
-        client.close();
-        throw error;
-      }
-      failures.push(error);
+      } else printWarning(`Using ${other}, which has ${session.home}.`, self);
+      nearest?.client.close();
+      return session;
     }
-    client.close();
+    session?.client.close();
   }
-  throw failures[0];
+  if (nearest === undefined) throw failures[0];
+  if (primary !== undefined) {
+    nearest.client.close();
+    throw onlyReplicas(nearest.home, primary, failures);
+  }
+  await warnOfStandby(nearest, self);
+  return nearest;
+}
+
+/** Undefined if the region does not serve. */
+async function openIn(
+  access: Parameters<typeof connect>[0],
+  environment: Environment,
+  failures: unknown[],
+  tolerates: "an outage" | "any failure" = "an outage",
+): Promise<Session | undefined> {
+  const client = await connect({ deadlineMs: 30_000, ...access });
+  try {
+    return await Session.open(client, environment);
+  } catch (error) {
+    client.close();
+    if (!isCallError(error) || (tolerates === "an outage" && !isOutage(error.code))) throw error;
+    failures.push(error);
+    return undefined;
+  }
+}
+
+function hasHome({ folders }: Session): boolean {
+  return folders.at(-1)?.secrets.some(hasVariables) === true;
+}
+
+/** A folder that is empty in a standby region may only be one that is not replicated. */
+async function warnOfStandby({ client, home }: Session, self: Command): Promise<void> {
+  const { secretList } = await client.listSecrets({ maxResults: 100 }).catch((error: unknown) => {
+    if (!isCallError(error)) throw error;
+    return { secretList: [] };
+  });
+  const primaries = secretList.flatMap(({ primaryRegion }) => primaryRegion ?? []);
+  if (primaries.length === 0) return;
+  const { region = "" } = await client.status();
+  const other = primaries.find((each) => each !== region);
+  if (other === undefined) return;
+  const message = `${home} is new in ${region}, which holds replicas from ${other}.`;
+  printWarning(`${message} What you write here does not reach ${other}.`, self);
 }
 
 /** Undefined unless all of the last folder's secrets are replicas. */
@@ -56,10 +90,16 @@ async function primaryElsewhere({ client, folders }: Session): Promise<string | 
   return primaries.includes((await client.status()).region) ? undefined : primaries[0];
 }
 
-function onlyReplicas(folder: string, primary: string): CommandFailure {
+function onlyReplicas(
+  folder: string,
+  primary: string,
+  failures: readonly unknown[],
+): CommandFailure {
   return new CommandFailure(
     "replica_read_only",
     `Nothing was changed: this region has only replicas of ${folder}`,
-    `Change it in its primary region, ${primary}: log in there, or add it to HOLDFAST_OTHER_REGIONS.`,
+    failures.length > 0
+      ? `Its primary region is ${primary}, and one of HOLDFAST_OTHER_REGIONS does not respond: try again, or ask for a failover.`
+      : `Change it in its primary region, ${primary}: log in there, or add it to HOLDFAST_OTHER_REGIONS.`,
   );
 }

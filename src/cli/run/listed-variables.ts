@@ -54,7 +54,7 @@ export async function environmentVariables(
 }
 
 export function emptyShared(prefix: string): string {
-  return `The shared folder ${prefix} has no variable in this region: replicate it, add one, or remove it from the project file`;
+  return `The shared folder ${prefix} has no variable in this region: replicate it if another region has it, and otherwise add a variable or remove it from the project file`;
 }
 
 /** Throws `ResolveError` for a variable that two secrets claim. */

@@ -88,6 +88,8 @@ function addLine(hook: string, line: string): "unchanged" | "created" | "added" 
 interface Scope {
   readonly prefix: readonly string[];
   readonly secret: readonly string[];
+  /** The folders that an environment has before its own. */
+  readonly shared?: readonly string[];
   /** The path of the overrides, which hold values that no environment has. */
   readonly overrides?: string | undefined;
 }
@@ -100,6 +102,7 @@ export async function scopeOf(file: string): Promise<Scope> {
     return {
       prefix,
       secret: [],
+      shared: [...new Set(Object.values(project.environments).flatMap((all) => all.slice(0, -1)))],
       overrides: project.overrides && join(dirname(file), project.overrides),
     };
   }

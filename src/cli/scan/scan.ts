@@ -105,6 +105,9 @@ export async function scanCommit(client: HoldfastClient, project: string): Promi
   const personal = objects
     .filter(({ name }) => name === scope.overrides)
     .map(({ name }) => `${name}: it holds your own overrides; add it to .gitignore`);
+  const absent = (scope.shared ?? [])
+    .filter((folder) => coverage.gaps.some(({ name, isEmpty }) => isEmpty && name === `${folder}*`))
+    .map((folder) => `The shared folder ${folder} has no secret in this region to look for.`);
   const isBlind = coverage.secrets === 0 && gaps.some(({ kind }) => kind === "denied");
   const marks = findings.flatMap(({ secret, field = "true" }) =>
     secret === undefined ? [] : `  holdfast secret tag ${secret} ${plainTag}=${field}`,
@@ -113,6 +116,7 @@ export async function scanCommit(client: HoldfastClient, project: string): Promi
     ...findings.map(findingLine),
     ...personal,
     ...missing,
+    ...absent,
     ...(isBlind
       ? ["Holdfast compared this commit with no value: you may read none of the project's."]
       : []),

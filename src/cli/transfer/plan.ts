@@ -3,7 +3,7 @@
 import type { Entry } from "../../base/import-plan.ts";
 import { showProgress } from "../../base/progress.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
-import { plainTag } from "../../contract/sensitive.ts";
+import { autoMark, plainTag } from "../../contract/sensitive.ts";
 import { confirmPlan, type PlanOptions } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
 import { forEach } from "./pacer.ts";
@@ -180,7 +180,7 @@ function lossesOf(
   return [
     ...keyChanges(value, secret),
     ...(isOlder ? ["replaces a newer value with an older one"] : []),
-    ...(mark && !secret.tags?.[plainTag]
+    ...(mark && mark !== autoMark && !secret.tags?.[plainTag]
       ? [`keeps ${plainTag}=${mark}, so the new value counts as a setting`]
       : []),
   ];

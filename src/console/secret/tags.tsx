@@ -5,7 +5,7 @@ import Form from "@cloudscape-design/components/form";
 import Header from "@cloudscape-design/components/header";
 import Table from "@cloudscape-design/components/table";
 import { useState, type ReactNode } from "react";
-import { markIn, plainTag } from "../../contract/sensitive.ts";
+import { autoMark, markIn, plainTag } from "../../contract/sensitive.ts";
 import { useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { useChange } from "../ui/change.ts";
@@ -56,7 +56,7 @@ function MarkButtons({ name, mark }: { name: string; mark: string | undefined })
     label: "Keys",
     description: "Keys of a JSON value, separated by spaces. Leave it empty for the whole secret.",
     placeholder: "PORT PUBLIC_URL",
-    initial: mark === "true" ? "" : mark,
+    initial: mark === "true" || mark === autoMark ? "" : mark,
     optional: true,
   } as const;
   return (

@@ -3,7 +3,7 @@ import { limitProblem } from "../../base/import-plan.ts";
 import { isJson, jsonFields, withField } from "../../base/json-object.ts";
 import type { SecretChange } from "../../generated/public-contract.ts";
 import { folderOf, withAbsoluteReferences } from "../references.ts";
-import { plainTag } from "../sensitive.ts";
+import { autoMark, plainTag } from "../sensitive.ts";
 import { isSameValue, type Value } from "../undo/values.ts";
 import { isGuardedInEnvironment, powerOf } from "./guarded-names.ts";
 import { brokenReferences, referencesIn, withVariablesLocated } from "./links.ts";
@@ -156,11 +156,11 @@ class Planner {
   #keep(current: Variable, wanted: Wanted): Step {
     const { name, secret, key, prefix } = current;
     const step = { name, isSetting: isSetting(current), notes: [] };
-    if (step.isSetting || key !== undefined || prefix !== this.#prefix) {
+    const mark = this.#markOf(name, wanted, secret);
+    if (step.isSetting || key !== undefined || prefix !== this.#prefix || mark === undefined) {
       return { ...step, action: "unchanged" };
     }
-    if (!this.#marks(name, wanted, secret)) return { ...step, action: "unchanged" };
-    this.#after.set(secret.name, { ...secret, mark: "true" });
+    this.#after.set(secret.name, { ...secret, mark });
     return { name, action: "update", isSetting: true, notes: ["its value stays"] };
   }
 
@@ -218,11 +218,7 @@ class Planner {
 
   #store(name: string, { secret, key, content }: Write, wanted: Wanted): Step {
     const current = this.#variables.get(name);
-    const mark = markAfter(
-      secret.mark,
-      key,
-      this.#marks(name, wanted, secret) ? "setting" : "secret",
-    );
+    const mark = markAfter(secret.mark, key, this.#markOf(name, wanted, secret));
     const kmsKeyId = this.#before.has(secret.name) ? secret.kmsKeyId : this.#keyFor(wanted);
     const versionId = secret.versionId ?? "";
     const after = { ...secret, versionId, value: content, mark, kmsKeyId, isDeleted: false };
@@ -234,7 +230,7 @@ class Planner {
       current !== undefined &&
         current.secret.name !== secret.name &&
         `in place of ${[current, ...current.rivals].map(originOf).join(" and ")}`,
-      secret.mark !== undefined && mark !== secret.mark && "no longer a setting",
+      secret.mark !== undefined && mark !== secret.mark && !isNowSetting && "no longer a setting",
       droppedReferences(current?.value, wanted.value),
       this.#dollarNote(wanted.value),
       isGuardedInEnvironment(name) &&
@@ -250,13 +246,18 @@ class Planner {
     const found = typeof value === "string" ? [...value.matchAll(/\$\{(\w+)\}|\$(\w+)/g)] : [];
     const isVariable = (name: string): boolean =>
       this.#variables.has(name) || this.#after.has(this.#prefix + name);
-    const [all] = found.find(([, braced, bare = ""]) => isVariable(braced ?? bare)) ?? [];
+    const [all] =
+      found.find(([, braced, bare = ""]) => braced !== undefined || isVariable(bare)) ?? [];
     return all && `${all} stays text; a reference is {{holdfast:./${all.replace(/\W/g, "")}}}`;
   }
 
-  #marks(name: string, { value, isSetting: isChosen }: Wanted, { mark }: FolderSecret): boolean {
-    const isObvious = typeof value === "string" && looksLikeSetting(name, value);
-    return isChosen === true || (isObvious && (this.#choices.marksSettings || mark !== undefined));
+  /** Undefined for a value that is no setting. */
+  #markOf(name: string, wanted: Wanted, { mark }: FolderSecret): string | undefined {
+    const { value, isSetting: isChosen, like } = wanted;
+    const mayMark = this.#choices.marksSettings || mark !== undefined;
+    if (isChosen === true && (mayMark || like === undefined)) return "true";
+    if (!mayMark || typeof value !== "string" || !looksLikeSetting(name, value)) return undefined;
+    return mark === "true" ? mark : autoMark;
   }
 
   /** Its neighbours' usual key, or its original's, so that it is not open to more readers. */
@@ -319,9 +320,9 @@ function withKey(object: Content, model: Source, value: Content): string | undef
 function markAfter(
   mark: string | undefined,
   key: string | undefined,
-  kind: "setting" | "secret",
+  wanted: string | undefined,
 ): string | undefined {
-  if (kind === "setting") return key === undefined ? "true" : mark;
+  if (wanted !== undefined) return key === undefined ? wanted : mark;
   const others = mark?.split(" ").filter((each) => ![key, "true", ""].includes(each)) ?? [];
   return key === undefined || others.length === 0 ? undefined : others.join(" ");
 }

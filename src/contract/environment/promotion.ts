@@ -10,7 +10,7 @@ export function promoted(variable: Variable, from: string): Wanted | { readonly 
   if (secret.isRotated === true) {
     return { reason: `it comes from ${secret.name}, which is rotated; a copy would soon be dead` };
   }
-  const common = { like: variable, isSetting: key === undefined && isSetting(variable) };
+  const common = { like: variable, isSetting: key === undefined && secret.mark === "true" };
   if (typeof value !== "string") return { ...common, value };
   const relative = prefix === from ? withRelativeReferences(value, from) : value;
   const [left] = referencesInto(relative, from);
@@ -21,6 +21,6 @@ export function promoted(variable: Variable, from: string): Wanted | { readonly 
     (name) => `its reference to ${name} becomes ./${name.slice(from.length)}`,
   );
   // A host or a mode of the source is often wrong in the destination.
-  const shown = common.isSetting ? [`= ${relative.slice(0, 80)}`] : [];
+  const shown = key === undefined && isSetting(variable) ? [`= ${relative.slice(0, 80)}`] : [];
   return { ...common, value: relative, notes: [...shown, ...notes] };
 }

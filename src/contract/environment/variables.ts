@@ -2,9 +2,10 @@
 import { jsonFields, plainValue } from "../../base/json-object.ts";
 import type { SecretListEntry } from "../../generated/public-contract.ts";
 import { folderOf, withAbsoluteReferences } from "../references.ts";
-import { markIn, sensitivityOf } from "../sensitive.ts";
+import { autoMark, markIn, sensitivityOf } from "../sensitive.ts";
 import { isLeased } from "../skip-leased.ts";
 import { labelsOf } from "../undo/values.ts";
+import { looksLikeSetting } from "./settings.ts";
 
 /** Text, unless it is not UTF-8. */
 export type Content = string | Uint8Array;
@@ -150,9 +151,18 @@ export function originOf({ secret, key }: Source): string {
   return key === undefined ? secret.name : `${secret.name}#${key}`;
 }
 
+/** The mark as it applies to one stored value of the secret. */
+export function markFor({ name, mark, value }: FolderSecret): string | undefined {
+  if (mark !== autoMark || typeof value !== "string") return mark;
+  const isObvious = looksLikeSetting(name.replace(/^.*\//, ""), wrappedValue(name, value) ?? value);
+  return isObvious ? "true" : mark;
+}
+
+/** Until it is read, a value with the automatic mark is taken for one. */
 export function isSetting({ secret, key, value }: Source): boolean {
+  if (secret.value === undefined && secret.mark === autoMark) return true;
   const text = typeof value === "string" ? value : undefined;
-  return sensitivityOf(secret.mark)(key, text) !== "sensitive";
+  return sensitivityOf(markFor(secret))(key, text) !== "sensitive";
 }
 
 /** `shop/dev`, `shop/dev/` and `shop/dev/*` are one folder. Undefined if the text names none. */

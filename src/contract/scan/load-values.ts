@@ -1,6 +1,7 @@
 // Reads the values for a scan with the caller's permissions, and records what it could not read.
 import type { OperationMethods } from "../../generated/public-contract.ts";
-import { markIn, sensitivityOf, type Sensitivity } from "../sensitive.ts";
+import { markFor } from "../environment/variables.ts";
+import { markIn, sensitivityOf } from "../sensitive.ts";
 import { describeIfAllowed, isLeased, leasedReason } from "../skip-leased.ts";
 import {
   isSearchable,
@@ -50,7 +51,7 @@ export class ValueLoader {
   readonly #read = new Set<string>();
   readonly #gaps: Gap[] = [];
   /** By requested ID. The tags of a secret that the caller may not describe are unknown. */
-  readonly #sensitivities = new Map<string, Sensitivity>();
+  readonly #marks = new Map<string, string | undefined>();
 
   constructor(values: KnownValues, deps: LoadDeps) {
     this.#values = values;
@@ -92,7 +93,7 @@ export class ValueLoader {
       this.#deps.codeOf(error);
       return undefined;
     });
-    this.#sensitivities.set(secret, sensitivityOf(markIn(described?.tags)));
+    this.#marks.set(secret, markIn(described?.tags));
     if (isLeased(described)) this.#gap("skipped", secret, leasedReason);
     else await this.#readAll(labels.map((label) => ({ secret, label })));
   }
@@ -116,7 +117,7 @@ export class ValueLoader {
             this.#gap("skipped", secret, leasedReason);
             return [];
           }
-          this.#sensitivities.set(secret, sensitivityOf(markIn(tags)));
+          this.#marks.set(secret, markIn(tags));
           const present = Object.values(secretVersionsToStages).flat();
           return labels
             .filter((label) => present.includes(label))
@@ -164,7 +165,8 @@ export class ValueLoader {
     try {
       const value = await this.#deps.client.getSecretValue({ secretId, versionStage: label });
       const { name: secret = secretId } = value;
-      this.#values.add({ secret, label }, value, this.#sensitivities.get(secretId));
+      const stored = { name: secret, mark: this.#marks.get(secretId), value: value.secretString };
+      this.#values.add({ secret, label }, value, sensitivityOf(markFor(stored)));
       this.#read.add(secret);
     } catch (error) {
       const code = this.#deps.codeOf(error);

@@ -113,7 +113,9 @@ export async function exposedSecrets(
     if (produced !== undefined) exposures.push({ kind: produced, name });
     else if (hasStoredValue(secret)) {
       const kind = await oldValueKind(deps, isRevealed ? at : never, secret);
-      if (kind !== undefined) exposures.push({ kind: isPlain(secret) ? "plain" : kind, name });
+      if (kind !== undefined) {
+        exposures.push({ kind: isPlain(deps, secret) ? "plain" : kind, name });
+      }
     }
   }
   return exposures;

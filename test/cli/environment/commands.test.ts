@@ -355,6 +355,28 @@ describe("an environment on the command line", () => {
     assert.match(shell.stderr, /Values were masked.*--no-mask/);
   });
 
+  it("treats a credential as a secret, however it gets under an automatic mark", async () => {
+    const space = Workspace.project(node);
+    const url = "redis://:Pr0dRedisPassw0rd@localhost:6379";
+    space.write("leak.txt", url);
+    await space.ok(`set BACK=${url} PUT=redis://localhost:6379`);
+    await space.ok("set BACK=redis://localhost:6379");
+    assert.match(await space.ok("list"), /^BACK +redis:[^]*^PUT +redis:/m);
+    assert.match((await space.type("scan leak.txt --prefix APP/")).stdout, /BACK AWSPREVIOUS/);
+
+    await space.ok("secret rollback APP/dev/BACK");
+    await node.client.putSecretValue({ secretId: `${space.app}/dev/PUT`, secretString: url });
+
+    const lines = ["list", "diff dev prod", "promote dev prod --yes", "list -e prod"];
+    for (const line of [...lines, "run printenv BACK PUT"]) {
+      assert.doesNotMatch(await space.ok(line), /Passw0rd/, line);
+    }
+    await space.ok("set PORT=3000");
+    await (await space.as("lee", "read APP/dev/")).ok("run true");
+    const { stdout, stderr } = await space.type("access offboard user/lee-APP");
+    assert.match(stdout + stderr, /dev\/BACK[^]*dev\/PUT[^]*Left out as settings: 1\b/);
+  });
+
   it("restarts a program when a variable is added", async () => {
     const space = Workspace.project(node);
     await space.ok("set A=1");

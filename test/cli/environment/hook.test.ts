@@ -56,6 +56,16 @@ describe("the commit hook", () => {
     }
   });
 
+  it("says that it cannot look for the values of a shared folder that the region lacks", async () => {
+    const environments = "environments:\n  dev: [APP/staging/, APP/dev/]\n";
+    space.write("holdfast.yaml", space.named(`version: 2\ndefault: dev\n${environments}`));
+    await space.ok("scan --install-hook");
+
+    const { printed } = await commit("a.txt", "text\n");
+
+    assert.match(printed, /^The shared folder \w+\/staging\/ has no secret in this region/);
+  });
+
   it("stops the overrides file, and says how to commit while no node responds", async () => {
     await space.ok("scan --install-hook");
 

@@ -4,9 +4,10 @@ import type { Plaintext } from "../../../base/plaintext.ts";
 import { textOf } from "../../../base/bytes.ts";
 import { jsonIfAny } from "../../../base/json-object.ts";
 import { isSameSecret } from "../../../base/same-secret.ts";
+import { markFor } from "../../../contract/environment/variables.ts";
 import { RefusedError } from "../../../contract/errors/errors.ts";
 import type { VersionState } from "../../../contract/incidents/activity.ts";
-import { markIn, sensitivityOf } from "../../../contract/sensitive.ts";
+import { autoMark, markIn, sensitivityOf } from "../../../contract/sensitive.ts";
 import {
   currentLabel,
   pendingLabel,
@@ -20,11 +21,28 @@ import { hasStoredValue } from "../../secrets/owning-service.ts";
 
 export function versionState(deps: ServiceDeps, secret: SecretRecord, seen: string): VersionState {
   const state = stateOf(deps, secret, seen);
-  return state !== "replaced" && isPlain(secret) ? "plain" : state;
+  return state !== "replaced" && isPlain(deps, secret, seen) ? "plain" : state;
 }
 
-export function isPlain({ tags }: SecretRecord): boolean {
-  return sensitivityOf(markIn(tags))(undefined) === "plain";
+export function isPlain(
+  deps: ServiceDeps,
+  secret: SecretRecord,
+  versionId = secret.labels.get(currentLabel) ?? "",
+): boolean {
+  const mark = markIn(secret.tags);
+  try {
+    const isOpened = mark === autoMark && secret.versions.has(versionId);
+    using opened = isOpened ? openVersion(deps, secret, versionId) : undefined;
+    const value = opened && textOf(opened.reveal());
+    return sensitivityOf(markFor({ name: secret.name, mark, value }))(undefined) === "plain";
+  } catch (error) {
+    if (isUndecryptable(error)) return false;
+    throw error;
+  }
+}
+
+function isUndecryptable(error: unknown): boolean {
+  return error instanceof RefusedError && error.refusal.code === "decryption_failed";
 }
 
 function stateOf(deps: ServiceDeps, secret: SecretRecord, seen: string): VersionState {
@@ -38,9 +56,7 @@ function stateOf(deps: ServiceDeps, secret: SecretRecord, seen: string): Version
     if (current.kept === "partial" || !current.isOtherUser) return current.kept;
     return overlap(previousLabel).kept === "current" ? "previous" : current.kept;
   } catch (error) {
-    if (error instanceof RefusedError && error.refusal.code === "decryption_failed") {
-      return "unknown";
-    }
+    if (isUndecryptable(error)) return "unknown";
     throw error;
   }
 }
