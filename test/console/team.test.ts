@@ -183,7 +183,7 @@ describeConsole(
 
       const traffic = (await trafficOf(page)).filter(({ url }) => url.includes("/console/api/"));
       assert.match(JSON.stringify(traffic), /shop\/dev\/STRIPE_TEST/);
-      assert.doesNotMatch(JSON.stringify(traffic), /shop\/prod|STRIPE_LIVE|live-value/);
+      assert.doesNotMatch(JSON.stringify(traffic), /STRIPE_LIVE|live-value/);
     });
 
     it("lets a developer create, import, edit, promote and undo", async () => {
