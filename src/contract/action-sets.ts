@@ -180,3 +180,11 @@ export const readyMade: Readonly<Record<string, ReadyMade>> = {
     keyActions: ["kms:Decrypt"],
   },
 };
+
+/** Actions that disclose a secret value or assume a role. Administrators need an explicit grant. */
+export const neverImplied = [
+  "secretsmanager:GetSecretValue",
+  "secretsmanager:BatchGetSecretValue",
+  "holdfast:GetOrphan",
+  "sts:AssumeRole",
+];

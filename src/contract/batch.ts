@@ -1,13 +1,11 @@
 // The limits of one ChangeSecrets request. The server enforces them, and the command line splits
 // larger work by them.
+import { batchLimits } from "./batch-limits.ts";
 import { encodeRequest } from "./codec.ts";
 import { refuseCall } from "./errors/errors.ts";
 import type { DraftOf } from "./operations.ts";
 
 export type DraftChange = NonNullable<DraftOf<"ChangeSecrets">["changes"]>[number];
-
-/** A batch must fit into a forwarded request (4 MiB of JSON) and into a log entry (3 MiB). */
-export const batchLimits = { changes: 500, bytes: 2.5 * 1024 * 1024 } as const;
 
 /** Log entry overhead per version or label move: padding, a data key, an ARN and a receipt. */
 const stepBytes = 640;

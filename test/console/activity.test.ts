@@ -53,7 +53,7 @@ describeConsole("a folder's activity", (harness) => {
     await shown(page, "Undo 4 changes");
     assert.equal(await readsOf(page), 0);
 
-    await page.getByRole("button", { name: "Show changed keys of undo/env" }).first().click();
+    await page.getByRole("button", { name: "Show the change of undo/env" }).first().click();
     await shown(page, "B changed, C removed, D added");
     assert.equal(await readsOf(page), 2);
     assert.ok(!(await page.content()).includes("typo-value"));

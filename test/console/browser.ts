@@ -335,8 +335,25 @@ export async function checkAccessibility(page: Page): Promise<void> {
   assert.deepEqual(findings, []);
 }
 
+/** The words that begin on one line and end on the next. */
+export function brokenWords(page: Page): Promise<string[]> {
+  return page.evaluate<string[]>(`(() => {
+    const [broken, texts] = [new Set(), document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT)];
+    for (let node = texts.nextNode(); node !== null; node = texts.nextNode()) {
+      if (!node.parentElement.checkVisibility() || node.parentElement.closest(".value")) continue;
+      for (const { 0: word, index } of node.data.matchAll(/\\b[A-Za-z]{2,20}\\b/g)) {
+        const range = new Range();
+        range.setStart(node, index);
+        range.setEnd(node, index + word.length);
+        if (new Set(Array.from(range.getClientRects(), ({ top }) => top)).size > 1) broken.add(word);
+      }
+    }
+    return [...broken];
+  })()`);
+}
+
 /**
- * Writes `<name>-<width>-<light|dark>.png` at 700, 1280 and 1920 pixels into the folder that
+ * Writes `<name>-<width>-<light|dark>.png` at 390 and 1280 pixels into the folder that
  * HOLDFAST_SCREENSHOTS names. Does nothing without it.
  */
 export async function screenshot(page: Page, name: string): Promise<void> {
@@ -346,8 +363,7 @@ export async function screenshot(page: Page, name: string): Promise<void> {
   for (const colorScheme of ["dark", "light"] as const) {
     await page.emulateMedia({ colorScheme });
     for (const size of [
-      { width: 700, height: 800 },
-      { width: 1920, height: 1080 },
+      { width: 390, height: 800 },
       { width: 1280, height: 800 },
     ]) {
       await page.setViewportSize(size);
@@ -357,6 +373,8 @@ export async function screenshot(page: Page, name: string): Promise<void> {
       );
       const path = join(folder, `${name}-${size.width}-${colorScheme}.png`);
       await page.screenshot({ path, fullPage: true, animations: "disabled" });
+      const broken = await brokenWords(page);
+      if (broken.length > 0) console.log(`${path} breaks ${broken.join(", ")}`);
     }
   }
 }

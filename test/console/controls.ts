@@ -62,25 +62,28 @@ export function screensOf(folder: string, otherRegion: string): readonly Screen[
   return [
     { path: "/secrets", text: folder, controls: [
       ["link", "Create secret", create],
-      ["link", "Compare", ["list", "ListSecrets", {}]],
       ["link", "Access requests", ["list", "ListAccessRequests", {}]],
       ["link", "People", ["manage", "ListPeople", {}]],
       ["link", "Rotation", ["list", "ListRotations", {}]],
       ["link", "Overview", ["policy", "ListMembers", {}]],
       ["link", "Access", ["policy", "ListPrincipals", {}]],
+      ["link", "Regions and cluster", ["policy", "ListRegions", {}]],
       ["link", "Keys", ["policy", "ListKeys", {}]],
       ["link", "Audit", audit],
     ] },
     { path: `/secrets?folder=${folder}`, text: "rolled-back", controls: [
+      ["textbox", "New variable", importing],
+      ["button", /^Read (?!and)/, read],
+    ] },
+    { path: `/secrets?folder=${folder}&tab=secrets`, text: "rolled-back", controls: [
       ["link", "Create secret", create],
-      ["link", "Import", importing],
       ["link", "Deleted", ["list", "ListDeletedSecrets", { prefix: folder }]],
       ["checkbox", /^Select all/, tag],
       ["tab", "Activity", history],
       ["tab", "Access", ["list", "ListGrants", { prefix: folder }]],
     ] },
-    { path: `/secrets?folder=${folder}&tab=activity`, text: "Showing keys reads", controls: [
-      ["button", /^Show changed keys/, read],
+    { path: `/secrets?folder=${folder}&tab=activity`, text: "Showing a change reads", controls: [
+      ["button", /^Show the change/, read],
       ["button", /^Undo/, undo],
       ["button", "Restore to a time", undo],
     ] },
@@ -90,19 +93,18 @@ export function screensOf(folder: string, otherRegion: string): readonly Screen[
       ["button", "Add rule", ["manage", "PutApprovalRule", { prefix: folder, level: "read", approvers: ["group/others"], requesters: ["group/others"] }]],
     ] },
     { path: `/secrets/create?folder=${folder}`, text: /Database credentials|may not create/, controls: [["button", "Create secret", create]] },
-    { path: `/secrets/import?folder=${folder}`, text: /Dialect|may not write/, controls: [["button", "Show plan", importing]] },
     { path: `/secrets/deleted?folder=${folder}`, text: `${folder}gone`, controls: [
       ["button", `Restore ${folder}gone`, ["write", "RestoreSecret", { secretId: `${folder}restored` }]],
     ] },
-    { path: `/compare?prefix=${folder}&prefix=${folder}inner/`, text: "Secrets and keys", controls: [["button", "Read and compare values", read]] },
+    { path: `/compare?prefix=${folder}&prefix=${folder}inner/`, text: "rolled-back", controls: [["button", "Reveal values", read]] },
     { path: "/rotation", text: /^Next/, controls: [["button", "Set up rotation", rotate]] },
-    { path: secret, text: "Encryption key", controls: [
+    { path: secret, text: "Each read is audited", controls: [
       ["button", "Reveal", read],
       ["button", /^(Reveal and edit|Set a new value)$/, ["write", "PutSecretValue", { secretId, secretString: "x", clientRequestToken: token(7) }]],
       ["button", "Edit details", ["write", "UpdateSecret", { secretId, description: "x", clientRequestToken: token(8) }]],
       ["button", "Delete", ["write", "DeleteSecret", { secretId: `${folder}deleted`, recoveryWindowInDays: 30 }]],
       ["tab", "Versions", ["list", "ListSecretVersionIds", { secretId }]],
-      ["tab", "History", history],
+      ["heading", "History", history],
       ["tab", "Policy", ["read", "GetResourcePolicy", { secretId }]],
       ["tab", "Reads", audit],
     ] },

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "mocha";
 import type { Page } from "playwright-core";
-import { button, confirm, link, storedValue } from "./actions.ts";
+import { button, confirm, storedValue } from "./actions.ts";
 import { describeConsole, screenshot } from "./browser.ts";
 import { shown } from "./steps.ts";
 
@@ -142,18 +142,3 @@ describeConsole("editing in the console", (harness) => {
     }
   });
 });
-
-describeConsole(
-  "the console of an empty region",
-  (harness) => {
-    it("opens on how to import the first secrets", async () => {
-      const page = await harness.open("/");
-      await shown(page, "Import your first secrets");
-      await screenshot(page, "first-secrets");
-      await link(page, "Import a .env file").click();
-      await page.getByLabel("Variables").waitFor();
-    });
-  },
-  // A cluster of its own.
-  { shape: { regions: ["eu-west-1"], nodesPerRegion: 1 } },
-);

@@ -4,17 +4,26 @@ import { button, link } from "./actions.ts";
 import { checkAccessibility, describeConsole, trafficOf } from "./browser.ts";
 
 describeConsole("the console's frame", (harness) => {
-  it("loads at most 600 KB before the first list", async () => {
-    await harness.client.createSecret({ name: "size/a" });
-    const page = await harness.open("/secrets?folder=size/");
-    await link(page, "a").waitFor();
+  const firstPages = {
+    list: ["/secrets", "size/"],
+    grid: ["/secrets?folder=size/", "Open size/a"],
+  };
+  for (const [kind, [path = "", name = ""]] of Object.entries(firstPages)) {
+    it(`loads at most 600 KB before the first ${kind}`, async () => {
+      const versions = [{ secretString: "x" }];
+      await harness.client.changeSecrets({
+        changes: [{ name: "size/a", action: "put", versions }],
+      });
+      const page = await harness.open(path);
+      await link(page, name).waitFor();
 
-    const sizes = await page.evaluate<number[]>(
-      `performance.getEntries().flatMap(({ encodedBodySize }) => encodedBodySize ?? [])`,
-    );
-    const bytes = sizes.reduce((sum, size) => sum + size);
-    assert.ok(bytes > 100_000 && bytes <= 600_000, `${bytes} bytes`);
-  });
+      const sizes = await page.evaluate<number[]>(
+        `performance.getEntries().flatMap(({ encodedBodySize }) => encodedBodySize ?? [])`,
+      );
+      const bytes = sizes.reduce((sum, size) => sum + size);
+      assert.ok(bytes > 100_000 && bytes <= 600_000, `${bytes} bytes`);
+    });
+  }
 
   it("reaches secrets, screens and actions from the keyboard, and goes back", async () => {
     await harness.client.createSecret({ name: "palette/zebra-key" });
@@ -56,7 +65,6 @@ describeConsole("the console's frame", (harness) => {
 
     await page.getByLabel("Name of a secret").fill("narrow/open");
     assert.equal(await link(page, "Create secret").count(), 0);
-    assert.equal(await link(page, "Compare").count(), 0);
     await page.keyboard.press("Enter");
     await button(page, "Reveal").click();
     await page.getByText("for-the-reader").waitFor();
@@ -66,7 +74,7 @@ describeConsole("the console's frame", (harness) => {
       [],
     );
     const tabs = await page.getByRole("tab").allInnerTexts();
-    assert.deepEqual(tabs, ["Value", "Rotation", "Replicas", "Tags", "Code"]);
+    assert.deepEqual(tabs, ["Value", "Rotation", "Details", "Replicas", "Tags", "Code"]);
 
     await page.goto(await harness.url("/secret/narrow/closed"));
     await page.getByText("You may not see this secret").waitFor();

@@ -20,9 +20,7 @@ describeConsole("a leased secret", (harness) => {
 
     const page = await harness.open("/compare?folder=leased/");
     const tab = (label: string) => page.getByRole("tab", { name: label });
-    await shown(page, `are not read: ${name}`);
-    await button(page, "Read and compare values").click();
-    await button(page, "Reveal values").waitFor();
+    await shown(page, "Leased login");
     await page.goto(await harness.url("/secrets?folder=leased/&tab=activity"));
     await shown(page, "Leased secrets are not shown.");
     await page.goto(await harness.url(`/secret/${name}?tab=tags`));

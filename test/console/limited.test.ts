@@ -64,12 +64,12 @@ describeConsole("the console of a limited user", (harness) => {
   });
 
   it("offers changes only where they are allowed", async () => {
-    const page = await open("/secrets?folder=team/staging/");
+    const page = await open("/secrets?folder=team/staging/&tab=secrets");
     await page.getByRole("checkbox", { name: "Select all secrets" }).check();
     await shown(page, "You may not tag or delete this selection.");
-    assert.equal(await page.getByRole("link", { name: /^(Create secret|Import)$/ }).count(), 0);
+    assert.equal(await page.getByRole("link", { name: "Create secret" }).count(), 0);
 
-    await page.goto(await harness.url("/secrets?folder=team/dev/"));
+    await page.goto(await harness.url("/secrets?folder=team/dev/&tab=secrets"));
     await link(page, "a").waitFor();
     await page.getByRole("checkbox", { name: "Select all secrets" }).check();
     await button(page, "Delete").click();
@@ -84,13 +84,12 @@ describeConsole("the console of a limited user", (harness) => {
       await harness.url("/compare?prefix=team/dev&prefix=team/staging&prefix=team/prod"),
     );
     await button(page, "Read and compare values").click();
-    await button(page, "Edit team/dev/b").waitFor();
+    await button(page, "Edit team/dev/B").waitFor();
     assert.equal(await page.getByRole("button", { name: /^Edit team/ }).count(), 2);
 
     await page.goto(await harness.url("/secrets/import?folder=team/staging/"));
-    await page.getByLabel("Variables").fill("NEW=1");
-    await button(page, "Show plan").click();
-    await shown(page, "you may not create it");
+    await shown(page, "Read only");
+    assert.equal(await page.getByLabel("New variable").count(), 0);
     assert.deepEqual(await denialsOf("user/team-developer"), []);
   });
 

@@ -26,12 +26,32 @@ function secretsOf(stage: string): Record<string, readonly [description: string,
   };
 }
 
+/** A name that begins with `!` is a setting. */
+function variablesOf(stage: string): Record<string, string> {
+  return {
+    "!API_URL": `https://${stage}.example.com`,
+    "!APP_FEATURES": '{"checkout-v2":true}',
+    CONNECTION_URL: "postgres://shop:{{holdfast:./database#password|url}}@db.internal/orders",
+    "!LOG_LEVEL": stage === "dev" ? "debug" : "info",
+    ...(stage !== "staging" && { MAPS_KEY: `example-${stage}-7Hq2` }),
+    "!PORT": "3000",
+  };
+}
+
 export async function seedSecrets(harness: Harness): Promise<void> {
   const token = await harness.createUser("deploy-pipeline", [everything]);
   const pipeline = harness.clientFor({ token });
   const reader = harness.clientFor({ token: await harness.createUser("checkout", [everything]) });
   const replicas = harness.regions.slice(1).map((region) => ({ region }));
   for (const stage of ["dev", "staging", "prod"]) {
+    for (const [name, secretString] of Object.entries(variablesOf(stage))) {
+      const tags = name.startsWith("!") ? [{ key: "holdfast:plain", value: "true" }] : [];
+      await pipeline.createSecret({
+        name: `shop/${stage}/${name.replace("!", "")}`,
+        secretString,
+        tags,
+      });
+    }
     for (const [suffix, [description, value]] of Object.entries(secretsOf(stage))) {
       const name = `shop/${stage}/${suffix}`;
       const tags = [

@@ -1,9 +1,10 @@
-// `npm run screenshots`: every screen with realistic data, at 1280 and 1920 pixels, light and dark.
+// `npm run screenshots`: every screen with realistic data, at 390 and 1280 pixels, light and dark.
 // The pictures go to dist/screenshots, or to the folder that HOLDFAST_SCREENSHOTS names. Choose
 // some with `npm run screenshots -- --grep NAME`.
 import { before, it } from "mocha";
 import type { Page } from "playwright-core";
 import { describeConsole, screenshot, type Harness } from "./browser.ts";
+import { importFile, typeInto } from "./grid-steps.ts";
 import { seedOperations } from "./sample-operations.ts";
 import { seedSecrets } from "./sample-secrets.ts";
 
@@ -22,24 +23,27 @@ const shots: Readonly<Record<string, Shot>> = {
   palette: { path: "/secrets", text: "status-page-token", prepare: openPalette },
 
   // Secrets
-  secrets: { path: "/secrets?folder=shop/prod/", text: "Orders database" },
+  applications: { path: "/secrets", text: "staging" },
+  application: { path: "/secrets?folder=shop/", text: "checkout-v2", prepare: stageEdits },
+  review: { path: "/secrets?folder=shop/", text: "checkout-v2", prepare: (page) => stageEdits(page).then(() => press(page, "Review 2 changes", "Discard all")) },
+  environment: { path: "/secrets?folder=shop/prod/", text: "checkout-v2", prepare: (page) => press(page, "Reveal values", "2 lines") },
+  import: { path: "/secrets?folder=shop/", text: "checkout-v2", prepare: (page) => importFile(page, "A=1").then(() => page.getByText("Into").waitFor()) },
+  secrets: { path: "/secrets?folder=shop/prod/&tab=secrets", text: "Orders database" },
   "secrets-search": { path: "/secrets?q=payment", text: "shop/dev/payments", prepare: (page) => page.getByRole("checkbox", { name: "Select all secrets" }).check() },
   "secrets-deleted": { path: "/secrets/deleted", text: "legacy/ftp" },
   "secrets-create": { path: "/secrets/create?folder=shop/", text: "Ready for rotation", prepare: (page) => page.getByText("Database credentials").click() },
-  "secrets-import": { path: "/secrets/import?folder=shop/dev/", text: "Dialect", prepare: planImport },
   secret: { path: "/secret/shop/prod/database", text: "Reveal and edit" },
   "secret-revealed": { path: "/secret/shop/prod/database", text: "Reveal and edit", prepare: (page) => press(page, "Reveal", "dbname") },
   "secret-edit": { path: "/secret/shop/prod/database", text: "Reveal and edit", prepare: editPassword },
   "secret-review": { path: "/secret/shop/prod/database", text: "Reveal and edit", prepare: (page) => editPassword(page).then(() => press(page, "Review changes", "+ password")) },
   "secret-versions": { path: "/secret/shop/prod/payments?tab=versions", text: "AWSPREVIOUS" },
-  "secret-history": { path: "/secret/shop/prod/payments?tab=history", text: "New value" },
+  "secret-details": { path: "/secret/shop/prod/payments?tab=details", text: "Encryption key" },
   "secret-rotation": { path: "/secret/shop/prod/payments?tab=rotation", text: "not rotated" },
   "secret-replicas": { path: "/secret/shop/prod/payments?tab=replicas", text: "In sync" },
   "secret-policy": { path: "/secret/shop/prod/payments?tab=policy", text: "No resource policy" },
   "secret-tags": { path: "/secret/shop/prod/payments?tab=tags", text: "billing" },
   "secret-reads": { path: "/secret/shop/prod/payments?tab=reads", text: "user/checkout" },
   "secret-code": { path: "/secret/shop/prod/payments?tab=code", text: "holdfast run" },
-  compare: { path: "/compare?prefix=shop/dev&prefix=shop/staging&prefix=shop/prod", text: "session-key", prepare: stageEdit },
   "compare-regions": { path: "/compare?by=regions&prefix=shop/prod", text: "In sync" },
 
   // Operations
@@ -84,22 +88,16 @@ async function explainDenial(page: Page, harness: Harness): Promise<void> {
   await page.getByText("may not call").waitFor();
 }
 
-async function planImport(page: Page): Promise<void> {
-  await page.getByLabel("Variables").fill("SENTRY_DSN=example\nLOG_TOKEN=example\nsmtp=x\nEMPTY=");
-  await press(page, "Show plan", "it exists");
-}
-
 async function editPassword(page: Page): Promise<void> {
   await press(page, "Reveal and edit", "Add key");
   await page.locator("textarea").last().fill("prod-Wm4sJ8cRt1Zx");
 }
 
-async function stageEdit(page: Page): Promise<void> {
-  await press(page, "Read and compare values", "webhook_secret");
-  await page.getByText("Only missing and differing").click();
-  await press(page, "Edit shop/staging/feature-flags", "Stage change");
-  await page.getByRole("textbox").fill("example");
-  await press(page, "Stage change", "Review 1 change");
+async function stageEdits(page: Page): Promise<void> {
+  await press(page, "Read and compare values", "Reveal values");
+  await typeInto(page, "shop/staging/LOG_LEVEL", "debug");
+  await typeInto(page, "shop/staging/MAPS_KEY", "example-7Hq2");
+  await page.getByRole("heading", { level: 1 }).click();
 }
 
 process.env["HOLDFAST_SCREENSHOTS"] ??= "dist/screenshots";

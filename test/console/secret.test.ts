@@ -35,10 +35,10 @@ describeConsole("a secret's page", (harness) => {
     }
     const page = await harness.open("/compare?prefix=quiet/a&prefix=quiet/b");
     await page.clock.install();
-    await link(page, "quiet/a/db is present").click();
+    await link(page, "Open quiet/a/db").click();
     await openTab(page, "Versions", "AWSPREVIOUS");
     await checkAccessibility(page);
-    await openTab(page, "History", "New value");
+    await openTab(page, "Details", "Encryption key");
     await openTab(page, "Rotation", "not rotated");
     await openTab(page, "Replicas", "No replicas");
     await openTab(page, "Policy", "No resource policy");
@@ -80,7 +80,7 @@ describeConsole("a secret's page", (harness) => {
       tags,
       secretString,
     });
-    const page = await harness.open("/secrets?folder=markup/");
+    const page = await harness.open("/secrets?folder=markup/&tab=secrets");
     const assertText = async (count: number): Promise<void> => {
       await page
         .getByText(markup)
@@ -123,7 +123,6 @@ describeConsole("a secret's page", (harness) => {
     assert.equal(await storedValue(harness, secretId), json("b", "two"));
     assert.doesNotMatch(await page.evaluate<string>(leftovers), /12345678901234567890/);
 
-    await openTab(page, "History", "Created");
     await page
       .getByRole("row", { name: /Created/ })
       .getByRole("button", { name: /^Roll back/ })

@@ -17,7 +17,7 @@ describeConsole("the list of secrets", (harness) => {
     }));
     await harness.client.changeSecrets({ changes });
     await harness.client.createSecret({ name: "list/solo", description: "Walrus feed" });
-    const page = await harness.open("/secrets?folder=list/");
+    const page = await harness.open("/secrets?folder=list/&tab=secrets");
     await link(page, "solo").waitFor();
     assert.deepEqual(await namesIn(page), ["many/", "solo"]);
     await checkAccessibility(page);
@@ -36,6 +36,8 @@ describeConsole("the list of secrets", (harness) => {
 
     await page.getByLabel("Tag value").fill("");
     await link(page, "many/").click();
+    await page.getByRole("heading", { name: "list/many/" }).waitFor();
+    await page.getByRole("tab", { name: "Secrets" }).click();
     await link(page, "n49").waitFor();
     await button(page, "Next page").click();
     await link(page, "n51").click();
@@ -47,7 +49,7 @@ describeConsole("the list of secrets", (harness) => {
 
   it("tags and deletes several secrets, and restores one", async () => {
     for (const name of ["bulk/a", "bulk/b"]) await harness.client.createSecret({ name });
-    const page = await harness.open("/secrets?folder=bulk/");
+    const page = await harness.open("/secrets?folder=bulk/&tab=secrets");
     await link(page, "b").waitFor();
     await page.getByRole("checkbox", { name: "Select all secrets" }).check();
     await button(page, "Tag").click();
@@ -115,26 +117,5 @@ describeConsole("the list of secrets", (harness) => {
     assert.equal(await storedValue(harness, "new/../odd"), " text\n");
     const { secretBinary } = await harness.client.getSecretValue({ secretId: "new/file" });
     assert.deepEqual(Buffer.from(secretBinary ?? []), bytes);
-  });
-
-  it("imports a .env file after showing its plan", async () => {
-    await harness.client.createSecret({ name: "env/KEPT", secretString: "old" });
-    const page = await harness.open("/secrets/import?folder=env/");
-    await page.getByLabel("Variables").fill("A=1\nthis is no assignment");
-    await button(page, "Show plan").click();
-    await page.getByText("line 2 is not KEY=VALUE").waitFor();
-
-    const buffer = Buffer.from("\ufeffTOKEN=abc\r\nKEPT=new\r\nEMPTY=\r\n");
-    await page.locator("input[type=file]").setInputFiles({ name: ".env", mimeType: "", buffer });
-    await page.getByText("KEPT=new").waitFor();
-    await button(page, "Show plan").click();
-    await page.getByRole("row", { name: /create env\/TOKEN/ }).waitFor();
-    await page.getByRole("row", { name: /skip env\/KEPT it exists/ }).waitFor();
-    await checkAccessibility(page);
-    await assert.rejects(storedValue(harness, "env/TOKEN"), { code: "secret_not_found" });
-    await confirm(page, "Import 1 secret");
-
-    assert.equal(await storedValue(harness, "env/TOKEN"), "abc");
-    assert.equal(await storedValue(harness, "env/KEPT"), "old");
   });
 });

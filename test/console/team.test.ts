@@ -11,6 +11,7 @@ import { requireCondaProgram } from "../support/private-server.ts";
 import { sideBySide } from "../support/side-by-side.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
 import { button, confirm, link, storedValue } from "./actions.ts";
+import { importFile, promote, save } from "./grid-steps.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
 import {
   clientSecretFile,
@@ -45,7 +46,7 @@ const accounts = {
   lee: ["leads"],
   otto: ["on-call"],
   ada: ["auditors"],
-  // Her traffic must not name production, which Dana's rules and requests do.
+  // Her traffic must name no secret of production, which Dana gets to read.
   devi: ["developers"],
 };
 
@@ -55,12 +56,22 @@ function screens(folder: string, secret: string): string[] {
   return [
     ...["/", "/secrets/create", "/secrets/import", "/secrets/deleted", "/secrets?q=shop"],
     ...tabs("/secrets?", "secrets activity access"),
-    ...["/secrets?folder=shop/", ...tabs(`/secrets?folder=${folder}&`, "secrets activity access")],
+    ...[
+      "/secrets?folder=shop/",
+      ...tabs(`/secrets?folder=${folder}&`, "variables secrets activity access"),
+    ],
     ...tabs(
       `/secret/${secret}?`,
-      "value versions history rotation replicas policy tags reads code",
+      "value versions rotation details replicas policy tags reads code",
     ),
-    ...[`/compare?prefix=${folder}`, "/compare?by=regions", "/scan", "/requests", "/people"],
+    ...[
+      `/compare?prefix=${folder}`,
+      "/compare?by=regions",
+      "/scan",
+      "/requests",
+      "/people",
+      "/team",
+    ],
     ...["/rotation", `/rotation/secret/${secret}`, `/rotation/configure/${secret}`],
     ...["/regions", "/regions/failover", "/access", "/access/user/ci", "/keys", "/audit", "/usage"],
     ...tabs("/incidents?", "who-can offboard"),
@@ -115,9 +126,7 @@ describeConsole(
       const settle = watchCalls(page);
       const isCall = (url: string) => url.includes("/api/call/");
       page.on("response", (response) => {
-        // Compare asks whether a secret has the name of a folder.
-        const isProbe = response.status() === 404 && page.url().includes("/compare");
-        if (!response.ok() && !isProbe && isCall(response.url())) {
+        if (!response.ok() && isCall(response.url())) {
           failed.push(`${page.url()} ${response.url()}`);
         }
       });
@@ -125,7 +134,7 @@ describeConsole(
         await open(page, path);
         await settle();
         const reads = page.getByRole("button", {
-          name: /^(Reveal$|Show changed|Read and compare)/,
+          name: /^(Reveal$|Show the change|Reveal values|Read and compare)/,
         });
         if ((await reads.count()) > 0) await reads.first().click().then(settle);
         if ((await errorsOn(page).count()) > 0) failed.push(`${path} shows an error`);
@@ -164,7 +173,7 @@ describeConsole(
       ciToken = /hft_[\w-]+/.exec(printed)?.[0] ?? assert.fail(printed);
     });
 
-    it("shows a developer her own secrets on every screen, and nothing of production", async () => {
+    it("shows a developer her own secrets on every screen, and none of production", async () => {
       const page = await signOn("devi");
       await link(page, "shop/").waitFor();
 
@@ -193,7 +202,8 @@ describeConsole(
       const openFolder = async (...names: string[]) => {
         await link(page, "Secrets").first().click();
         await page.getByRole("heading", { level: 1, name: "Secrets" }).waitFor();
-        for (const name of names) await page.getByRole("table").getByRole("link", { name }).click();
+        const name = names[1]?.slice(0, -1) ?? "shop/";
+        await page.getByRole("table").getByRole("link", { name, exact: true }).click();
         await page.getByRole("heading", { level: 1, name: names.join("") }).waitFor();
       };
 
@@ -212,21 +222,13 @@ describeConsole(
       assert.equal(await storedValue(harness, "shop/dev/API_KEY"), "edited");
 
       await openFolder("shop/", "dev/");
-      await link(page, "Import").click();
-      await page.getByLabel("Variables").fill("MAIL_KEY=imported");
-      await button(page, "Show plan").click();
-      await confirm(page, "Import 1 secret");
+      await importFile(page, "MAIL_KEY=imported");
+      await save(page, 1);
       assert.equal(await storedValue(harness, "shop/dev/MAIL_KEY"), "imported");
 
       await openFolder("shop/");
-      await link(page, "Compare").last().click();
-      await button(page, "Read and compare values").click();
-      for (const key of ["API_KEY", "MAIL_KEY"]) {
-        await button(page, `Edit shop/staging/${key}`).click();
-        await confirm(page, "Copy from shop/dev");
-      }
-      await button(page, "Review 2 changes").click();
-      await confirm(page, "Save all");
+      await promote(page, ["API_KEY", "MAIL_KEY"], "From dev to staging");
+      await save(page, 2);
       assert.equal(await storedValue(harness, "shop/staging/API_KEY"), "edited");
       assert.equal(await storedValue(harness, "shop/staging/MAIL_KEY"), "imported");
 
@@ -344,7 +346,7 @@ describeConsole(
 
       const page = await harness.open("/secrets?folder=shop/prod/&tab=access");
       await submitDialog(page, ["Grant access"], { To: "company:person/Sam@Example.com" });
-      const row = page.getByRole("row", { name: /company:person\/sam@example\.com/ });
+      const row = page.getByRole("row", { name: /^sam@example\.com/ });
       await row.waitFor();
       await checkAccessibility(page);
       await screenshot(page, "folder-access");
@@ -352,9 +354,9 @@ describeConsole(
       await confirm(page, "Revoke");
       await row.waitFor({ state: "detached" });
       await page.goto(await harness.url("/secrets?tab=access"));
-      await submitDialog(page, ["Grant access"], { To: "user/ci" });
+      await submitDialog(page, ["Grant access"], { To: "user/ci", "Folder or secret": "*" });
       await shown(page, "user/ci may read *.");
-      await submitDialog(page, ["Grant access"], { To: "user/nobody" });
+      await submitDialog(page, ["Grant access"], { To: "user/nobody", "Folder or secret": "*" });
       await errorsOn(page).first().waitFor();
     });
 
@@ -383,7 +385,7 @@ describeConsole(
       await dialogOf(page).getByLabel("To").first().fill("lee");
       await page.getByRole("option", { name: /lee@example\.com/ }).click();
       await button(dialogOf(page), "Grant access").click();
-      await page.getByRole("row", { name: /company:person\/lee@example\.com/ }).waitFor();
+      await page.getByRole("row", { name: /^lee@example\.com/ }).waitFor();
       await run("lee", "holdfast secret get shop/dev/STRIPE_TEST");
     });
 

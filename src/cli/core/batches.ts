@@ -2,7 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { printErr } from "../../base/terminal.ts";
 import type { HoldfastClient, ReplyFrom, RequestTo } from "../../client/client.ts";
-import { batchLimits, changeBytes } from "../../contract/batch.ts";
+import { batchLimits } from "../../contract/batch-limits.ts";
+import { changeBytes } from "../../contract/batch.ts";
 
 export type Change = NonNullable<RequestTo<"ChangeSecrets">["changes"]>[number];
 export type ChangeResult = ReplyFrom<"ChangeSecrets">["results"][number];

@@ -9,7 +9,11 @@ import {
   type Step,
   type Wanted,
 } from "../../contract/environment/changes.ts";
-import { referencesIn } from "../../contract/environment/links.ts";
+import {
+  outsideReferences,
+  withOutsideChecked,
+  type Presence,
+} from "../../contract/environment/outside.ts";
 import { originOf } from "../../contract/environment/variables.ts";
 import { planLines } from "../changes/plan.ts";
 import { applyChanges, splitIntoBatches } from "../core/batches.ts";
@@ -32,34 +36,26 @@ export async function planFor(session: Session, wanted: Wishes, kmsKeyId?: strin
   const checks = [{ action: "secretsmanager:TagResource", resource }];
   const [marksSettings = false] = (await session.client.checkPermissions({ checks })).allowed;
   const plan = changesFor(session.folders, wanted, { marksSettings, kmsKeyId });
-  const steps = await Promise.all(
-    plan.steps.map((step) => withOutsideChecked(session, step, wanted.get(step.name))),
+  const { client, environment } = session;
+  const ids = [...wanted.values()].flatMap(({ value }) =>
+    outsideReferences(value, environment.folders),
+  );
+  const presences = new Map<string, Presence>();
+  for (const id of new Set(ids)) presences.set(id, await presenceOf(client, id));
+  const steps = plan.steps.map((step) =>
+    withOutsideChecked(step, wanted.get(step.name)?.value, presences),
   );
   return { ...plan, steps };
 }
 
-/** A mistyped reference would stop `run` for everyone. */
-async function withOutsideChecked(
-  { client, environment }: Session,
-  step: Step,
-  { value }: Wanted = { value: undefined },
-): Promise<Step> {
-  if (typeof value !== "string" || ["cannot", "unchanged"].includes(step.action)) return step;
-  for (const { secretId } of referencesIn(value)) {
-    if (["./", "arn:", ...environment.folders].some((each) => secretId.startsWith(each))) continue;
-    const problem = await client.describeSecret({ secretId }).then(
-      ({ deletedDate }) => deletedDate !== undefined && "does not exist",
-      (error: unknown) => {
-        if (!isCallError(error)) throw error;
-        return error.code === "secret_not_found" ? "does not exist" : "you cannot see";
-      },
-    );
-    if (problem === false) continue;
-    const note = `it refers to ${secretId}, which ${problem}`;
-    if (problem === "you cannot see") return { ...step, notes: [...step.notes, note] };
-    return { name: step.name, action: "cannot", notes: [note], obstacle: "reference" };
+async function presenceOf(client: Session["client"], secretId: string): Promise<Presence> {
+  try {
+    const { deletedDate } = await client.describeSecret({ secretId });
+    return deletedDate === undefined ? "found" : "missing";
+  } catch (error) {
+    if (!isCallError(error)) throw error;
+    return error.code === "secret_not_found" ? "missing" : "hidden";
   }
-  return step;
 }
 
 /** Leaves out the variables that cannot be changed, and then those that needed them. */

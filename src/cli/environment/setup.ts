@@ -4,16 +4,13 @@ import { resolve } from "node:path";
 import { readFailure, TextError } from "../../base/text-file.ts";
 import { writeWholeFile } from "../../base/whole-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
+import { byStage, isDevelopment, usualEnvironments } from "../../contract/environment/stages.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import type { Output } from "../core/output.ts";
 import { folderProjectText, isEnvironmentName, parseProject } from "../run/project-file.ts";
 import { findProject, projectFileName } from "../run/project.ts";
-
-const usual = ["dev", "staging", "prod"];
-/** In the order in which a change passes through them. Any other comes before the last two. */
-const stages = [/^(?:dev|development|local)$/, /^(?!stag|prod)/, /^stag/, /^prod/];
 
 export async function setup(
   client: HoldfastClient,
@@ -27,9 +24,9 @@ export async function setup(
   if (force === undefined && lstatSync(file, { throwIfNoEntry: false }) !== undefined) {
     return kept(file, prefix, found);
   }
-  const names = found.length > 0 ? found : usual;
+  const names = found.length > 0 ? found : usualEnvironments;
   // Production must not become the default by accident.
-  const Default = names.find((name) => stages[0]?.test(name));
+  const Default = names.find(isDevelopment);
   try {
     const text = folderProjectText(
       names.map((name) => `${prefix}${name}/`),
@@ -67,11 +64,9 @@ async function environmentsIn(client: HoldfastClient, prefix: string): Promise<s
       `${prefix} is an environment: name its application, "holdfast setup ${parent}"`,
     );
   }
-  const stageOf = (name: string): number => stages.findIndex((stage) => stage.test(name));
   return Array.from(folders, (folder) => folder.slice(prefix.length, -1))
     .filter(isEnvironmentName)
-    .sort()
-    .sort((one, other) => stageOf(one) - stageOf(other));
+    .sort(byStage);
 }
 
 /** A file that is already set up for the application stays as it is. */

@@ -5,7 +5,8 @@ import type { Credential } from "../../generated/public-contract.ts";
 import { useCall } from "../ui/calls.ts";
 import { ChangeButton, ShownOnce } from "../ui/change-button.tsx";
 import { unlessEmpty } from "../ui/form.tsx";
-import { ListPanel, Secondary } from "../ui/panels.tsx";
+import { ListPanel } from "../ui/panels.tsx";
+import { Secondary } from "../ui/text.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 
@@ -17,6 +18,12 @@ const lifetimes = [
   })),
   { value: "never", label: "It does not expire" },
 ];
+
+export const lifetimeField = { label: "Lifetime", choices: lifetimes, initial: "30" };
+
+export function lifetimeOf(days: string): number | undefined {
+  return days === "never" ? undefined : Number(days) * daySeconds;
+}
 
 function statusOf({ active, expiresDate = Infinity }: Credential): ReactNode {
   if (expiresDate <= Date.now()) return <StatusIndicator type="stopped">Expired</StatusIndicator>;
@@ -49,12 +56,12 @@ export function Credentials({ principal }: { readonly principal: string }): Reac
         label="Create token"
         fields={{
           description: { label: "Description", optional: true },
-          days: { label: "Lifetime", choices: lifetimes, initial: "30" },
+          days: lifetimeField,
         }}
         request={({ description, days }) => ({
           principal,
           description: unlessEmpty(description),
-          lifetimeSeconds: days === "never" ? undefined : Number(days) * daySeconds,
+          lifetimeSeconds: lifetimeOf(days),
         })}
         result={({ token }) => <ShownOnce values={{ Token: token }} />}
       >

@@ -5,7 +5,8 @@ import type { IdentityProviderDescription } from "../../generated/public-contrac
 import { ChangeButton } from "../ui/change-button.tsx";
 import { pairsIn, unlessEmpty, type Field } from "../ui/form.tsx";
 import { PrincipalInput } from "../ui/name-inputs.tsx";
-import { ListPanel, PageLink } from "../ui/panels.tsx";
+import { ListPanel } from "../ui/panels.tsx";
+import { PageLink } from "../ui/text.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
 import { holderPath } from "./paths.ts";

@@ -1,13 +1,15 @@
-// One entry of a secret's history: what changed, who changed it, and on request which keys.
+// One entry of a secret's history: what changed, who changed it, and on request how.
 import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import { useState, type ReactNode } from "react";
 import type { History } from "../../contract/undo/values.ts";
 import type { HistoryEntry as Entry } from "../../generated/public-contract.ts";
 import { useCanAll } from "../ui/can.ts";
+import { shownName } from "../ui/links.ts";
 import { ErrorAlert } from "../ui/states.tsx";
 import { changedKeys, fieldsOf } from "../values/draft.ts";
-import { currentLabel, readValue, useTask } from "../values/reveal.ts";
+import { currentLabel, readValue, useAutoHide, useTask } from "../values/reveal.ts";
+import { ValueDiff } from "../values/view.tsx";
 
 /** Generated IDs differ in their first characters. One that a caller chose may not. */
 export function shortId(versionId: string): string {
@@ -29,12 +31,12 @@ const changeNames: Readonly<Record<string, string>> = {
   undeleted: "Restored",
 };
 
-export function changeOf({ changes, labels, tagKeys }: Entry): ReactNode {
+export function changeOf({ changes, labels, tagKeys, versionIds }: Entry): ReactNode {
   const implied = changes.includes("created") ? changes.filter((each) => each !== "created") : [];
   const names = changes.filter(
     (each) => !implied.includes(each) && (each !== "labels" || !changes.includes("value")),
   );
-  const moves = labels.map(
+  const moves = (versionIds.length > 0 ? [] : labels).map(
     ({ label = "", toVersionId: to }) => `${label} ${to ? `→ ${shortId(to)}` : "removed"}`,
   );
   return (
@@ -58,17 +60,25 @@ export function principalOf({
   readonly personName?: string;
 }): ReactNode {
   const name = principal.slice(principal.lastIndexOf(":") + 1);
-  return <span title={principal}>{person === undefined ? name : `${person} as ${name}`}</span>;
+  return <span title={principal}>{person === undefined ? name : shownName(person)}</span>;
 }
 
-/** Only the names of keys leave this function. */
-async function keysBetween(name: string, from: string | undefined, to: string): Promise<string> {
-  const values = await Promise.all([
-    from === undefined ? { secretString: "{}" } : readValue(name, from),
+/** Of a JSON object only the names of keys, and of any other value the lines. */
+async function changeBetween(
+  name: string,
+  from: string | undefined,
+  to: string,
+): Promise<ReactNode> {
+  const [old, next] = await Promise.all([
+    from === undefined ? undefined : readValue(name, from),
     readValue(name, to),
   ]);
-  const [before, after] = values.map(({ secretString }) => fieldsOf(secretString));
-  if (before === undefined || after === undefined) return "The value has no keys to compare.";
+  const [before, after] = [old ? old.secretString : "{}", next.secretString].map((each) =>
+    fieldsOf(each),
+  );
+  if (before === undefined || after === undefined) {
+    return <ValueDiff before={old ?? {}} after={next} />;
+  }
   const verbOf = (key: string): string =>
     before.has(key) ? (after.has(key) ? "changed" : "removed") : "added";
   return (
@@ -90,8 +100,11 @@ export function ChangedKeys({ history, entry }: ChangedKeysProps): ReactNode {
     entry.labels.find(({ label }) => label === currentLabel) ?? {};
   const ids = [from, to].filter((id) => id !== undefined);
   const mayRead = useCanAll(ids.map((versionId) => ["GetSecretValue", name, { versionId }]));
-  const [keys, setKeys] = useState<string>();
+  const [keys, setKeys] = useState<ReactNode>();
   const task = useTask();
+  useAutoHide(typeof keys === "string" ? undefined : keys, () => {
+    setKeys(undefined);
+  });
   if (to === undefined || !mayRead || !ids.every((id) => versionIds.includes(id))) return null;
   if (keys !== undefined) return <div className="mono wrap">{keys}</div>;
   return (
@@ -99,13 +112,13 @@ export function ChangedKeys({ history, entry }: ChangedKeysProps): ReactNode {
       <Button
         variant="inline-link"
         wrapText={false}
-        ariaLabel={`Show changed keys of ${name}, version ${shortId(to)}`}
+        ariaLabel={`Show the change of ${name}, version ${shortId(to)}`}
         loading={task.pending !== undefined}
         onClick={() => {
-          task.start("keys", () => keysBetween(name, from, to).then(setKeys));
+          task.start("keys", () => changeBetween(name, from, to).then(setKeys));
         }}
       >
-        Show changed keys
+        Show the change
       </Button>
       <ErrorAlert error={task.error} />
     </>

@@ -8,7 +8,7 @@ import Table, { type TableProps } from "@cloudscape-design/components/table";
 import { useState, type ReactNode } from "react";
 import { useChecks } from "../ui/can.ts";
 import { secretPath, withQuery } from "../ui/links.ts";
-import { PageLink } from "../ui/panels.tsx";
+import { PageLink } from "../ui/text.tsx";
 import { Empty, ErrorAlert } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import { useActivity, type Activity, type Batch } from "./batches.ts";
@@ -65,7 +65,7 @@ function columnsIn(
       header: "Change",
       cell: ({ history, entry }) => (
         <>
-          {changeOf({ ...entry, labels: entry.versionIds.length > 0 ? [] : entry.labels })}
+          {changeOf(entry)}
           {!deleted.has(history.name) && <ChangedKeys history={history} entry={entry} />}
         </>
       ),
@@ -99,7 +99,7 @@ export function ActivityTab({ folder }: { readonly folder: string }): ReactNode 
         ariaLabels={{ tableLabel: "Activity" }}
         header={
           <Header
-            description="Showing keys reads both versions, and each read is audited."
+            description="Showing a change reads both versions, and each read is audited."
             actions={
               permitted.size > 0 && <Button onClick={opener("folder")}>Restore to a time</Button>
             }

@@ -20,6 +20,8 @@ interface UndoDialogProps {
   /** Absent: the whole folder, to a time that the user chooses. */
   readonly batch: Batch | undefined;
   readonly onClose: () => void;
+  /** In place of `onClose`, after the undo. */
+  readonly onDone?: () => void;
 }
 
 interface Plan {
@@ -27,7 +29,12 @@ interface Plan {
   readonly items: readonly RestoreItem[];
 }
 
-export function UndoDialog({ folder, batch, onClose }: UndoDialogProps): ReactNode {
+export function UndoDialog({
+  folder,
+  batch,
+  onClose,
+  onDone = onClose,
+}: UndoDialogProps): ReactNode {
   const region = useCall("Status", {}).data?.region;
   const [typed, setTyped] = useState("");
   const [deleteNew, setDeleteNew] = useState(batch !== undefined);
@@ -45,7 +52,9 @@ export function UndoDialog({ folder, batch, onClose }: UndoDialogProps): ReactNo
     if (changes.length > 0) await call("ChangeSecrets", { changes, dryRun: true });
     setPlan({ when: batch ? "just before this change" : formatTime(at), items });
   };
-  if (plan !== undefined) return <Preview title={title} plan={plan} onClose={onClose} />;
+  if (plan !== undefined) {
+    return <Preview title={title} plan={plan} onClose={onClose} onDone={onDone} />;
+  }
   return (
     <Dialog
       title={title}
@@ -85,7 +94,9 @@ function Preview({
   title,
   plan,
   onClose,
+  onDone,
 }: {
+  readonly onDone: () => void;
   readonly title: string;
   readonly plan: Plan;
   readonly onClose: () => void;
@@ -95,7 +106,7 @@ function Preview({
   const count = plural(changes.length, "secret");
   const change = useChange("ChangeSecrets", {
     success: `Changed ${count}.`,
-    onSuccess: onClose,
+    onSuccess: onDone,
     errors: "inline",
   });
   useAutoHide(plan, onClose, keptSeconds);

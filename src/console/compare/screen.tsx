@@ -1,41 +1,27 @@
-// Compare: prefixes side by side, or this region beside the others.
-import SegmentedControl from "@cloudscape-design/components/segmented-control";
+// Compare: any folders side by side, or this region beside the others.
 import type { ReactNode } from "react";
-import { useSearchParams } from "react-router";
+import { Navigate, useSearchParams } from "react-router";
+import { maxColumns } from "../environment/inside.ts";
+import { Grid } from "../environment/grid.tsx";
+import { folderPath } from "../secrets/folders.ts";
 import { useCan } from "../ui/can.ts";
 import { Page, PermittedPage } from "../ui/page.tsx";
-import { useParameter } from "../ui/search.ts";
-import { Prefixes } from "./prefixes.tsx";
 import { Regions } from "./regions.tsx";
 
 export function Screen(): ReactNode {
+  const [parameters] = useSearchParams();
+  const mayList = useCan("ListSecrets");
+  const isByRegion = parameters.get("by") === "regions";
+  const given = parameters.getAll("prefix").map((each) => each.trim().replace(/\/*$/, "/"));
+  const prefixes = [...new Set(given)].filter((each) => each !== "/").slice(0, maxColumns);
+  if (!isByRegion && prefixes.length === 0) {
+    return <Navigate replace to={folderPath(parameters.get("folder") ?? "")} />;
+  }
   return (
-    <PermittedPage title="Compare" if={useCan("ListSecrets")} to="list secrets">
-      <Compare />
+    <PermittedPage title="Compare" if={mayList} to="list secrets">
+      <Page title={isByRegion ? "Compare regions" : "Compare"}>
+        {isByRegion ? <Regions /> : <Grid key={prefixes.join()} prefixes={prefixes} list={null} />}
+      </Page>
     </PermittedPage>
-  );
-}
-
-function Compare(): ReactNode {
-  const [by] = useParameter("by");
-  const [, setParameters] = useSearchParams();
-  const isByRegion = by === "regions";
-  const actions = (
-    <SegmentedControl
-      label="What to compare"
-      selectedId={isByRegion ? "regions" : "prefixes"}
-      options={[
-        { id: "prefixes", text: "Prefixes" },
-        { id: "regions", text: "Regions" },
-      ]}
-      onChange={({ detail }) => {
-        setParameters({ by: detail.selectedId });
-      }}
-    />
-  );
-  return (
-    <Page title="Compare" actions={actions}>
-      {isByRegion ? <Regions /> : <Prefixes />}
-    </Page>
   );
 }

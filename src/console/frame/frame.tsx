@@ -37,6 +37,7 @@ export function Frame(): ReactNode {
   return (
     <>
       <TopBar
+        offered={offered}
         onSearch={() => {
           setPaletteOpen(true);
         }}
@@ -93,7 +94,13 @@ function useNavigationOpen(): readonly [boolean, (isOpen: boolean) => void] {
 
 const shortcut = navigator.userAgent.includes("Mac") ? "⌘K" : "Ctrl K";
 
-function TopBar({ onSearch }: { readonly onSearch: () => void }): ReactNode {
+function TopBar({
+  offered,
+  onSearch,
+}: {
+  readonly offered: readonly ScreenRow[];
+  readonly onSearch: () => void;
+}): ReactNode {
   const region = useCall("Status", {}).data?.region ?? "";
   const arn = useCall("WhoAmI", {}).data?.arn ?? "";
   return (
@@ -107,7 +114,7 @@ function TopBar({ onSearch }: { readonly onSearch: () => void }): ReactNode {
             iconName: "globe",
             text: region,
             ariaLabel: `Region ${region}`,
-            href: href("/regions"),
+            href: href(offered.some((row) => pathOf(row) === "/regions") ? "/regions" : "/"),
             disableTextCollapse: true,
           },
           {
@@ -120,7 +127,7 @@ function TopBar({ onSearch }: { readonly onSearch: () => void }): ReactNode {
           {
             type: "menu-dropdown",
             iconName: "user-profile",
-            text: arn.slice(arn.indexOf("/") + 1),
+            text: arn.slice(arn.lastIndexOf("/") + 1),
             ariaLabel: `Signed in as ${arn}`,
             description: arn,
             items: [{ id: "sign-out", text: "Sign out", iconName: "sign-out" }],
@@ -135,7 +142,7 @@ function TopBar({ onSearch }: { readonly onSearch: () => void }): ReactNode {
 const icons: Readonly<Record<string, IconProps.Name>> = {
   "/": "grid-view",
   "/secrets": "lock-private",
-  "/compare": "view-vertical",
+  "/team": "settings",
   "/incidents": "security",
   "/scan": "search",
   "/rotation": "refresh",

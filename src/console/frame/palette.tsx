@@ -33,7 +33,6 @@ function useFixedCommands(offered: readonly ScreenRow[]): readonly Command[] {
   const [mayCreate, mayList] = [useCan("CreateSecret"), useCan("ListSecrets")];
   const actions = [
     [mayCreate, "Create a secret", "/secrets/create"],
-    [mayCreate, "Import a .env file", "/secrets/import"],
     [mayList, "Show deleted secrets", "/secrets/deleted"],
     [true, "Switch between light and dark", toggleTheme],
     [true, "Sign out", () => signOut().catch(notifyError)],

@@ -20,14 +20,15 @@ export const screens: readonly ScreenRow[] = [
   // Secrets
   { path: "/secrets/*", title: "Secrets", load: () => import("../secrets/screen.tsx") },
   { path: "/secret/*", load: () => import("../secret/screen.tsx") },
-  { path: "/compare", title: "Compare", needs: ["ListSecrets"], load: () => import("../compare/screen.tsx") },
+  { path: "/compare", load: () => import("../compare/screen.tsx") },
   { path: "/scan", title: "Scan", needs: ["ListSecrets"], load: () => import("../scan/screen.tsx") },
   { path: "/requests", title: "Access requests", needs: ["ListAccessRequests"], load: () => import("../grants/screen.tsx") },
   { path: "/people", title: "People", needs: ["ListPeople"], load: () => import("../people/screen.tsx") },
+  { path: "/team", title: "Team", needs: ["SetSingleSignOn"], load: () => import("../team/screen.tsx") },
 
   // Operations
   { path: "/rotation/*", title: "Rotation", needs: ["ListRotations", "RotateSecret"], load: () => import("../rotation/screen.tsx") },
-  { path: "/regions/*", title: "Regions and cluster", load: () => import("../regions/screen.tsx") },
+  { path: "/regions/*", title: "Regions and cluster", needs: ["ListRegions", "ListMembers"], load: () => import("../regions/screen.tsx") },
   { path: "/access/*", title: "Access", needs: ["ListPrincipals", "ListGroups", "ListPolicies", "ListIdentityProviders", "TestAccess"], load: () => import("../access/screen.tsx") },
   { path: "/keys/*", title: "Keys", needs: ["ListKeys"], load: () => import("../keys/screen.tsx") },
 

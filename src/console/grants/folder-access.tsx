@@ -5,13 +5,15 @@ import type { ApprovalRuleDescription } from "../../generated/public-contract.ts
 import { ChangeButton } from "../ui/change-button.tsx";
 import { useCan } from "../ui/can.ts";
 import type { Field } from "../ui/form.tsx";
-import { HoldersInput } from "../ui/holders.tsx";
+import { holderNamed, HoldersInput } from "../ui/holders.tsx";
+import { shownName } from "../ui/links.ts";
 import { ListPanel } from "../ui/panels.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { formatDuration } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
-import { durationChoices, folderResource, levelField } from "./grant-fields.ts";
-import { GrantButton, GrantsPanel } from "./grants-panel.tsx";
+import { durationChoices, folderField, folderResource, levelField } from "./grant-fields.ts";
+import { GrantButton } from "./grant-button.tsx";
+import { GrantsPanel } from "./grants-panel.tsx";
 
 /** `folder`: empty for every secret. */
 export function FolderAccess({ folder }: { readonly folder: string }): ReactNode {
@@ -31,7 +33,9 @@ function Grants({ prefix }: { readonly prefix: string }): ReactNode {
         <GrantsPanel
           {...list}
           description="Yours, and those on folders that you manage. Policies can allow or deny more."
-          action={(onWarnings) => <GrantButton prefix={prefix} onWarnings={onWarnings} />}
+          action={(onWarnings) => (
+            <GrantButton {...(prefix !== "*" && { prefix })} onWarnings={onWarnings} />
+          )}
         />
       )}
     </Loaded>
@@ -42,11 +46,13 @@ function holdersField(label: string, description: string, initial: readonly stri
   return { label, description, input: HoldersInput, initial: initial.join("\n") };
 }
 
-function holdersIn(text: string): string[] {
-  return text
-    .split("\n")
-    .map((line) => line.trim())
-    .filter((line) => line !== "");
+function holdersIn(text: string): Promise<string[]> {
+  return Promise.all(
+    text
+      .split("\n")
+      .filter((line) => line.trim() !== "")
+      .map(holderNamed),
+  );
 }
 
 function SetRule({
@@ -65,8 +71,13 @@ function SetRule({
       resource={folderResource(prefix)}
       {...(rule
         ? { label: "Edit", title: `Edit the rule to ${level} ${prefix}`, variant: "inline-link" }
-        : { label: "Add rule", title: `Add a rule for ${prefix}` })}
+        : { label: "Add rule", title: prefix === "*" ? "Add a rule" : `Add a rule for ${prefix}` })}
       fields={{
+        prefix: {
+          ...folderField,
+          initial: !rule && prefix === "*" ? "" : prefix,
+          when: () => !rule && prefix === "*",
+        },
         level: { ...levelField, label: "Highest level", initial: level, when: () => !rule },
         approvers: holdersField("Approvers", "People, groups, users or roles", rule?.approvers),
         required: { label: "Approvals needed", kind: "number", initial: String(required) },
@@ -84,14 +95,14 @@ function SetRule({
           optional: true,
         },
       }}
-      request={(values) => ({
-        prefix,
+      request={async (values) => ({
+        prefix: values.prefix.trim(),
         level: values.level,
         required: Number(values.required),
         maxSeconds: Number(values.maxSeconds),
-        approvers: holdersIn(values.approvers),
-        requesters: holdersIn(values.requesters),
-        breakGlass: holdersIn(values.breakGlass),
+        approvers: await holdersIn(values.approvers),
+        requesters: await holdersIn(values.requesters),
+        breakGlass: await holdersIn(values.breakGlass),
       })}
       success={({ warnings }) => ["Saved the rule.", ...warnings].join(" ")}
     >
@@ -104,7 +115,7 @@ function Rules({ prefix }: { readonly prefix: string }): ReactNode {
   const query = useWholeList("ListApprovalRules", { request: { prefix } });
   const maySet = useCan("PutApprovalRule", folderResource(prefix)) === true;
   const names = (holders: readonly string[]): ReactNode => (
-    <span className="wrap">{holders.join(", ") || "Nobody"}</span>
+    <span className="wrap">{holders.map((each) => shownName(each)).join(", ") || "Nobody"}</span>
   );
   if (!maySet && (query.data?.items.length ?? 0) === 0) return null;
   return (

@@ -5,6 +5,7 @@ import { SecretInput } from "../ui/name-inputs.tsx";
 export const levelField: Field = {
   label: "Level",
   initial: "read",
+  kind: "radio",
   choices: [
     { value: "list", label: "List", description: "Names, metadata and history" },
     { value: "read", label: "Read", description: "Also values" },
@@ -35,6 +36,11 @@ export const targetField: Field = {
   label: "Folder or secret",
   description: "The name of a folder ends with a slash",
   input: SecretInput,
+};
+
+export const folderField: Field = {
+  ...targetField,
+  description: "The name of a folder ends with a slash, and * is every secret",
 };
 
 export const exceptionsNote = "Without the folders inside it that have rules of their own";

@@ -1,33 +1,16 @@
-// A table of grants, with the buttons that make and revoke them.
-import Alert from "@cloudscape-design/components/alert";
+// A table of grants, with the button that revokes one.
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import { useState, type ReactNode } from "react";
+import type { ReactNode } from "react";
 import type { GrantDescription } from "../../generated/public-contract.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
-import { HolderInput, HolderName } from "../ui/holders.tsx";
-import { ListPanel, Secondary } from "../ui/panels.tsx";
+import { HolderName } from "../ui/holders.tsx";
+import { shownName } from "../ui/links.ts";
+import { ListPanel } from "../ui/panels.tsx";
+import { Secondary } from "../ui/text.tsx";
 import { Time } from "../ui/time.tsx";
 import type { WholeList } from "../ui/whole-list.ts";
-import {
-  durationChoices,
-  exceptionsNote,
-  folderResource,
-  levelField,
-  targetField,
-} from "./grant-fields.ts";
-
-export type OnWarnings = (warnings: readonly string[]) => void;
-
-/** They stay until the next change, because they have commands to copy. */
-export function useWarnings(): readonly [alerts: ReactNode, OnWarnings] {
-  const [warnings, setWarnings] = useState<readonly string[]>([]);
-  const alerts = warnings.map((warning) => (
-    <Alert key={warning} type="warning">
-      <span className="wrap">{warning}</span>
-    </Alert>
-  ));
-  return [alerts, setWarnings];
-}
+import { useWarnings, type OnWarnings } from "./warnings.tsx";
+import { exceptionsNote, folderResource } from "./grant-fields.ts";
 
 interface GrantsPanelProps extends WholeList<GrantDescription> {
   readonly description: string;
@@ -56,7 +39,7 @@ export function GrantsPanel({ action, items, ...list }: GrantsPanelProps): React
             </>
           ),
           Expires: ({ expiresDate }) => <Time at={expiresDate} />,
-          "Granted by": ({ grantedBy }) => <span className="wrap">{grantedBy}</span>,
+          "Granted by": ({ grantedBy }) => <span className="wrap">{shownName(grantedBy)}</span>,
           Actions: (each) => <Revoke grant={each} onWarnings={onWarnings} />,
         }}
       />
@@ -66,51 +49,6 @@ export function GrantsPanel({ action, items, ...list }: GrantsPanelProps): React
 
 function nameOf({ prefix, holder, level, accessRequestId = "" }: GrantDescription): string {
   return [prefix, holder, level, accessRequestId].join(" ");
-}
-
-/** The dialog asks for whichever of the folder and the holder is not given. */
-export function GrantButton(props: {
-  readonly prefix?: string;
-  readonly holder?: string;
-  readonly onWarnings: OnWarnings;
-}): ReactNode {
-  const { prefix, holder, onWarnings } = props;
-  return (
-    <ChangeButton
-      operation="PutGrant"
-      resource={prefix && folderResource(prefix)}
-      label="Grant access"
-      title={`Grant access to ${prefix ?? holder}`}
-      fields={{
-        holder: {
-          label: "To",
-          description: "A person, a group, a user or a role",
-          input: HolderInput,
-          initial: holder,
-          when: () => holder === undefined,
-        },
-        prefix: { ...targetField, initial: prefix, when: () => prefix === undefined },
-        level: levelField,
-        seconds: {
-          label: "For",
-          choices: [{ value: "0", label: "Until revoked" }, ...durationChoices()],
-        },
-      }}
-      request={({ seconds, ...grant }) => ({
-        prefix: grant.prefix.trim(),
-        holder: grant.holder.trim(),
-        level: grant.level,
-        durationSeconds: seconds === "0" ? undefined : Number(seconds),
-      })}
-      success={({ grant }) => `${grant?.holder} may ${grant?.level} ${grant?.prefix}.`}
-      onSuccess={({ warnings }) => {
-        onWarnings(warnings);
-      }}
-    >
-      It replaces the holder's earlier grant on this folder. A temporary grant is added to a
-      permanent one, which applies again when it expires.
-    </ChangeButton>
-  );
 }
 
 function Revoke(props: {

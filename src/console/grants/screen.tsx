@@ -6,19 +6,23 @@ import type { ReactNode } from "react";
 import type { AccessRequestDescription } from "../../generated/public-contract.ts";
 import { useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
+import { shownName } from "../ui/links.ts";
 import { Page } from "../ui/page.tsx";
-import { ListPanel, PageLink, Secondary } from "../ui/panels.tsx";
+import { ListPanel } from "../ui/panels.tsx";
+import { PageLink, Secondary } from "../ui/text.tsx";
 import { useParameter } from "../ui/search.ts";
 import { Loaded } from "../ui/states.tsx";
 import { formatDuration, Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
-import { durationChoices, exceptionsNote, levelField, targetField } from "./grant-fields.ts";
-import { useWarnings, type OnWarnings } from "./grants-panel.tsx";
+import { durationChoices, exceptionsNote } from "./grant-fields.ts";
+import { useWarnings, type OnWarnings } from "./warnings.tsx";
+import { accessOf, RequestButton } from "./request-button.tsx";
 
 type Request = AccessRequestDescription;
 
 export function Screen(): ReactNode {
   const [id] = useParameter("id");
+  const [prefix] = useParameter("prefix");
   const [who] = useParameter("who");
   const request = who === "" ? {} : { requester: who };
   const query = useWholeList("ListAccessRequests", { request, refetchMs: 5_000 });
@@ -27,7 +31,7 @@ export function Screen(): ReactNode {
     <Page
       title="Access requests"
       description="An approved request is a grant that expires."
-      actions={<NewRequest />}
+      actions={<RequestButton prefix={prefix} variant="primary" />}
     >
       {alerts}
       <Loaded query={query}>
@@ -35,7 +39,7 @@ export function Screen(): ReactNode {
           <ListPanel
             {...list}
             items={list.items.filter((each) => id === "" || each.id === id).sort(byUrgency)}
-            title={id === "" ? `Requests${who && ` of ${who}`}` : `Request ${id}`}
+            title={id === "" ? `Requests${who && ` of ${shownName(who)}`}` : `Request ${id}`}
             description={id + who !== "" && <PageLink to="/requests">Show all requests</PageLink>}
             textOf={(each) => [each.id, each.requester, each.prefix, each.state].join(" ")}
             empty={
@@ -46,7 +50,7 @@ export function Screen(): ReactNode {
             columns={{
               Requester: (each) => (
                 <>
-                  <span className="wrap">{each.requester}</span>
+                  <span className="wrap">{shownName(each.requester)}</span>
                   <Secondary>
                     <Time at={each.createdDate} />
                   </Secondary>
@@ -80,10 +84,6 @@ function byUrgency(one: Request, other: Request): number {
   return isPending(other) - isPending(one) || (other.createdDate ?? 0) - (one.createdDate ?? 0);
 }
 
-function accessOf({ level, prefix, durationSeconds = 0 }: Request): string {
-  return `${level} ${prefix} for ${formatDuration(durationSeconds * 1_000)}`;
-}
-
 const indicators: Readonly<Record<string, StatusIndicatorProps.Type>> = {
   pending: "pending",
   approved: "success",
@@ -107,8 +107,8 @@ function State({
   const notes = [
     breakGlass === true && !isAlarming && "Break-glass",
     state === "pending" && `${approvedBy.length} of ${required} approvals`,
-    approvedBy.length > 0 && `Approved by ${approvedBy.join(", ")}`,
-    closedBy !== undefined && `Closed by ${closedBy}`,
+    approvedBy.length > 0 && `Approved by ${approvedBy.map((each) => shownName(each)).join(", ")}`,
+    closedBy !== undefined && `Closed by ${shownName(closedBy)}`,
   ];
   return (
     <>
@@ -123,42 +123,6 @@ function State({
   );
 }
 
-function NewRequest(): ReactNode {
-  const mayBreakGlass = useCan("RequestAccess", undefined, { breakGlass: true }) === true;
-  const [initial] = useParameter("prefix");
-  return (
-    <ChangeButton
-      operation="RequestAccess"
-      label="Request access"
-      variant="primary"
-      fields={{
-        prefix: { ...targetField, initial },
-        level: levelField,
-        seconds: { label: "For", choices: durationChoices(), initial: "3600" },
-        reason: { label: "Reason", description: "The approvers see it. Never put a secret in it." },
-        breakGlass: {
-          label: "Break the glass",
-          description: "Get it now, without approval, for an hour at most. This is announced.",
-          kind: "checkbox",
-          when: () => mayBreakGlass,
-        },
-      }}
-      request={({ prefix, level, seconds, reason, breakGlass }) => ({
-        reason,
-        prefix: prefix.trim(),
-        level: level,
-        durationSeconds: Number(seconds),
-        breakGlass: breakGlass === "on",
-      })}
-      success={({ request }) =>
-        request?.breakGlass === true
-          ? `You broke the glass, and have ${accessOf(request)}. ${request.hasExceptions ? `${exceptionsNote}.` : ""}`
-          : `Your request is ${request?.state}.`
-      }
-    />
-  );
-}
-
 function RequestActions(props: {
   readonly request: Request;
   readonly onWarnings: OnWarnings;
@@ -167,7 +131,7 @@ function RequestActions(props: {
   const { id = "", state, requester, reason, durationSeconds = 0 } = request;
   const mayDecide = useCan("RejectAccessRequest", id) === true;
   const common = { resource: id, variant: "inline-link" } as const;
-  const subject = `the request of ${requester} to ${accessOf(request)}`;
+  const subject = `the request of ${shownName(requester)} to ${accessOf(request)}`;
   const asRequested = {
     value: String(durationSeconds),
     label: formatDuration(durationSeconds * 1_000),

@@ -9,12 +9,14 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { ReactNode } from "react";
 import { Navigate } from "react-router";
 import type { ListRotationsResponse, RotationSummary } from "../../generated/public-contract.ts";
+import { Environments, FirstApplication, useInside } from "../environment/applications.tsx";
 import { RotationLink } from "../rotation/summary.tsx";
-import { FirstSecrets } from "../secrets/first-secrets.tsx";
+import { folderPath } from "../secrets/folders.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan, useCanAll } from "../ui/can.ts";
 import { Page } from "../ui/page.tsx";
-import { PageLink, Panel, Secondary } from "../ui/panels.tsx";
+import { ListPanel, Panel } from "../ui/panels.tsx";
+import { PageLink, Secondary } from "../ui/text.tsx";
 import { Loading } from "../ui/states.tsx";
 import { formatDuration, plural, Time } from "../ui/time.tsx";
 import { useHealth, type Check, type Health } from "./checks.ts";
@@ -40,6 +42,7 @@ export function Screen(): ReactNode {
 function Overview(): ReactNode {
   const health = useHealth();
   const isEmpty = useIsEmpty();
+  const mayList = useCan("ListSecrets");
   const { status, upcoming } = health;
   const withStatus = (...wanted: readonly Check["status"][]): Check[] =>
     wanted.flatMap((each) => health.checks.filter((check) => check.status === each));
@@ -53,12 +56,13 @@ function Overview(): ReactNode {
     >
       {isEmpty && (
         <Container>
-          <FirstSecrets />
+          <FirstApplication />
         </Container>
       )}
       <div role="status">
         <Verdict checks={health.checks} />
       </div>
+      {mayList && <Applications />}
       <Figures {...health} />
       {attention.length > 0 && (
         <Panel title="Needs attention">
@@ -249,5 +253,25 @@ function Upcoming({ rotations }: { readonly rotations: readonly RotationSummary[
         />
       )}
     </Panel>
+  );
+}
+
+/** The first few, or nothing if there is none. */
+function Applications(): ReactNode {
+  const { folders = [] } = useInside("").data ?? {};
+  return (
+    folders.length > 0 && (
+      <ListPanel
+        title="Applications"
+        actions={<PageLink to="/secrets">All secrets</PageLink>}
+        items={folders.toSorted().slice(0, 7)}
+        textOf={String}
+        empty=""
+        columns={{
+          Name: (folder) => <PageLink to={folderPath(folder)}>{folder}</PageLink>,
+          Environments: (folder) => <Environments folder={folder} />,
+        }}
+      />
+    )
   );
 }

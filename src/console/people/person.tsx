@@ -2,7 +2,8 @@
 import Button from "@cloudscape-design/components/button";
 import type { ReactNode } from "react";
 import type { PersonDescription } from "../../generated/public-contract.ts";
-import { GrantButton, GrantsPanel } from "../grants/grants-panel.tsx";
+import { GrantButton } from "../grants/grant-button.tsx";
+import { GrantsPanel } from "../grants/grants-panel.tsx";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";

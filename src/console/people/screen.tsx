@@ -5,10 +5,11 @@ import type { PersonDescription } from "../../generated/public-contract.ts";
 import { useCan } from "../ui/can.ts";
 import { personPath, withQuery } from "../ui/links.ts";
 import { PermittedPage, Page } from "../ui/page.tsx";
-import { ListPanel, PageLink, Secondary } from "../ui/panels.tsx";
+import { ListPanel } from "../ui/panels.tsx";
+import { PageLink, Secondary } from "../ui/text.tsx";
 import { useParameter } from "../ui/search.ts";
 import { Loaded } from "../ui/states.tsx";
-import { Time } from "../ui/time.tsx";
+import { formatTime, Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
 import { addressNote, groupNames, PersonPage } from "./person.tsx";
 
@@ -39,7 +40,7 @@ function People(): ReactNode {
                 isOffboarded === true ? (
                   <StatusIndicator type="stopped">Offboarded</StatusIndicator>
                 ) : (
-                  <Few of={[...new Set(grants.map(({ level, prefix }) => `${level} ${prefix}`))]} />
+                  <Few of={[...new Set(grants.map(accessOf))]} />
                 ),
               "Last sign-in": ({ lastSignInDate }) => <Time at={lastSignInDate} />,
               Actions: (each) => <Steps {...each} />,
@@ -64,6 +65,10 @@ function Name(person: PersonDescription): ReactNode {
       <Secondary>{[name, addressNote(person)].filter(Boolean).join(". ")}</Secondary>
     </>
   );
+}
+
+function accessOf({ level, prefix, expiresDate }: PersonDescription["grants"][number]): string {
+  return `${level} ${prefix}${expiresDate === undefined ? "" : ` until ${formatTime(expiresDate)}`}`;
 }
 
 const maxShown = 4;

@@ -14,7 +14,8 @@ import {
 import type { FailOverResponse } from "../../generated/public-contract.ts";
 import { queryClient } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
-import { Properties, PageLink, Panel } from "../ui/panels.tsx";
+import { Properties, Panel } from "../ui/panels.tsx";
+import { PageLink } from "../ui/text.tsx";
 import { ErrorAlert } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import type { Moved } from "./moves.ts";

@@ -9,7 +9,7 @@ import {
 } from "@cloudscape-design/design-tokens";
 import type { ReactNode } from "react";
 import type { ClusterMember, RegionLink, StatusResponse } from "../../generated/public-contract.ts";
-import { Secondary } from "../ui/panels.tsx";
+import { Secondary } from "../ui/text.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import { linkState } from "./link-state.ts";
 import "./picture.css";

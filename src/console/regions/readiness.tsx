@@ -5,7 +5,8 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { ReactNode } from "react";
 import type { ReadinessFinding } from "../../generated/public-contract.ts";
 import { useCall } from "../ui/calls.ts";
-import { Panel, Secondary } from "../ui/panels.tsx";
+import { Panel } from "../ui/panels.tsx";
+import { Secondary } from "../ui/text.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { formatDuration, plural } from "../ui/time.tsx";
 

@@ -8,7 +8,8 @@ import type { LagSample, RegionLink } from "../../generated/public-contract.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { ChangeButton, ShownOnce } from "../ui/change-button.tsx";
-import { ListPanel, Panel, Secondary } from "../ui/panels.tsx";
+import { ListPanel, Panel } from "../ui/panels.tsx";
+import { PageLink, Secondary } from "../ui/text.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import { linkState } from "./link-state.ts";
@@ -21,6 +22,9 @@ export function Replication(): ReactNode {
       {({ regions: links }) => (
         <SpaceBetween size="l">
           <Links links={links} actions={<Linking />} />
+          {links.length > 0 && (
+            <PageLink to="/compare?by=regions">The replicas of each secret</PageLink>
+          )}
           {links.length > 0 && <Lag links={links} />}
           {canCheck && links.map(({ region = "" }) => <Readiness key={region} to={region} />)}
         </SpaceBetween>

@@ -12,7 +12,7 @@ import type {
   RotationSummary,
 } from "../../generated/public-contract.ts";
 import { secretPath } from "../ui/links.ts";
-import { PageLink } from "../ui/panels.tsx";
+import { PageLink } from "../ui/text.tsx";
 import { plural, Time } from "../ui/time.tsx";
 
 export type Check = readonly [StatusIndicatorProps.Type, string];

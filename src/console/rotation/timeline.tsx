@@ -8,7 +8,8 @@ import Steps, { type StepsProps } from "@cloudscape-design/components/steps";
 import Table from "@cloudscape-design/components/table";
 import type { ReactNode } from "react";
 import type { RotationMoment, RotationTimeline } from "../../generated/public-contract.ts";
-import { columnsOf, Panel, Secondary } from "../ui/panels.tsx";
+import { columnsOf, Panel } from "../ui/panels.tsx";
+import { Secondary } from "../ui/text.tsx";
 import { formatDuration, Time } from "../ui/time.tsx";
 import { runChecks } from "./summary.tsx";
 

@@ -69,7 +69,7 @@ export function HistoryTab({ secret }: SecretProps): ReactNode {
             { header: "When", cell: ({ date }) => <Time at={date} format="exact" /> },
             { header: "Change", cell: changeOf },
             {
-              header: "Keys",
+              header: "Difference",
               cell: (entry) =>
                 secret.deletedDate === undefined &&
                 !secret.isLeased && <ChangedKeys history={history} entry={entry} />,

@@ -12,7 +12,7 @@ import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { href, secretPath } from "../ui/links.ts";
 import { Actions } from "../ui/page.tsx";
-import { Secondary } from "../ui/panels.tsx";
+import { Secondary } from "../ui/text.tsx";
 import { Empty } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import type { SecretProps } from "./secret.ts";

@@ -1,8 +1,9 @@
-// One secret: its summary and its tabs. Nothing here needs the value in order to render.
+// One secret: its value and history, and the other tabs. None needs the value in order to render.
 import Alert from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
 import Container from "@cloudscape-design/components/container";
 import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
+import SpaceBetween from "@cloudscape-design/components/space-between";
 import Tabs from "@cloudscape-design/components/tabs";
 import { lazy, Suspense, useState, type ComponentType, type ReactNode } from "react";
 import { useNavigate } from "react-router";
@@ -36,11 +37,11 @@ import { Copyable } from "../ui/change-button.tsx";
 const PolicyTab = lazy(async () => ({ default: (await import("./policy.tsx")).PolicyTab }));
 
 const tabs: readonly (readonly [string, ComponentType<SecretProps>, Operation?])[] = [
-  ["Value", ValueTab],
+  ["Value", ValueAndHistory],
   ["Leases", LeasesTab, "ListLeases"],
   ["Versions", VersionsTab, "ListSecretVersionIds"],
-  ["History", HistoryTab, "ListSecretVersionIds"],
   ["Rotation", RotationTab],
+  ["Details", Summary],
   ["Replicas", ReplicasTab],
   ["Policy", PolicyTab, "GetResourcePolicy"],
   ["Tags", TagsTab],
@@ -80,9 +81,8 @@ function SecretPage({ name }: { readonly name: string }): ReactNode {
           <ValueTab secret={secret} />
         </Permitted>
       ) : (
-        <Loaded query={query}>{() => <Summary secret={secret} />}</Loaded>
+        <Loaded query={query}>{() => <SecretTabs secret={secret} />}</Loaded>
       )}
-      {query.data && <SecretTabs secret={secret} />}
     </Page>
   );
 }
@@ -116,6 +116,15 @@ function SecretTabs({ secret }: SecretProps): ReactNode {
         choose(detail.activeTabId);
       }}
     />
+  );
+}
+
+function ValueAndHistory({ secret }: SecretProps): ReactNode {
+  return (
+    <SpaceBetween size="l">
+      <ValueTab secret={secret} />
+      {useCan("ListSecretVersionIds", secret.name) && <HistoryTab secret={secret} />}
+    </SpaceBetween>
   );
 }
 

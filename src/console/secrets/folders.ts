@@ -1,4 +1,6 @@
 // Folders are the prefixes of names that end in a slash.
+import { nameProblem } from "../../base/import-plan.ts";
+import { useCan, type Permission } from "../ui/can.ts";
 import { withQuery } from "../ui/links.ts";
 import type { Crumb } from "../ui/page.tsx";
 
@@ -17,4 +19,10 @@ export function crumbsAbove(name: string): Crumb[] {
     path: folderPath(name.slice(0, index) + part),
   }));
   return [{ text: "Secrets", path: "/secrets" }, ...folders];
+}
+
+/** At the top level: anywhere. In a folder: with a name that no policy is likely to single out. */
+export function useMayCreateIn(folder: string): Permission {
+  const name = `${folder}new-secret`;
+  return useCan("CreateSecret", folder === "" || nameProblem(name) ? undefined : name);
 }

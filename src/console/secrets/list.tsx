@@ -1,26 +1,20 @@
 // The list of secrets: one folder at a time, or the results of a search below it.
 import Box from "@cloudscape-design/components/box";
-import Button from "@cloudscape-design/components/button";
 import Icon from "@cloudscape-design/components/icon";
 import Link from "@cloudscape-design/components/link";
 import type { TableProps } from "@cloudscape-design/components/table";
-import { lazy, useState, type ReactNode } from "react";
-import { useNavigate } from "react-router";
-import { nameProblem } from "../../base/import-plan.ts";
+import { lazy, Suspense, useState, type ReactNode } from "react";
 import type { RequestOf, ResponseOf } from "../api.ts";
+import { Environments, FirstApplication, useInside } from "../environment/applications.tsx";
 import { usePaged, type Paged } from "../ui/calls.ts";
-import { useCan, type Permission } from "../ui/can.ts";
+import { useCan } from "../ui/can.ts";
 import { Choice, TextInput } from "../ui/fields.tsx";
-import { href, secretPath, withQuery } from "../ui/links.ts";
-import { Page } from "../ui/page.tsx";
+import { href, secretPath } from "../ui/links.ts";
 import { PagedTable } from "../ui/paged-table.tsx";
-import { PermittedTabs, type Tab } from "../ui/permitted-tabs.tsx";
 import { useParameter, useTypedParameter, wordFilters } from "../ui/search.ts";
 import { Empty, RequestAccessLink } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
-import { BulkActions } from "./bulk.tsx";
-import { FirstSecrets } from "./first-secrets.tsx";
-import { crumbsAbove, folderPath } from "./folders.ts";
+import { folderPath, useMayCreateIn } from "./folders.ts";
 import { Tags } from "./tags.tsx";
 
 type Secret = ResponseOf<"ListSecrets">["secretList"][number];
@@ -30,6 +24,8 @@ interface Entry {
   readonly name: string;
   readonly secret?: Secret;
 }
+
+const BulkActions = lazy(async () => ({ default: (await import("./bulk.tsx")).BulkActions }));
 
 const maxResults = 50;
 
@@ -60,6 +56,7 @@ function useFilters(): { filters: Filters; isSearch: boolean; controls: ReactNod
     ["tag-value", useTypedParameter("tag-value")],
     ["primary-region", useTypedParameter("primary-region")],
   ] as const;
+  const hasRegions = useCan("ListRegions") === true;
   const filters = [
     ...wordFilters(words.settled),
     ...fields.flatMap(([key, { settled }]) => (settled === "" ? [] : [{ key, values: [settled] }])),
@@ -75,16 +72,18 @@ function useFilters(): { filters: Filters; isSearch: boolean; controls: ReactNod
           onChange={words.setTyped}
         />
       </div>
-      {fields.map(([key, { typed, setTyped }]) => (
-        <div key={key} className="filter">
-          <TextInput
-            ariaLabel={attributes[key]}
-            placeholder={attributes[key]}
-            value={typed}
-            onChange={setTyped}
-          />
-        </div>
-      ))}
+      {fields
+        .filter(([key, { typed }]) => key !== "primary-region" || hasRegions || typed !== "")
+        .map(([key, { typed, setTyped }]) => (
+          <div key={key} className="filter">
+            <TextInput
+              ariaLabel={attributes[key]}
+              placeholder={attributes[key]}
+              value={typed}
+              onChange={setTyped}
+            />
+          </div>
+        ))}
     </>
   );
   return { filters, isSearch: filters.length > 0, controls };
@@ -112,7 +111,15 @@ function useEntries(folder: string, filters: Filters, view: string): Paged<Entry
     (page) => secretEntries(page).filter(({ name }) => name.startsWith(folder)),
     { enabled: isFlat },
   );
-  if (!isFlat) return byFolder;
+  const { folders = [] } = useInside(folder, { enabled: !isFlat }).data ?? {};
+  if (!isFlat) {
+    // Those that have no secret that the user sees, but a grant or a rule for them.
+    const isWhole = byFolder.page === 1 && !byFolder.hasNext && !byFolder.isLoading;
+    const more = folders.filter(
+      (name) => isWhole && byFolder.items.every((each) => each.name !== name),
+    );
+    return { ...byFolder, items: [...more.map((name) => ({ name })), ...byFolder.items] };
+  }
   if (view !== "" || found.hasNext || found.page > 1) return found;
   return {
     ...found,
@@ -148,47 +155,41 @@ function rotationOf({ rotationEnabled, nextRotationDate }: Secret): ReactNode {
   return nextRotationDate === undefined ? "On" : <Time at={nextRotationDate} />;
 }
 
-function columnsIn(folder: string): TableProps.ColumnDefinition<Entry>[] {
+function columnsIn(
+  folder: string,
+  entries: readonly Entry[],
+): TableProps.ColumnDefinition<Entry>[] {
+  const hasSecrets = entries.some(({ secret }) => secret !== undefined);
   const column = (header: string, cell: (secret: Secret) => ReactNode) => ({
     header,
     minWidth: 125,
-    ...(header !== "Tags" && { width: 135 }),
+    width: 135,
     cell: ({ secret }: Entry) => secret && cell(secret),
   });
   return [
     {
       header: "Name",
       width: "32%",
-      minWidth: 220,
+      minWidth: 160,
       isRowHeader: true,
       cell: (entry) => <NameCell entry={entry} folder={folder} />,
     },
-    column("Tags", ({ tags }) => <Tags tags={tags} />),
-    column("Rotates", rotationOf),
-    column("Changed", ({ lastChangedDate }) => <Time at={lastChangedDate} />),
-    column("Last read", ({ lastAccessedDate }) => <Time at={lastAccessedDate} format="day" />),
+    {
+      header: hasSecrets ? "Tags or environments" : "Environments",
+      minWidth: 125,
+      cell: ({ name, secret }) =>
+        secret ? <Tags tags={secret.tags} /> : <Environments folder={name} />,
+    },
+    ...(hasSecrets
+      ? [
+          column("Rotates", rotationOf),
+          column("Changed", ({ lastChangedDate }) => <Time at={lastChangedDate} />),
+          column("Last read", ({ lastAccessedDate }) => (
+            <Time at={lastAccessedDate} format="day" />
+          )),
+        ]
+      : []),
   ];
-}
-
-const Activity = lazy(async () => ({ default: (await import("../activity/tab.tsx")).ActivityTab }));
-
-const Access = lazy(async () => ({
-  default: (await import("../grants/folder-access.tsx")).FolderAccess,
-}));
-
-// prettier-ignore
-function tabsOf(folder: string): readonly Tab[] {
-  return [
-    { id: "secrets", label: "Secrets", needs: "ListSecrets", content: <EntryTable folder={folder} /> },
-    { id: "activity", label: "Activity", needs: "ListSecretVersionIds", content: <Activity folder={folder} /> },
-    { id: "access", label: "Access", needs: "ListGrants", content: <Access folder={folder} /> },
-  ];
-}
-
-/** At the top level: anywhere. In a folder: with a name that no policy is likely to single out. */
-function useMayCreateIn(folder: string): Permission {
-  const name = `${folder}new-secret`;
-  return useCan("CreateSecret", folder === "" || nameProblem(name) ? undefined : name);
 }
 
 function NoSecrets({ folder }: { readonly folder: string }): ReactNode {
@@ -199,42 +200,11 @@ function NoSecrets({ folder }: { readonly folder: string }): ReactNode {
       </Empty>
     );
   }
-  if (folder === "") return <FirstSecrets />;
-  return <Empty title="No secrets here">Create one, or import a .env file.</Empty>;
+  if (folder === "") return <FirstApplication />;
+  return <Empty title="No secrets here">Create one, or add variables.</Empty>;
 }
 
-export function SecretList(): ReactNode {
-  const [folder] = useParameter("folder");
-  const mayList = useCan("ListSecrets");
-  const mayCreate = useMayCreateIn(folder);
-  const to = (path: string): string => href(withQuery(path, { folder }));
-  const crumbs = crumbsAbove(folder);
-  const create = mayCreate && (
-    <Button variant="primary" href={to("/secrets/create")}>
-      Create secret
-    </Button>
-  );
-  const actions = (
-    <>
-      {mayList && <Button href={to("/secrets/deleted")}>Deleted</Button>}
-      {mayList && folder !== "" && <Button href={to("/compare")}>Compare</Button>}
-      {mayCreate && <Button href={to("/secrets/import")}>Import</Button>}
-      {create}
-    </>
-  );
-  return (
-    <Page
-      title={folder || "Secrets"}
-      parents={crumbs.slice(0, -1)}
-      crumb={crumbs.at(-1)?.text ?? ""}
-      actions={actions}
-    >
-      {mayList === false ? <OpenByName /> : <PermittedTabs key={folder} tabs={tabsOf(folder)} />}
-    </Page>
-  );
-}
-
-function EntryTable({ folder }: { readonly folder: string }): ReactNode {
+export function EntryTable({ folder }: { readonly folder: string }): ReactNode {
   const [view, setView] = useParameter("view");
   const { filters, isSearch, controls } = useFilters();
   const paged = useEntries(folder, filters, view);
@@ -247,9 +217,9 @@ function EntryTable({ folder }: { readonly folder: string }): ReactNode {
       label="secrets"
       paged={paged}
       trackBy={({ name, secret }) => (secret ? name : `folder ${name}`)}
-      columnDefinitions={columnsIn(folder)}
+      columnDefinitions={columnsIn(folder, paged.items)}
       wrapLines
-      {...(!isReader && { selectionType: "multi" })}
+      {...(!isReader && paged.items.some(({ secret }) => secret) && { selectionType: "multi" })}
       selectedItems={selected}
       isItemDisabled={({ secret }) => secret === undefined}
       onSelectionChange={({ detail }) => {
@@ -258,12 +228,14 @@ function EntryTable({ folder }: { readonly folder: string }): ReactNode {
       filter={
         // In place of the filters, so that the rows do not move when one is selected.
         selected.length > 0 ? (
-          <BulkActions
-            names={selected.map(({ name }) => name)}
-            onDone={() => {
-              setChosen([]);
-            }}
-          />
+          <Suspense>
+            <BulkActions
+              names={selected.map(({ name }) => name)}
+              onDone={() => {
+                setChosen([]);
+              }}
+            />
+          </Suspense>
         ) : (
           <div className="row">
             {controls}
@@ -279,34 +251,5 @@ function EntryTable({ folder }: { readonly folder: string }): ReactNode {
         )
       }
     />
-  );
-}
-
-/** For a user who may use some secrets, but not list them. */
-function OpenByName(): ReactNode {
-  const navigate = useNavigate();
-  const [name, setName] = useState("");
-  const form = (
-    <form
-      className="row"
-      onSubmit={(event) => {
-        event.preventDefault();
-        void navigate(secretPath(name.trim()));
-      }}
-    >
-      <TextInput
-        ariaLabel="Name of a secret"
-        placeholder="shop/dev/db"
-        value={name}
-        onChange={setName}
-      />
-      <Button disabled={name.trim() === ""}>Open</Button>
-    </form>
-  );
-  return (
-    <Empty title="You may not list secrets" action={form}>
-      Ask an administrator for access to a folder. If you may use a secret, open it by its name.{" "}
-      <RequestAccessLink />
-    </Empty>
   );
 }

@@ -1,16 +1,18 @@
 // The routes below /secrets.
 import { lazy, type ReactNode } from "react";
-import { Route, Routes } from "react-router";
+import { Navigate, Route, Routes } from "react-router";
 import { useCan } from "../ui/can.ts";
 import { PermittedPage } from "../ui/page.tsx";
-import { SecretList } from "./list.tsx";
+import { useParameter } from "../ui/search.ts";
+import { FolderPage } from "./folder-page.tsx";
+import { folderPath } from "./folders.ts";
 
 const Create = lazy(async () => ({ default: (await import("./create.tsx")).CreateSecret }));
 const Deleted = lazy(async () => ({ default: (await import("./deleted.tsx")).DeletedSecrets }));
-const Import = lazy(async () => ({ default: (await import("./import.tsx")).ImportSecrets }));
 
 export function Screen(): ReactNode {
-  const [mayCreate, mayPut] = [useCan("CreateSecret"), useCan("PutSecretValue")];
+  const [folder] = useParameter("folder");
+  const mayCreate = useCan("CreateSecret");
   const mayList = useCan("ListDeletedSecrets");
   return (
     <Routes>
@@ -22,18 +24,7 @@ export function Screen(): ReactNode {
           </PermittedPage>
         }
       />
-      <Route
-        path="import"
-        element={
-          <PermittedPage
-            title="Import a .env file"
-            if={mayCreate === false ? mayPut : mayCreate}
-            to="write secrets"
-          >
-            <Import />
-          </PermittedPage>
-        }
-      />
+      <Route path="import" element={<Navigate replace to={folderPath(folder)} />} />
       <Route
         path="deleted"
         element={
@@ -42,7 +33,7 @@ export function Screen(): ReactNode {
           </PermittedPage>
         }
       />
-      <Route path="*" element={<SecretList />} />
+      <Route path="*" element={<FolderPage />} />
     </Routes>
   );
 }

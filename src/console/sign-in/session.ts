@@ -7,7 +7,23 @@ export interface Session {
   readonly hasLeader?: boolean;
   /** The origin to which identity providers redirect. */
   readonly url?: string;
-  readonly sso?: readonly { readonly provider: string; readonly label: string }[];
+  readonly sso?: readonly {
+    readonly provider: string;
+    readonly label: string;
+    readonly groupsClaim?: string;
+    /** Absent for a provider that the node's configuration sets up. */
+    readonly scopes?: readonly string[];
+  }[];
+  /** For ten minutes after a test sign-in. */
+  readonly tested?: Tested;
+}
+
+export interface Tested {
+  readonly provider: string;
+  readonly failure?: string;
+  readonly address?: string;
+  readonly addressProblem?: string;
+  readonly groups?: readonly string[];
 }
 
 /** Parsed from the URL, which is untrusted: a field is shown only if it has the expected form. */
@@ -72,9 +88,17 @@ async function noticeOfLink(link: string): Promise<string | undefined> {
 /** Leaves for the identity provider. Rejects with an `ApiError`. */
 export async function startSignOn(
   { url = location.origin }: Session,
-  request: { provider: string; principal: string | undefined; cli: string | undefined },
+  request: {
+    provider: string;
+    principal?: string | undefined;
+    cli?: string | undefined;
+    test?: true;
+  },
 ): Promise<void> {
   const path = location.pathname + location.search;
+  if (url !== location.origin && request.test) {
+    throw new Error(`The provider returns to ${url}. Open the console there, and test again.`);
+  }
   if (url !== location.origin) {
     // The provider returns to that origin, so the attempt's cookie must be set there.
     location.assign(`${url}${path}#notice=moved&cli=${request.cli ?? ""}`);

@@ -9,7 +9,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useEffect, useState, type ReactNode } from "react";
 import type { Operation, RequestOf, ResponseOf } from "../api.ts";
 import { useCan, type Check } from "./can.ts";
-import { useChange, type ChangeOptions } from "./change.ts";
+import { useChange, type ChangeOptions, type Pending } from "./change.ts";
 import { Dialog } from "./dialog.tsx";
 import { useForm, type Field, type Values } from "./form.tsx";
 
@@ -27,7 +27,7 @@ interface ChangeButtonProps<Op extends Operation, Key extends string> extends Om
   /** What the user must type first. */
   readonly phrase?: string;
   readonly fields?: Readonly<Record<Key, Field>>;
-  readonly request: (values: Values<Key>) => RequestOf<Op>;
+  readonly request: (values: Values<Key>) => Pending<Op>;
   /** Shown after the call until the user closes it. Nothing else keeps the response. */
   readonly result?: (response: ResponseOf<Op>) => ReactNode;
   /** Closes the result after this time. */

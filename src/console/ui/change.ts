@@ -13,9 +13,12 @@ export interface ChangeOptions<Op extends Operation> {
   readonly errors?: "notify" | "inline";
 }
 
+/** A request may need other calls first. Their failure is that of the change. */
+export type Pending<Op extends Operation> = RequestOf<Op> | Promise<RequestOf<Op>>;
+
 export interface Change<Op extends Operation> {
   /** Never rejects: resolves to undefined after a failure. */
-  readonly run: (request: RequestOf<Op>) => Promise<ResponseOf<Op> | undefined>;
+  readonly run: (request: Pending<Op>) => Promise<ResponseOf<Op> | undefined>;
   readonly isPending: boolean;
   readonly error: Error | null;
   readonly reset: () => void;
@@ -28,10 +31,11 @@ export function useChange<Op extends Operation>(
 ): Change<Op> {
   const [isPending, setPending] = useState(false);
   const [error, setError] = useState<Error | null>(null);
-  const run = async (request: RequestOf<Op>): Promise<ResponseOf<Op> | undefined> => {
+  const run = async (pending: Pending<Op>): Promise<ResponseOf<Op> | undefined> => {
     setPending(true);
     setError(null);
     try {
+      const request = await pending;
       const response = await call(operation, request);
       if (success !== undefined) {
         notify(typeof success === "string" ? success : success(response, request));

@@ -2,6 +2,7 @@
 import Checkbox from "@cloudscape-design/components/checkbox";
 import FormField from "@cloudscape-design/components/form-field";
 import Input from "@cloudscape-design/components/input";
+import RadioGroup from "@cloudscape-design/components/radio-group";
 import Select from "@cloudscape-design/components/select";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Textarea from "@cloudscape-design/components/textarea";
@@ -25,7 +26,7 @@ export interface Field {
   readonly initial?: string | undefined;
   readonly optional?: true;
   /** `pairs`: one `key=value` on each line, for `pairsIn`. Default: a line of text. */
-  readonly kind?: "number" | "multiline" | "pairs" | "checkbox";
+  readonly kind?: "number" | "multiline" | "pairs" | "checkbox" | "radio";
   /** Makes it a selection. The first is the initial one. */
   readonly choices?: readonly Choice[];
   readonly input?: ComponentType<InputProps>;
@@ -133,6 +134,17 @@ function LabelledInput(props: FieldProps): ReactNode {
 function Control({ field, value, onChange }: FieldProps): ReactNode {
   const { kind, choices, placeholder = "", input: Custom } = field;
   if (Custom !== undefined) return <Custom value={value} onChange={onChange} />;
+  if (choices !== undefined && kind === "radio") {
+    return (
+      <RadioGroup
+        items={choices}
+        value={value}
+        onChange={({ detail }) => {
+          onChange(detail.value);
+        }}
+      />
+    );
+  }
   if (choices !== undefined) {
     return (
       <Select

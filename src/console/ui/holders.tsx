@@ -2,11 +2,13 @@
 import Autosuggest from "@cloudscape-design/components/autosuggest";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import TokenGroup from "@cloudscape-design/components/token-group";
+import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
+import { loadSession, type Session } from "../sign-in/session.ts";
 import { useCan } from "./can.ts";
 import type { InputProps } from "./form.tsx";
-import { personPath } from "./links.ts";
-import { PageLink } from "./panels.tsx";
+import { personPath, shownName } from "./links.ts";
+import { PageLink } from "./text.tsx";
 import { useWholeList, type ItemOf, type Listing } from "./whole-list.ts";
 
 interface Suggestion {
@@ -15,6 +17,24 @@ interface Suggestion {
 }
 
 const maxSuggested = 50;
+
+export function useSession(): UseQueryResult<Session> {
+  return useQuery({ queryKey: ["session"], queryFn: loadSession });
+}
+
+/** A plain name is a group of the identity provider, and an address is a person. */
+export async function holderNamed(typed: string): Promise<string> {
+  const name = typed.trim();
+  if (/^(?:\*$|(?:user|role|group|[^:/]+:(?:person|group))\/)/.test(name)) return name;
+  const { sso = [] } = await loadSession();
+  const forms = sso.map(
+    ({ provider }) => `${provider}:${name.includes("@") ? "person" : "group"}/${name}`,
+  );
+  const [only, second] = forms;
+  if (only !== undefined && second === undefined) return only;
+  const options = only === undefined ? [`group/${name}`, `user/${name}`] : forms;
+  throw new Error(`Write ${options.join(" or ")}.`);
+}
 
 function useListed<Op extends Listing>(operation: Op): readonly ItemOf<Op>[] {
   return useWholeList(operation, { enabled: useCan(operation) === true }).data?.items ?? [];
@@ -48,11 +68,13 @@ function Suggest({ suggestions, value, onChange, onDone }: SuggestProps): ReactN
   const matches = suggestions.filter((each) =>
     `${each.value} ${each.description ?? ""}`.toLowerCase().includes(value.toLowerCase()),
   );
+  // The suggestions would only cover the next field.
+  const isComplete = matches.every((each) => each.value.replace(/^[^:/]+:\w+\//, "") === value);
   return (
     <Autosuggest
       value={value}
-      options={matches.slice(0, maxSuggested)}
-      placeholder="Type a name or an address"
+      options={isComplete ? [] : matches.slice(0, maxSuggested)}
+      placeholder="Type a group's name or an address"
       filteringType="manual"
       hideEnteredTextOption
       expandToViewport
@@ -82,7 +104,10 @@ export function HoldersInput({ value, onChange }: InputProps): ReactNode {
   const chosen = (typed === "" ? lines : lines.slice(0, -1)).filter((line) => line !== "");
   const change = (holders: readonly string[], rest: string): void => {
     setTyped(rest);
-    onChange([...new Set(holders), ...(rest === "" ? [] : [rest])].join("\n"));
+    // Naming someone means that it is no longer for everyone.
+    const isNarrowed = chosen.includes("*") && (rest !== "" || holders.length > chosen.length);
+    const kept = holders.filter((each) => !isNarrowed || each !== "*");
+    onChange([...new Set(kept), ...(rest === "" ? [] : [rest])].join("\n"));
   };
   return (
     <SpaceBetween size="xxs">
@@ -113,8 +138,10 @@ export function HoldersInput({ value, onChange }: InputProps): ReactNode {
 export function HolderName({ holder }: { readonly holder: string }): ReactNode {
   const isLinked = useCan("ListPeople") === true && /^[^:/]+:person\//.test(holder);
   return isLinked ? (
-    <PageLink to={personPath(holder)}>{holder}</PageLink>
+    <PageLink to={personPath(holder)}>{shownName(holder)}</PageLink>
   ) : (
-    <span className="wrap">{holder}</span>
+    <span className="wrap" title={holder}>
+      {shownName(holder)}
+    </span>
   );
 }

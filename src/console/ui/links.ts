@@ -40,3 +40,8 @@ export function useSecretName(): string {
 export function personPath(who: string): string {
   return withQuery("/people", { who });
 }
+
+/** A person by address, without the provider. Any other holder stays as it is. */
+export function shownName(who = ""): string {
+  return who.replace(/^[^:/]+:person\/(?=.*@)/, "");
+}

@@ -52,5 +52,7 @@ export function SecretInput(props: InputProps): ReactNode {
     { filters, maxResults: maxSuggested },
     { enabled },
   );
-  return <NameInput {...props} names={found?.secretList.map(({ name = "" }) => name) ?? []} />;
+  const names = found?.secretList.map(({ name = "" }) => name) ?? [];
+  const folders = new Set(names.map((name) => name.replace(/[^/]*$/, "")).filter(Boolean));
+  return <NameInput {...props} names={[...folders, ...names]} />;
 }

@@ -3,37 +3,12 @@ import Box from "@cloudscape-design/components/box";
 import Container from "@cloudscape-design/components/container";
 import Header from "@cloudscape-design/components/header";
 import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
-import Link from "@cloudscape-design/components/link";
 import Pagination from "@cloudscape-design/components/pagination";
 import Table, { type TableProps } from "@cloudscape-design/components/table";
 import TextFilter from "@cloudscape-design/components/text-filter";
 import { useState, type ReactNode } from "react";
-import { href } from "./links.ts";
 import { Actions } from "./page.tsx";
-import "./panels.css";
 import type { WholeList } from "./whole-list.ts";
-
-export function PageLink({
-  to,
-  children,
-}: {
-  readonly to: string;
-  readonly children: ReactNode;
-}): ReactNode {
-  return (
-    <Link variant="primary" href={href(to)}>
-      <span className="wrap">{children}</span>
-    </Link>
-  );
-}
-
-export function Secondary({ children }: { readonly children: ReactNode }): ReactNode {
-  return (
-    <Box color="text-body-secondary" fontSize="body-s">
-      <span className="wrap">{children}</span>
-    </Box>
-  );
-}
 
 interface Heading {
   readonly title: string;

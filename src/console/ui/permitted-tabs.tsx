@@ -13,12 +13,19 @@ export interface Tab {
   readonly content: ReactNode;
 }
 
-export function PermittedTabs({ tabs }: { readonly tabs: readonly Tab[] }): ReactNode {
+interface Props {
+  readonly tabs: readonly Tab[];
+  /** The tab for a URL that names none. Default: the first. */
+  readonly initial?: string;
+}
+
+export function PermittedTabs({ tabs, initial }: Props): ReactNode {
   const [parameters, setParameters] = useSearchParams();
   const can = useCanEach(tabs.map(({ needs }) => needs));
   if (tabs.some(({ needs }) => can(needs) === undefined)) return <Loading />;
   const permitted = tabs.filter(({ needs }) => can(needs) === true);
-  const active = permitted.find(({ id }) => id === parameters.get("tab")) ?? permitted[0];
+  const active =
+    permitted.find(({ id }) => id === (parameters.get("tab") ?? initial)) ?? permitted[0];
   if (active === undefined) {
     return (
       <Empty title="Nothing to show">Your policies allow none of the listings on this page.</Empty>

@@ -4,11 +4,13 @@ import StatusIndicator, {
 } from "@cloudscape-design/components/status-indicator";
 import Table from "@cloudscape-design/components/table";
 import type { ReactNode } from "react";
+import { breakable } from "./breakable.tsx";
 
 interface Line {
   readonly name: string;
   readonly action: string;
-  readonly detail?: string | undefined;
+  readonly detail?: ReactNode;
+  readonly control?: ReactNode;
 }
 
 const indicators: Readonly<Record<string, StatusIndicatorProps.Type>> = {
@@ -38,8 +40,20 @@ export function PlanTable({ items }: { readonly items: readonly Line[] }): React
             <StatusIndicator type={indicators[action] ?? "info"}>{action}</StatusIndicator>
           ),
         },
-        { header: "Name", isRowHeader: true, cell: ({ name }) => name },
-        { header: "Detail", cell: ({ detail }) => detail },
+        {
+          header: "Name",
+          isRowHeader: true,
+          cell: ({ name }) => <span className="words">{breakable(name, /(?<=[/_])/)}</span>,
+        },
+        {
+          header: "Detail",
+          cell: ({ detail, control }) => (
+            <div className="row tight">
+              <div className="grow">{detail}</div>
+              {control}
+            </div>
+          ),
+        },
       ]}
     />
   );

@@ -42,7 +42,7 @@ export function draftOf({ secretString: text = "", secretBinary }: Value): Draft
 }
 
 /** A number, a boolean or a nested object stays one as long as what was typed is valid JSON. */
-export function jsonOf({ value, json }: Omit<Row, "key">): string {
+function jsonOf({ value, json }: Omit<Row, "key">): string {
   if (json !== undefined && plainValue(json) === value) return json;
   const isLiteral = json?.startsWith('"') === false && isJson(value);
   return isLiteral ? value.trim() : JSON.stringify(value);
@@ -99,14 +99,6 @@ export function draftProblem(draft: Draft): string | undefined {
   if (bytes === 0) return "A value cannot be empty.";
   if (bytes <= maxValueBytes) return undefined;
   return `The value is larger than the limit of ${maxValueBytes.toLocaleString("en")} bytes.`;
-}
-
-/** Equal for values that differ at most in the spacing, order or escapes of a JSON object. */
-export function fingerprint({ secretString, secretBinary }: Value): string {
-  const fields = fieldsOf(secretString);
-  if (fields === undefined) return JSON.stringify([secretString, secretBinary?.join()]);
-  const keys = [...fields.keys()].sort();
-  return JSON.stringify(keys.map((key) => [key, canonicalJson(fields.get(key))]));
 }
 
 /**

@@ -16,7 +16,7 @@ import { Copyable } from "../ui/change-button.tsx";
 
 export const mask = "••••••••••••";
 
-export function textOf({ secretString = "", secretBinary }: Value): string {
+function textOf({ secretString = "", secretBinary }: Value): string {
   return secretBinary ? `Binary value of ${plural(secretBinary.length, "byte")}` : secretString;
 }
 

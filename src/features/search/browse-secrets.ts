@@ -170,6 +170,8 @@ export const listFolder: Handler<"ListFolder"> = async (call, request) => {
   return { folders, secretList, nextToken, ...notice, requestableFolders };
 };
 
+const maxRequestable = 500;
+
 /** Only rules decide it, so it reveals nothing about secrets. */
 async function requestableBelow(
   { deps, caller }: OperationCall,
@@ -179,10 +181,11 @@ async function requestableBelow(
   const id = rulesId(prefix);
   for await (const [rule] of contentsOf(deps.group.view, recordTables.approvalRules, id, id)) {
     const wanted = { name: rule.prefix, level: "list" };
-    const isBelow = /^[^/]+\/$/.test(rule.prefix.slice(prefix.length));
+    const isBelow = rule.prefix !== prefix && rule.prefix.endsWith("/");
     if (isBelow && requestableFolder(deps.access.known.records, caller.principal, wanted)) {
       found.push(rule.prefix);
     }
+    if (found.length === maxRequestable) break;
   }
   return found;
 }

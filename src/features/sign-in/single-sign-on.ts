@@ -12,6 +12,8 @@ import type { IdentityProvider, SignOnClient } from "../../generated/record-type
 import type { Log } from "../../core/observability/log.ts";
 import { isFetchableUrl } from "../../core/services/access/provider-check.ts";
 import { signOnClients } from "../../core/services/access/sign-on-clients.ts";
+import { nameProblem } from "../../core/services/authorization/claimed-names.ts";
+import type { OutsideIdentity } from "../../core/services/authorization/outside-identity.ts";
 import { type ServiceDeps, requireKeyring } from "../../core/services/deps.ts";
 import type { FunctionRules } from "../../core/services/outbound-hosts.ts";
 import { checkedRoute } from "../../core/api/auth/oidc-discovery.ts";
@@ -51,7 +53,18 @@ export interface Attempt {
   readonly verifier: string;
   /** The user's choice, if several roles fit. */
   readonly principal: string | undefined;
+  /** An administrator tests the settings. It signs nobody in, and a failure names its cause. */
+  readonly isTest?: boolean | undefined;
 }
+
+/** What the provider says of the person who tests it. */
+export interface Tested {
+  readonly address: string | undefined;
+  readonly addressProblem: string | undefined;
+  readonly groups: readonly string[];
+}
+
+type Wanted = Pick<Attempt, "provider" | "principal" | "isTest">;
 
 interface Discovered {
   /** Changes with the provider and with its client. */
@@ -80,6 +93,13 @@ export class SingleSignOn {
     return this.#clients().map(({ provider, label = provider }) => ({ provider, label }));
   }
 
+  /** With what the console's form needs. A client of the configuration has no `scopes`. */
+  settings(): readonly object[] {
+    return this.#clients().map(({ provider, label = provider, groupsClaim, stored }) => {
+      return { provider, label, groupsClaim, scopes: stored?.scopes };
+    });
+  }
+
   #clients(): readonly SsoClient[] {
     const { clients, access } = this.#deps;
     const stored = signOnClients(access.known.records)
@@ -95,8 +115,8 @@ export class SingleSignOn {
   }
 
   /** Returns where to send the browser. */
-  start(name: string, principal?: string): Promise<{ url: string; attempt: Attempt }> {
-    return this.#withProvider(name, async (configuration, { scopes }) => {
+  start(wanted: Wanted): Promise<{ url: string; attempt: Attempt }> {
+    return this.#withProvider(wanted, async (configuration, { scopes }) => {
       const oidc = await import("openid-client");
       const [state, nonce] = [oidc.randomState(), oidc.randomNonce()];
       const verifier = oidc.randomPKCECodeVerifier();
@@ -111,13 +131,40 @@ export class SingleSignOn {
       if (!isFetchableUrl(url.href, this.#deps.functionRules)) {
         throw new Error("The authorization endpoint does not use https://");
       }
-      return { url: url.href, attempt: { provider: name, state, nonce, verifier, principal } };
+      return { url: url.href, attempt: { ...wanted, state, nonce, verifier } };
     });
   }
 
   /** `query` is that of the provider's redirect. Returns the principal and the `sub` claim. */
   finish(attempt: Attempt, query: string): Promise<{ principal: Principal; subject: string }> {
-    return this.#withProvider(attempt.provider, async (configuration, client, provider) => {
+    return this.#withIdentity(attempt, query, async (identity, client) => {
+      const admission = { ...client, chosen: attempt.principal };
+      const subject = identity.claims.get("sub")?.[0] ?? "";
+      return { principal: await admitPerson(this.#deps, identity, admission), subject };
+    });
+  }
+
+  /** In place of `finish`. The result fits a cookie. */
+  test(attempt: Attempt, query: string): Promise<Tested> {
+    return this.#withIdentity(attempt, query, (identity, { nameClaim, groupsClaim = "groups" }) => {
+      const all = identity.claims.get(groupsClaim) ?? [];
+      const groups = all.filter(
+        (_, at) => Buffer.byteLength(all.slice(0, at + 1).join('","')) < 1_200,
+      );
+      return Promise.resolve({
+        address: identity.claims.get(nameClaim)?.[0]?.slice(0, 254),
+        addressProblem: nameProblem(this.#deps.access.known, identity, nameClaim),
+        groups: groups.length < all.length ? [...groups, "and more"] : groups,
+      });
+    });
+  }
+
+  #withIdentity<Result>(
+    attempt: Attempt,
+    query: string,
+    use: (identity: OutsideIdentity, client: SsoClient) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#withProvider(attempt, async (configuration, client, provider) => {
       const oidc = await import("openid-client");
       const url = new URL(`${this.#deps.redirectUri}?${query}`);
       if (url.searchParams.get("state") !== attempt.state) throw ssoFailure("expired");
@@ -130,13 +177,10 @@ export class SingleSignOn {
         idTokenExpected: true,
       });
       const token = claimsIn({ ...tokens.claims() });
-      const subject = token.get("sub")?.[0] ?? "";
       const more = await this.#userInfo(configuration, client, token, tokens.access_token);
-      const use = client.userInfo || client.stored !== undefined ? "all" : "verification";
+      const extent = client.userInfo || client.stored !== undefined ? "all" : "verification";
       const expiresAt = epochMs(this.#deps.clock.now() + this.#deps.lifetimeMs);
-      const identity = { provider, claims: joinedClaims(token, more, use), expiresAt };
-      const admission = { ...client, chosen: attempt.principal };
-      return { principal: await admitPerson(this.#deps, identity, admission), subject };
+      return use({ provider, claims: joinedClaims(token, more, extent), expiresAt }, client);
     });
   }
 
@@ -164,7 +208,7 @@ export class SingleSignOn {
   }
 
   async #withProvider<Result>(
-    name: string,
+    { provider: name, isTest }: Wanted,
     use: (found: Configuration, client: SsoClient, provider: IdentityProvider) => Promise<Result>,
   ): Promise<Result> {
     const { access, log } = this.#deps;
@@ -184,7 +228,7 @@ export class SingleSignOn {
       log.warn(`Single sign-on with identity provider "${name}" failed`, {
         reason: reasonOf(error),
       });
-      throw ssoFailure("provider");
+      throw ssoFailure("provider", isTest === true ? reasonOf(error) : "");
     } finally {
       this.#inFlight -= 1;
     }

@@ -1,4 +1,5 @@
 // The policies that apply to a principal now, or why its credential is no longer valid.
+import { neverImplied } from "../../../contract/action-sets.ts";
 import { compilePolicy, type CompiledPolicy } from "../../access/compiled-policy.ts";
 import type { AttachedPolicy } from "../../access/decide.ts";
 import { assert } from "../../../base/assert.ts";
@@ -37,14 +38,6 @@ export interface EffectivePolicies {
  * is over. `unknown`: policies cannot be determined for this kind of principal.
  */
 type InvalidPrincipal = "expired" | "revoked" | "unknown";
-
-/** Actions that disclose a secret value or assume a role. Administrators need an explicit grant. */
-export const neverImplied = [
-  "secretsmanager:GetSecretValue",
-  "secretsmanager:BatchGetSecretValue",
-  "holdfast:GetOrphan",
-  "sts:AssumeRole",
-];
 
 /**
  * The built-in policy of the configuration file's administrator allows everything except

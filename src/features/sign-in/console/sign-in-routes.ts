@@ -10,6 +10,7 @@ import type { AuthenticatedRequest, CallTime, PendingRequest } from "../../../co
 import type { Clock } from "../../../base/clock.ts";
 import { RefusedError } from "../../../contract/errors/errors.ts";
 import { malformed, parseGuardedJson, requestJsonLimits } from "../../../contract/guarded-json.ts";
+import type { ResponseOf } from "../../../contract/operations.ts";
 import type { ConsoleCredentials } from "../console-credentials.ts";
 import type { Body } from "../../../core/transport/https/request-body.ts";
 import { Cookie, securityHeaders, sendJson } from "./responses.ts";
@@ -50,6 +51,7 @@ const signOnRequest = z.object({
     .string()
     .regex(/^\d{1,5}\.[\w-]{43}$/)
     .optional(),
+  test: z.boolean().optional(),
 });
 
 interface SignOn extends Attempt, Pick<z.infer<typeof signOnRequest>, "path" | "cli"> {
@@ -106,8 +108,10 @@ export class SignInRoutes {
     }
     const { url, access } = credentials.settings;
     const session = { state, region, hasLeader: hasLeader(), url, sso: sso.providers() };
+    const tested = credentials.decrypt("sso-test", this.#signOn.read(http) ?? "");
     sendJson(response, 200, {
       ...session,
+      ...(state === "signed_in" && { sso: sso.settings(), tested }),
       ...(http.headers[consoleHeader] === "login" && access?.()),
     });
   }
@@ -142,11 +146,23 @@ export class SignInRoutes {
   async startSignOn(exchange: Exchange): Promise<void> {
     const { credentials, sso, clock } = this.#deps;
     exchange.request.requireUnsealed();
-    const { provider, principal, path, cli } = await readJson(exchange, signOnRequest);
-    const { url, attempt } = await sso.start(provider, principal);
+    const { provider, principal, path, cli, test } = await readJson(exchange, signOnRequest);
+    if (test === true) await this.#requireAdministrator(exchange);
+    const { url, attempt } = await sso.start({ provider, principal, isTest: test });
     const signOn: SignOn = { ...attempt, path, cli, expiresAt: clock.now() + signOnMs };
     this.#signOn.set(exchange.response, credentials.encrypt("sso", signOn));
     sendJson(exchange.response, 200, { url });
+  }
+
+  /** The cause of a failed test may describe the node's network. */
+  async #requireAdministrator(exchange: Exchange): Promise<void> {
+    const checks = [{ action: "holdfast:SetSingleSignOn" }];
+    const authenticated = await this.authenticate(exchange);
+    const response = await authenticated.call("CheckPermissions", { checks }, exchange.time);
+    const { allowed = [] } = response as ResponseOf<"CheckPermissions">;
+    if (allowed[0] !== true) {
+      throw malformed("Only those who may set up single sign-on may test it.");
+    }
   }
 
   /** The provider redirects the browser here. The `state` parameter protects it from CSRF. */
@@ -159,11 +175,25 @@ export class SignInRoutes {
     try {
       signOn = credentials.decrypt("sso", this.#signOn.read(http) ?? "") as SignOn | undefined;
       if (signOn === undefined || signOn.expiresAt <= clock.now()) throw ssoFailure("expired");
-      location = await this.#completeSignOn(exchange, signOn);
+      location = await (signOn.isTest === true
+        ? this.#completeTest(exchange, signOn)
+        : this.#completeSignOn(exchange, signOn));
     } catch (error) {
       location = failurePage(request.fail(error), request.requestId, signOn);
     }
     response.writeHead(303, { ...securityHeaders, location, "content-length": 0 }).end();
+  }
+
+  /** The outcome goes into the cookie, so that no crafted URL can put words on the page. */
+  async #completeTest({ http, response }: Exchange, signOn: SignOn): Promise<string> {
+    const { credentials, sso } = this.#deps;
+    const outcome = await sso.test(signOn, queryOf(http)).catch((error: unknown) => {
+      if (!(error instanceof RefusedError)) throw error;
+      return { failure: error.message };
+    });
+    const tested = { provider: signOn.provider, ...outcome };
+    this.#signOn.set(response, credentials.encrypt("sso-test", tested));
+    return signOn.path;
   }
 
   /** Returns where the browser goes next. */
@@ -172,7 +202,7 @@ export class SignInRoutes {
     signOn: SignOn,
   ): Promise<string> {
     const { credentials, sso } = this.#deps;
-    const { principal, subject } = await sso.finish(signOn, http.url?.replace(/^.*?\?/, "") ?? "");
+    const { principal, subject } = await sso.finish(signOn, queryOf(http));
     const [port, challenge] = signOn.cli?.split(".") ?? [];
     const kind = port === undefined ? "session" : "code";
     const { token } = credentials.issue(kind, principal, challenge);
@@ -197,6 +227,10 @@ export class SignInRoutes {
     await authenticated.call("RedeemConsoleLink", {}, time);
     sendJson(response, 200, this.#deps.credentials.issue("cli", authenticated.principal));
   }
+}
+
+function queryOf({ url = "" }: IncomingMessage): string {
+  return url.replace(/^.*?\?/, "");
 }
 
 function credentialOf(console: ConsoleCredential | undefined): Credential {

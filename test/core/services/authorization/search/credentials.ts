@@ -126,7 +126,7 @@ async function signOn(holder: Holder, provider: IdentityProvider): Promise<Princ
     lifetimeMs,
     log,
   });
-  const { url, attempt } = await sso.start("company");
+  const { url, attempt } = await sso.start({ provider: "company", principal: undefined });
   const callback = await provider.authorize(url, "developer");
   return (await sso.finish(attempt, callback.searchParams.toString())).principal;
 }

@@ -1,0 +1,199 @@
+// One cell of the grid. It becomes an editor with the focus, and stages its text on leaving.
+import Button from "@cloudscape-design/components/button";
+import { memo, useState, type KeyboardEvent, type ReactNode } from "react";
+import { href, secretPath } from "../ui/links.ts";
+import { notifyError } from "../ui/notifications.tsx";
+import { useUnsaved } from "../ui/unsaved.tsx";
+import { withLineEnds } from "../values/draft.ts";
+import { copyValue } from "../values/reveal.ts";
+import type { Cell } from "./rows.ts";
+import type { Sheet } from "./sheet.ts";
+
+type Props = Cell & { readonly sheet: Sheet };
+
+const mask = "••••••••";
+
+export const GridCell = memo((props: Props): ReactNode => {
+  const { prefix, name, state, staged, mayEdit, sheet, secretName = "" } = props;
+  const [isOpen, setOpen] = useState(false);
+  const open = (): void => {
+    setOpen(true);
+  };
+  const isEditor = state === "value" || mayEdit === true;
+  const isMasked = state === "value" && props.text === undefined && staged !== "removed";
+  const reveal = async (): Promise<void> => {
+    if (state === "closed") return sheet.read((secret) => secret.name === secretName);
+    await sheet.valueOf(prefix, name);
+    sheet.reveal([...(sheet.store.get().revealed ?? []), prefix + name]);
+  };
+  const verb = state === "closed" ? "Read" : "Reveal";
+  return (
+    <td className={staged ?? (state === "missing" ? "missing" : undefined)}>
+      <div className="grid-cell">
+        <span className="shown">
+          <Content {...props} />
+        </span>
+        {isEditor && (
+          <button
+            type="button"
+            className="cover"
+            aria-label={`${mayEdit ? "Edit" : "View"} ${prefix}${name}`}
+            tabIndex={isOpen ? -1 : 0}
+            onFocus={open}
+            onClick={open}
+          />
+        )}
+        {!isEditor && secretName !== "" && (
+          <a
+            className="cover"
+            aria-label={`Open ${secretName}`}
+            href={href(secretPath(secretName))}
+          />
+        )}
+        {(isMasked || state === "closed") && props.mayRead && (
+          <button
+            type="button"
+            className="action"
+            aria-label={`${verb} ${prefix}${name}`}
+            onClick={() => void reveal()}
+          >
+            {verb}
+          </button>
+        )}
+        {isOpen && isEditor && <Editor {...props} onOpen={setOpen} />}
+      </div>
+      {props.problem !== undefined && <div className="note">{props.problem}</div>}
+    </td>
+  );
+});
+
+function Content({ state, text, tag, staged }: Cell): ReactNode {
+  const words = { missing: "Missing", unknown: "Not known", other: text, closed: "Not read" };
+  const word = staged === "removed" ? "Removed" : state === "value" ? undefined : words[state];
+  return (
+    <>
+      {word !== undefined || text === "" ? (
+        <span className="word">{word ?? "Empty"}</span>
+      ) : (
+        <span className="text mono" translate="no">
+          {text?.slice(0, 200).replace(/\r?\n[^]*/, "") ?? mask}
+        </span>
+      )}
+      {tag !== undefined && <span className="tag">{tag}</span>}
+    </>
+  );
+}
+
+/** The same column's cell in the next row that has an editor. */
+function neighbour(from: HTMLElement, step: 1 | -1): HTMLElement | undefined {
+  const cell = from.closest("td");
+  const selector = `tbody td:nth-child(${(cell?.cellIndex ?? 0) + 1}) button.cover`;
+  const all = [...(from.closest("table")?.querySelectorAll<HTMLElement>(selector) ?? [])];
+  return all[all.findIndex((each) => cell?.contains(each)) + step];
+}
+
+function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): ReactNode {
+  const { prefix, name, text, mayEdit, sheet, onOpen } = props;
+  const [typed, setTyped] = useState<string>();
+  useUnsaved(typed === undefined ? "none" : "unsaved");
+  const commit = (): void => {
+    // Typing into a masked cell and deleting it again must not empty the value.
+    const isNothing = typed === "" && text === undefined;
+    if (typed !== undefined && !isNothing) {
+      sheet.stage(prefix, [[name, { value: typed, isTyped: true }]]);
+    }
+    setTyped(undefined);
+  };
+  const value = typed ?? text ?? "";
+  const onKeyDown = (event: KeyboardEvent<HTMLTextAreaElement>): void => {
+    const { key, shiftKey, ctrlKey, metaKey, currentTarget } = event;
+    const arrow = value.includes("\n") ? undefined : ({ ArrowDown: 1, ArrowUp: -1 } as const)[key];
+    const step = key === "Enter" ? 1 : arrow;
+    if (key === "Escape") setTyped(undefined);
+    if (step === undefined || shiftKey || event.nativeEvent.isComposing) return;
+    event.preventDefault();
+    commit();
+    if (!ctrlKey && !metaKey) neighbour(currentTarget, step)?.focus();
+  };
+  const hint = props.state === "value" && text === undefined ? "Type a new value" : "";
+  return (
+    <div
+      className="editor"
+      onBlur={({ currentTarget, relatedTarget }) => {
+        // The focus stays here while the user copies something from another window.
+        if (currentTarget.contains(document.activeElement)) return;
+        commit();
+        if (!currentTarget.contains(relatedTarget)) onOpen(false);
+      }}
+    >
+      <textarea
+        ref={focusAll}
+        className="mono"
+        aria-label={`Value of ${prefix}${name}`}
+        value={value.replace(/\r\n?/g, "\n")}
+        placeholder={mayEdit ? hint : hint && mask}
+        rows={Math.min(12, value.split("\n").length + Math.floor(value.length / 44))}
+        readOnly={mayEdit !== true}
+        autoComplete="off"
+        autoCapitalize="off"
+        spellCheck={false}
+        onKeyDown={onKeyDown}
+        onChange={({ target }) => {
+          setTyped(withLineEnds(value, target.value));
+        }}
+      />
+      <Tools {...props} />
+    </div>
+  );
+}
+
+function focusAll(area: HTMLTextAreaElement | null): void {
+  area?.focus();
+  area?.select();
+}
+
+function Tools({ prefix, name, state, staged, secretName, sheet, ...cell }: Props): ReactNode {
+  const copy = async (): Promise<void> => {
+    const value = await sheet.valueOf(prefix, name);
+    if (typeof value === "string") await copyValue(prefix + name, { secretString: value });
+  };
+  const tool = (label: string, iconName: "copy" | "undo" | "remove", onClick: () => void) => (
+    <Button
+      variant="inline-icon"
+      iconName={iconName}
+      ariaLabel={`${label} ${prefix}${name}`}
+      onClick={onClick}
+    />
+  );
+  if (state !== "value") return null;
+  return (
+    // Safari gives a pressed button no focus, so the editor would close before the click.
+    <div
+      className="row tight"
+      onMouseDown={(event) => {
+        event.preventDefault();
+      }}
+    >
+      {cell.mayRead &&
+        staged !== "removed" &&
+        tool("Copy", "copy", () => void copy().catch(notifyError))}
+      {staged !== undefined &&
+        tool("Revert", "undo", () => {
+          sheet.stage(prefix, [[name, undefined]]);
+        })}
+      {staged === undefined &&
+        cell.mayRemove &&
+        tool("Remove", "remove", () => {
+          sheet.stage(prefix, [[name, { value: undefined }]]);
+        })}
+      {secretName !== undefined && (
+        <Button
+          variant="inline-icon"
+          iconName="history"
+          ariaLabel={`Open ${secretName}`}
+          href={href(secretPath(secretName))}
+        />
+      )}
+    </div>
+  );
+}

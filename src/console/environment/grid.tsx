@@ -1,0 +1,229 @@
+// The variables of one environment, or of several side by side: see, edit, import and promote them.
+import Alert from "@cloudscape-design/components/alert";
+import Checkbox from "@cloudscape-design/components/checkbox";
+import FileInput from "@cloudscape-design/components/file-input";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import { useQuery } from "@tanstack/react-query";
+import { useDeferredValue, useId, useLayoutEffect, useMemo, useState, type ReactNode } from "react";
+import { folderPath } from "../secrets/folders.ts";
+import { useCall } from "../ui/calls.ts";
+import { useCan } from "../ui/can.ts";
+import { TextInput } from "../ui/fields.tsx";
+import { withQuery } from "../ui/links.ts";
+import { PageLink, Secondary } from "../ui/text.tsx";
+import { Empty, ErrorAlert, Loaded } from "../ui/states.tsx";
+import { useUnsaved } from "../ui/unsaved.tsx";
+import { useAutoHide } from "../values/reveal.ts";
+import { Changes, type Stage } from "./changes.tsx";
+import { layoutOf } from "./columns.ts";
+import { maxColumns } from "./inside.ts";
+import { folderProblem, NameButton } from "./name-button.tsx";
+import { rowsOf } from "./rows.ts";
+import { Sheet } from "./sheet.ts";
+import { isLocked, Table } from "./table.tsx";
+import { AddVariable, ReadButton, SelectionActions } from "./toolbar.tsx";
+
+interface GridProps {
+  /** An application or an environment. Absent: only `prefixes`. */
+  readonly folder?: string;
+  /** Environments to show, even if they have no secret yet. */
+  readonly prefixes: readonly string[];
+  /** For a folder that is no application and no environment. */
+  readonly list: ReactNode;
+}
+
+export function Grid({ folder, prefixes, list }: GridProps): ReactNode {
+  const [sheet] = useState(() => new Sheet(prefixes));
+  const region = useCall("Status", {}).data?.region ?? "";
+  const query = useQuery({
+    // The operation's name makes Watch refresh it.
+    queryKey: ["ListSecrets", "grid", useId()],
+    queryFn: async () => {
+      const layout = await layoutOf(folder, sheet.prefixes, region);
+      const hasEdits = sheet.store.get().sides.some(({ edits }) => edits.size > 0);
+      if ("instead" in layout && hasEdits) throw new Error("A folder has grown too large to show.");
+      return layout;
+    },
+    enabled: ({ state }) => region !== "" && !(state.data && "instead" in state.data),
+    gcTime: 0,
+  });
+  const columns = query.data && "columns" in query.data ? query.data.columns : undefined;
+  useLayoutEffect(() => {
+    if (columns !== undefined) sheet.show(columns);
+  }, [sheet, columns]);
+  const isApplication = folder !== undefined && columns?.every(({ prefix }) => prefix !== folder);
+  const mayAdd = useCan("CreateSecret", `${folder ?? ""}new/NEW_VARIABLE`) === true;
+  const add = isApplication && mayAdd && (columns?.length ?? 0) < maxColumns && (
+    <NameButton
+      label="Add environment"
+      description="It exists once it has a variable."
+      problemOf={folderProblem}
+      onName={(name) => {
+        sheet.add(`${folder}${name}/`);
+        void query.refetch();
+      }}
+    />
+  );
+  return (
+    <Loaded query={query}>
+      {(layout) => (
+        <SpaceBetween size="s">
+          {"instead" in layout && layout.instead === "too large" && (
+            <Alert>An environment has at most 1,000 secrets, so these are shown as a list.</Alert>
+          )}
+          {"instead" in layout ? (
+            list
+          ) : (
+            <Editing sheet={sheet} folder={folder ?? ""} region={region} more={add} />
+          )}
+          {"hasOthers" in layout && layout.hasOthers && (
+            <PageLink to={withQuery(folderPath(folder ?? ""), { tab: "secrets" })}>
+              {folder} also has secrets outside these environments.
+            </PageLink>
+          )}
+        </SpaceBetween>
+      )}
+    </Loaded>
+  );
+}
+
+interface EditingProps {
+  readonly sheet: Sheet;
+  readonly folder: string;
+  readonly region: string;
+  /** A further button. */
+  readonly more: ReactNode;
+}
+
+function Editing({ sheet, folder, region, more }: EditingProps): ReactNode {
+  const state = sheet.store.use();
+  const { sides } = state;
+  const [view, setView] = useState({ text: "", onlyDifferences: false });
+  const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
+  const [stage, setStage] = useState<Stage>();
+  const all = useMemo(() => rowsOf(state, region), [state, region]);
+  const { text, onlyDifferences } = useDeferredValue(view);
+  const rows = all.filter(
+    ({ name, verdict }) =>
+      name.toLowerCase().includes(text.trim().toLowerCase()) &&
+      (!onlyDifferences || verdict === "Missing" || verdict === "Differs"),
+  );
+  // Only what is on screen can be selected, so that nothing out of sight is changed.
+  const names = rows
+    .filter((row) => row.isVariable && chosen.has(row.name))
+    .map(({ name }) => name);
+  const targets = sides.filter(({ may }) => may.write).map(({ prefix }) => prefix);
+  const [first] = targets;
+  useUnsaved(sides.some(({ edits }) => edits.size > 0) ? "unsaved" : "none");
+  useAutoHide(state.revealed, () => {
+    sheet.reveal(undefined);
+  });
+  if (sides.length === 0) return null;
+  const onDone = (next: "review" | "stay"): void => {
+    setChosen(new Set());
+    if (next === "review") setStage("review");
+  };
+  return (
+    <SpaceBetween size="s">
+      <ErrorAlert error={state.error} />
+      <Filters view={view} onView={setView} isApplication={sides.length > 1}>
+        <ReadButton sheet={sheet} />
+        {more}
+      </Filters>
+      {first !== undefined && (
+        <Changes sheet={sheet} folder={folder} targets={targets} stage={stage} onStage={setStage}>
+          {names.length > 0 ? (
+            <SelectionActions sheet={sheet} names={names} onDone={onDone} />
+          ) : (
+            <>
+              <AddVariable
+                sheet={sheet}
+                prefix={first}
+                onAdd={() => {
+                  setView({ text: "", onlyDifferences: false });
+                }}
+              />
+              <FileInput
+                value={[]}
+                onChange={({ detail }) => {
+                  setStage(detail.value[0]);
+                }}
+              >
+                Import
+              </FileInput>
+            </>
+          )}
+        </Changes>
+      )}
+      <Table
+        {...{ sheet, sides, folder, rows }}
+        selected={first === undefined ? undefined : chosen}
+        onSelect={setChosen}
+      />
+      {!sides.every(isLocked) && (
+        <Hint shown={rows.length} all={all.length} isWriter={first !== undefined} />
+      )}
+    </SpaceBetween>
+  );
+}
+
+function Hint(props: {
+  readonly shown: number;
+  readonly all: number;
+  readonly isWriter: boolean;
+}): ReactNode {
+  const { shown, all, isWriter } = props;
+  if (all === 0) {
+    return (
+      <Empty title="No variables yet">
+        {isWriter && "Add one, or import, paste or drop a .env file."}
+      </Empty>
+    );
+  }
+  if (shown === 0) return <Empty title="No matches" />;
+  return (
+    <Secondary>
+      Each secret value that you reveal, copy, compare or promote is read, and audited.
+      {isWriter && " Enter moves down, Shift-Enter adds a line, and Ctrl-Enter opens the review."}
+    </Secondary>
+  );
+}
+
+interface View {
+  readonly text: string;
+  readonly onlyDifferences: boolean;
+}
+
+function Filters(props: {
+  readonly view: View;
+  readonly onView: (view: View) => void;
+  readonly isApplication: boolean;
+  readonly children: ReactNode;
+}): ReactNode {
+  const { view, onView } = props;
+  return (
+    <div className="row">
+      <TextInput
+        type="search"
+        ariaLabel="Find variables"
+        placeholder="Find variables"
+        value={view.text}
+        onChange={(text) => {
+          onView({ ...view, text });
+        }}
+      />
+      {props.isApplication && (
+        <Checkbox
+          checked={view.onlyDifferences}
+          onChange={({ detail }) => {
+            onView({ ...view, onlyDifferences: detail.checked });
+          }}
+        >
+          Only missing and differing
+        </Checkbox>
+      )}
+      <span className="grow" />
+      {props.children}
+    </div>
+  );
+}

@@ -1,0 +1,59 @@
+// Reads the current values of many secrets. The caller alone keeps them.
+import type { Content } from "../../contract/environment/variables.ts";
+import { call } from "../api.ts";
+import { read } from "../ui/calls.ts";
+import { can } from "../ui/can.ts";
+import { readValue, type Value } from "../values/reveal.ts";
+
+export type Outcome =
+  | { readonly versionId: string | undefined; readonly value: Content }
+  | { readonly problem: string };
+
+const [maxChecks, maxInBatch] = [100, 20];
+
+/** Bytes that are UTF-8 are text to a program too. */
+function contentOf(bytes: Uint8Array): Content {
+  try {
+    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+  } catch {
+    return bytes;
+  }
+}
+
+function outcomeOf({ versionId, secretString, secretBinary = new Uint8Array() }: Value): Outcome {
+  return { versionId, value: secretString ?? contentOf(secretBinary) };
+}
+
+/** A batch needs a permission of its own. */
+async function readBatch(names: readonly string[]): Promise<[string, Outcome][]> {
+  if (names.length === 1 || !(await can("BatchGetSecretValue"))) {
+    return Promise.all(names.map(async (name) => [name, outcomeOf(await readValue(name))]));
+  }
+  // The page reads settings by itself, which must not keep an idle session alive.
+  const request = { secretIdList: names };
+  const { secretValues, errors } = await call("BatchGetSecretValue", request, { background: true });
+  return [
+    ...secretValues.map((each): [string, Outcome] => [each.name ?? "", outcomeOf(each)]),
+    ...errors.map(({ secretId = "", message = "" }): [string, Outcome] => [
+      secretId,
+      { problem: message },
+    ]),
+  ];
+}
+
+/** A hundred at a time. It checks first, because a denied read could raise an alarm. */
+export async function* readValues(names: readonly string[]): AsyncGenerator<[string, Outcome][]> {
+  for (let at = 0; at < names.length; at += maxChecks) {
+    const some = names.slice(at, at + maxChecks);
+    const checks = some.map((resource) => ({ action: "holdfast:GetSecretValue", resource }));
+    const { allowed } = await read("CheckPermissions", { checks });
+    const readable = some.filter((_, each) => allowed[each]);
+    const batches = Array.from({ length: Math.ceil(readable.length / maxInBatch) }, (_, each) =>
+      readBatch(readable.slice(each * maxInBatch, (each + 1) * maxInBatch)),
+    );
+    const denied = some
+      .filter((_, each) => allowed[each] !== true)
+      .map((name): [string, Outcome] => [name, { problem: "You may not read this value." }]);
+    yield [...denied, ...(await Promise.all(batches)).flat()];
+  }
+}

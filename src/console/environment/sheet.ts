@@ -1,0 +1,264 @@
+// The state of a grid: the values that were read, those that are revealed, and the staged edits.
+// It lives as long as its page, and is in no cache.
+import { isSameContent, type Wanted } from "../../contract/environment/changes.ts";
+import { promoted } from "../../contract/environment/promotion.ts";
+import {
+  hasVariables,
+  isNamedByValue,
+  variablesOf,
+  type FolderSecret,
+  type Variable,
+} from "../../contract/environment/variables.ts";
+import { autoMark } from "../../contract/sensitive.ts";
+import { createStore } from "../ui/store.ts";
+import type { Column } from "./columns.ts";
+import { lastPart } from "./inside.ts";
+import { readValues, type Outcome } from "./read-values.ts";
+
+export interface Edit extends Wanted {
+  /** The user typed the value, so it need not be masked. */
+  readonly isTyped?: true;
+  /** Why it cannot be saved. */
+  readonly reason?: string;
+  /** The `stampOf` the variable at the first edit. */
+  readonly base?: string | undefined;
+  /** A secret that cannot be changed without its value, because it holds other variables too. */
+  readonly needs?: string | undefined;
+}
+
+/** A column whose secrets have the values that were read. */
+export interface Side extends Column {
+  readonly variables: ReadonlyMap<string, Variable>;
+  readonly edits: ReadonlyMap<string, Edit>;
+}
+
+export interface State {
+  readonly sides: readonly Side[];
+  /** Each as its folder and its variable's name. */
+  readonly revealed: ReadonlySet<string> | undefined;
+  /** New rows, which may not have a value yet. */
+  readonly added: readonly string[];
+  /** Why each of these secrets could not be read. */
+  readonly problems: ReadonlyMap<string, string>;
+  readonly reads: number;
+  readonly error?: unknown;
+}
+
+/** It changes when someone else changes the variable. */
+export function stampOf(variable: Variable | undefined): string | undefined {
+  return variable?.key === undefined ? variable?.secret.versionId : `=${String(variable.value)}`;
+}
+
+/** It may hold variables that are not on screen. */
+export function isClosed(prefix: string, secret: FolderSecret): boolean {
+  return hasVariables(secret) && secret.value === undefined && isNamedByValue(prefix, secret);
+}
+
+function isPlain({ mark }: FolderSecret): boolean {
+  return mark === "true" || mark === autoMark;
+}
+
+function keyOf({ name, versionId }: FolderSecret): string {
+  return `${name} ${versionId}`;
+}
+
+const keptMs = 300_000;
+
+export class Sheet {
+  readonly store = createStore<State>({
+    sides: [],
+    revealed: undefined,
+    added: [],
+    problems: new Map(),
+    reads: 0,
+  });
+  /** The folders that stay on screen. */
+  prefixes: readonly string[];
+  #columns: readonly Column[] = [];
+  readonly #values = new Map<string, Outcome>();
+  readonly #reading = new Map<string, Promise<void>>();
+  readonly #edits = new Map<string, ReadonlyMap<string, Edit>>();
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(prefixes: readonly string[]) {
+    this.prefixes = prefixes;
+  }
+
+  /** Reads the settings, and the new versions of the secrets that an edit needs. */
+  show(columns: readonly Column[]): void {
+    this.#columns = columns;
+    this.prefixes = columns.map(({ prefix }) => prefix);
+    this.#rebuild();
+    for (const { may, isPartial, prefix } of columns) {
+      const needed = Array.from(this.#edits.get(prefix)?.values() ?? [], ({ needs }) => needs);
+      const isWanted = (secret: FolderSecret): boolean =>
+        secret.name.startsWith(prefix) && (isPlain(secret) || needed.includes(secret.name));
+      if (may.read || isPartial) void this.#read(isWanted);
+    }
+  }
+
+  add(prefix: string): void {
+    this.prefixes = [...new Set([...this.prefixes, prefix])];
+  }
+
+  side(prefix: string): Side | undefined {
+    return this.store.get().sides.find((side) => side.prefix === prefix);
+  }
+
+  /** Each read is audited. Never rejects: a failure is in the state. */
+  async read(isWanted: (secret: FolderSecret) => boolean): Promise<void> {
+    for (const [key, outcome] of this.#values) if ("problem" in outcome) this.#values.delete(key);
+    await this.#read(isWanted);
+    this.#forgetLater();
+  }
+
+  async #read(isWanted: (secret: FolderSecret) => boolean): Promise<void> {
+    const all = this.#columns.flatMap(({ secrets }) => secrets.filter(hasVariables));
+    const wanted = all.filter((secret) => !this.#values.has(keyOf(secret)) && isWanted(secret));
+    const fresh = wanted.filter((secret) => !this.#reading.has(keyOf(secret)));
+    if (fresh.length > 0) {
+      const reading = this.#fetch(new Map(fresh.map((secret) => [secret.name, keyOf(secret)])));
+      for (const secret of fresh) this.#reading.set(keyOf(secret), reading);
+    }
+    await Promise.all(wanted.flatMap((secret) => this.#reading.get(keyOf(secret)) ?? []));
+  }
+
+  async #fetch(keys: ReadonlyMap<string, string>): Promise<void> {
+    this.#set({ reads: this.store.get().reads + 1, error: undefined });
+    try {
+      for await (const outcomes of readValues([...keys.keys()])) {
+        for (const [name, outcome] of outcomes) this.#keep(keys.get(name) ?? "", name, outcome);
+        this.#rebuild();
+      }
+    } catch (error) {
+      this.#set({ error });
+    }
+    for (const key of keys.values()) this.#reading.delete(key);
+    this.#set({ reads: this.store.get().reads - 1 });
+  }
+
+  #keep(key: string, name: string, outcome: Outcome): void {
+    this.#values.set(key, outcome);
+    // The listing may be behind.
+    if ("value" in outcome) this.#values.set(keyOf({ name, ...outcome }), outcome);
+  }
+
+  /** Secret values do not stay in an abandoned browser, unless an edit may need them. */
+  #forgetLater(): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => {
+      if (this.store.get().sides.some(({ edits }) => edits.size > 0)) {
+        this.#forgetLater();
+        return;
+      }
+      const kept = new Set(
+        this.#columns.flatMap(({ secrets }) => secrets.filter(isPlain).map(keyOf)),
+      );
+      for (const key of this.#values.keys()) if (!kept.has(key)) this.#values.delete(key);
+      this.#rebuild();
+    }, keptMs);
+  }
+
+  /** The variable as it would be with its edit. It reads the value if it must. */
+  async valueOf(prefix: string, name: string): Promise<Edit["value"]> {
+    const edit = this.side(prefix)?.edits.get(name);
+    if (edit !== undefined) return edit.value;
+    const secretName = this.side(prefix)?.variables.get(name)?.secret.name;
+    await this.read((secret) => secret.name === secretName);
+    return this.side(prefix)?.variables.get(name)?.value;
+  }
+
+  reveal(cells: Iterable<string> | undefined): void {
+    this.#set({ revealed: cells && new Set(cells) });
+  }
+
+  addRow(name: string): void {
+    this.#set({ added: [...this.store.get().added, name] });
+  }
+
+  /** An edit that changes nothing, or undefined, takes back the staged one. */
+  stage(prefix: string, wishes: Iterable<readonly [string, Edit | undefined]>): void {
+    const edits = new Map(this.#edits.get(prefix));
+    for (const [name, edit] of wishes) {
+      const current = this.side(prefix)?.variables.get(name);
+      const isSame =
+        edit?.value === undefined
+          ? current === undefined
+          : isSameContent(current?.value, edit.value);
+      if (edit === undefined || (isSame && edit.reason === undefined)) edits.delete(name);
+      else {
+        const isShared = current !== undefined && isNamedByValue(prefix, current.secret);
+        const { base } = edits.get(name) ?? { base: stampOf(current) };
+        edits.set(name, { ...edit, base, needs: isShared ? current.secret.name : edit.needs });
+      }
+    }
+    this.#edits.set(prefix, edits);
+    const sides = this.store.get().sides;
+    this.#set({ sides: sides.map((side) => (side.prefix === prefix ? { ...side, edits } : side)) });
+  }
+
+  discard(): void {
+    this.#edits.clear();
+    this.#set({ added: [] });
+    this.#rebuild();
+  }
+
+  /** Reads the values in `from`, and the secrets in `to` that would get one as a key. */
+  async promote(names: readonly string[], from: string, to: string): Promise<void> {
+    const namesake = (name: string): string | undefined => {
+      const source = this.side(from)?.variables.get(name);
+      return source?.isOwn === false ? to + source.secret.name.slice(from.length) : undefined;
+    };
+    const sources = names.map((name) => this.side(from)?.variables.get(name)?.secret.name);
+    const needed = new Set([...sources, ...names.map(namesake)]);
+    await this.read(({ name }) => needed.has(name));
+    const wishes = names.map((name) => {
+      const stored = this.side(from)?.variables.get(name);
+      const edit = this.side(from)?.edits.get(name);
+      const own = { name, prefix: from, secret: { name: from + name }, isOwn: true };
+      const source = { ...own, covered: [], rivals: [], ...stored, value: (edit ?? stored)?.value };
+      const isMissing = edit === undefined ? stored === undefined : edit.value === undefined;
+      const wish = isMissing
+        ? { reason: `${lastPart(from)} does not have it` }
+        : promoted(edit ? { ...source, secret: { ...source.secret, mark: "" } } : source, from);
+      return [name, { value: undefined, ...wish, needs: namesake(name) }] as const;
+    });
+    this.stage(to, wishes);
+  }
+
+  /** In each environment that the user may change. It reads the values. */
+  async rename(name: string, next: string): Promise<void> {
+    for (const { prefix, may, variables } of this.store.get().sides) {
+      const value = may.write ? await this.valueOf(prefix, name) : undefined;
+      const { secret, key } = variables.get(name) ?? {};
+      if (value === undefined && (!may.write || secret === undefined)) continue;
+      const isSetting = secret?.mark === "true" && key === undefined;
+      const notes = [`was ${name}`];
+      const reason = `${name} has no value that you can read`;
+      this.stage(prefix, [
+        [next, value === undefined ? { value, reason } : { value, isSetting, notes }],
+        ...(value === undefined ? [] : [[name, { value: undefined }] as const]),
+      ]);
+    }
+  }
+
+  #rebuild(): void {
+    const problems = new Map<string, string>();
+    const withValue = (secret: FolderSecret): FolderSecret => {
+      const outcome = hasVariables(secret) ? this.#values.get(keyOf(secret)) : undefined;
+      if (outcome === undefined || "value" in outcome) return { ...secret, ...outcome };
+      problems.set(secret.name, outcome.problem);
+      return secret;
+    };
+    const sides = this.#columns.map((column): Side => {
+      const folder = { ...column, secrets: column.secrets.map(withValue) };
+      const edits = this.#edits.get(column.prefix) ?? new Map<string, Edit>();
+      return { ...folder, variables: variablesOf([folder]), edits };
+    });
+    this.#set({ sides, problems });
+  }
+
+  #set(changed: Partial<State>): void {
+    this.store.set({ ...this.store.get(), ...changed });
+  }
+}

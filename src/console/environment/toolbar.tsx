@@ -1,0 +1,170 @@
+// The controls above the grid: for reading, for adding, and for the selected rows.
+import Button from "@cloudscape-design/components/button";
+import ButtonDropdown from "@cloudscape-design/components/button-dropdown";
+import { useState, type ReactNode } from "react";
+import { isVariableName } from "../../contract/environment/changes.ts";
+import { hasVariables } from "../../contract/environment/variables.ts";
+import { TextInput } from "../ui/fields.tsx";
+import { lastPart } from "./inside.ts";
+import { NameButton } from "./name-button.tsx";
+import type { Sheet, Side } from "./sheet.ts";
+
+const nameRule = "A name has up to 256 letters, digits and characters of _.-";
+
+function isReadable({ may, isPartial, secrets }: Side): boolean {
+  return (may.read || isPartial) && secrets.some(hasVariables);
+}
+
+/** Comparing reads every value and shows none. */
+export function ReadButton({ sheet }: { readonly sheet: Sheet }): ReactNode {
+  const { sides, revealed, problems } = sheet.store.use();
+  const [isPending, setPending] = useState(false);
+  const readable = sides.filter(isReadable);
+  const isRead = readable.every(({ secrets }) =>
+    secrets
+      .filter(hasVariables)
+      .every(({ name, value }) => value !== undefined || problems.has(name)),
+  );
+  const compares = readable.length > 1 && !isRead;
+  const press = async (): Promise<void> => {
+    setPending(true);
+    await sheet.read(({ name }) => readable.some(({ prefix }) => name.startsWith(prefix)));
+    setPending(false);
+    const all = sheet.store
+      .get()
+      .sides.flatMap(({ prefix, variables, edits }) =>
+        [...variables.keys(), ...edits.keys()].map((name) => prefix + name),
+      );
+    if (!compares) sheet.reveal(all);
+  };
+  if (readable.length === 0) return null;
+  if (revealed !== undefined) {
+    return (
+      <Button
+        onClick={() => {
+          sheet.reveal(undefined);
+        }}
+      >
+        Hide values
+      </Button>
+    );
+  }
+  return (
+    <Button loading={isPending} onClick={() => void press()}>
+      {compares ? "Read and compare values" : "Reveal values"}
+    </Button>
+  );
+}
+
+interface AddProps {
+  readonly sheet: Sheet;
+  /** The first folder that the user may change. */
+  readonly prefix: string;
+  readonly onAdd: () => void;
+}
+
+/** Takes `NAME`, and then moves to its value, or `NAME=value`. */
+export function AddVariable({ sheet, prefix, onAdd }: AddProps): ReactNode {
+  const [typed, setTyped] = useState("");
+  const [, name = "", value] = /^\s*([^=]*?)\s*(?:=(.*))?$/.exec(typed) ?? [];
+  const isValid = isVariableName(name);
+  const add = (): void => {
+    onAdd();
+    sheet.addRow(name);
+    if (value !== undefined) sheet.stage(prefix, [[name, { value, isTyped: true }]]);
+    setTyped("");
+    requestAnimationFrame(() => {
+      const cell = document.querySelector<HTMLElement>(`[aria-label="Edit ${prefix}${name}"]`);
+      if (value === undefined) cell?.focus();
+      else cell?.scrollIntoView({ block: "nearest" });
+    });
+  };
+  return (
+    <form
+      className="row"
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (isValid) add();
+      }}
+    >
+      <TextInput
+        name="new-variable"
+        ariaLabel="New variable"
+        placeholder="NAME or NAME=value"
+        invalid={typed !== "" && !isValid}
+        value={typed}
+        onChange={setTyped}
+      />
+      <Button iconName="add-plus" disabled={!isValid} disabledReason={nameRule}>
+        Add
+      </Button>
+      {typed !== "" && !isValid && <span role="alert">{nameRule}</span>}
+    </form>
+  );
+}
+
+interface SelectionProps {
+  readonly sheet: Sheet;
+  readonly names: readonly string[];
+  readonly onDone: (next: "review" | "stay") => void;
+}
+
+export function SelectionActions({ sheet, names, onDone }: SelectionProps): ReactNode {
+  const { sides } = sheet.store.use();
+  const [only = ""] = names;
+  const has = ({ variables, edits }: Side, name: string): boolean =>
+    variables.has(name) || edits.has(name);
+  const holders = sides.filter((side) => names.some((name) => has(side, name)));
+  // A change usually goes on to the next column.
+  const pairs = holders
+    .filter(({ may, isPartial }) => may.read || isPartial)
+    .flatMap((from) => sides.map((to, at) => ({ from, to, steps: at - sides.indexOf(from) })))
+    .filter(({ to, steps }) => steps !== 0 && to.may.write)
+    .sort((one, other) => Number(one.steps !== 1) - Number(other.steps !== 1));
+  const promote = async (at: number): Promise<void> => {
+    await sheet.promote(names, pairs[at]?.from.prefix ?? "", pairs[at]?.to.prefix ?? "");
+    onDone("review");
+  };
+  const removable = holders.filter(({ may }) => may.delete);
+  const remove = (): void => {
+    for (const { prefix } of removable) {
+      sheet.stage(
+        prefix,
+        names.map((name) => [name, { value: undefined }]),
+      );
+    }
+    onDone("stay");
+  };
+  const items = pairs.map(({ from, to }, at) => ({
+    id: String(at),
+    text: `From ${lastPart(from.prefix)} to ${lastPart(to.prefix)}`,
+  }));
+  return (
+    <>
+      <span>{names.length} selected</span>
+      {items.length > 0 && (
+        <ButtonDropdown items={items} onItemClick={({ detail }) => void promote(Number(detail.id))}>
+          Promote
+        </ButtonDropdown>
+      )}
+      {names.length === 1 && removable.length > 0 && (
+        <NameButton
+          label="Rename"
+          description="It reads the value in each environment that you may change, and stages the new name."
+          initial={only}
+          problemOf={(name) =>
+            isVariableName(name)
+              ? sides.some((side) => has(side, name)) && `${name} exists.`
+              : nameRule
+          }
+          onName={(name) =>
+            void sheet.rename(only, name).then(() => {
+              onDone("stay");
+            })
+          }
+        />
+      )}
+      {removable.length > 0 && <Button onClick={remove}>Remove</Button>}
+    </>
+  );
+}

@@ -1,0 +1,52 @@
+// The form that makes a grant.
+import type { ReactNode } from "react";
+import { ChangeButton } from "../ui/change-button.tsx";
+import { HolderInput, holderNamed } from "../ui/holders.tsx";
+import { shownName } from "../ui/links.ts";
+import { durationChoices, folderField, folderResource, levelField } from "./grant-fields.ts";
+import type { OnWarnings } from "./warnings.tsx";
+
+/** The dialog asks for whichever of the folder and the holder is not given. */
+export function GrantButton(props: {
+  readonly prefix?: string;
+  readonly holder?: string;
+  readonly onWarnings: OnWarnings;
+}): ReactNode {
+  const { prefix, holder, onWarnings } = props;
+  return (
+    <ChangeButton
+      operation="PutGrant"
+      resource={prefix && folderResource(prefix)}
+      label="Grant access"
+      title={(prefix ?? holder) ? `Grant access to ${prefix ?? shownName(holder)}` : "Grant access"}
+      fields={{
+        holder: {
+          label: "To",
+          description: "A group, an address, user/NAME or role/NAME",
+          input: HolderInput,
+          initial: holder,
+          when: () => holder === undefined,
+        },
+        prefix: { ...folderField, initial: prefix, when: () => prefix === undefined },
+        level: levelField,
+        seconds: {
+          label: "For",
+          choices: [{ value: "0", label: "Until revoked" }, ...durationChoices()],
+        },
+      }}
+      request={async ({ seconds, ...grant }) => ({
+        prefix: grant.prefix.trim(),
+        holder: await holderNamed(grant.holder),
+        level: grant.level,
+        durationSeconds: seconds === "0" ? undefined : Number(seconds),
+      })}
+      success={({ grant }) => `${shownName(grant?.holder)} may ${grant?.level} ${grant?.prefix}.`}
+      onSuccess={({ warnings }) => {
+        onWarnings(warnings);
+      }}
+    >
+      It replaces the holder's earlier grant on this folder. A temporary grant is added to a
+      permanent one, which applies again when it expires.
+    </ChangeButton>
+  );
+}

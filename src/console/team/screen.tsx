@@ -1,0 +1,157 @@
+// What a lead sets up for a team: single sign-on, administrators, grants, rules and a CI token.
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import type { ReactNode } from "react";
+import { neverImplied } from "../../contract/action-sets.ts";
+import { call } from "../api.ts";
+import { FolderAccess } from "../grants/folder-access.tsx";
+import { levelField, targetField } from "../grants/grant-fields.ts";
+import type { Session } from "../sign-in/session.ts";
+import { codeOf } from "../ui/calls.ts";
+import { useCan } from "../ui/can.ts";
+import { ChangeButton, ShownOnce } from "../ui/change-button.tsx";
+import { useSession } from "../ui/holders.tsx";
+import { Page, PermittedPage } from "../ui/page.tsx";
+import { ListPanel, Panel } from "../ui/panels.tsx";
+import { PageLink } from "../ui/text.tsx";
+import { Loaded } from "../ui/states.tsx";
+import { useWholeList } from "../ui/whole-list.ts";
+import { lifetimeField, lifetimeOf } from "../access/credentials.tsx";
+import { holderPath } from "../access/paths.ts";
+import { SignOnPanel } from "./sign-on.tsx";
+
+export function Screen(): ReactNode {
+  return (
+    <PermittedPage title="Team" if={useCan("SetSingleSignOn")} to="set up a team">
+      <Page title="Team" description="How people sign in, and who may use which environment.">
+        <Team />
+      </Page>
+    </PermittedPage>
+  );
+}
+
+function Team(): ReactNode {
+  const mayGrant = useCan("ListGrants");
+  return (
+    <Loaded query={useSession()}>
+      {(session) => (
+        <SpaceBetween size="l">
+          <SignOnPanel session={session} />
+          {(session.sso?.length ?? 0) > 0 && <Administrators session={session} />}
+          {mayGrant && <FolderAccess folder="" />}
+          <Panel title="CI" actions={<CiToken />}>
+            A token gives a pipeline access to one environment. If your CI platform issues OIDC
+            tokens, <PageLink to="/access?tab=providers">bind those</PageLink> instead.
+          </Panel>
+        </SpaceBetween>
+      )}
+    </Loaded>
+  );
+}
+
+const role = "role/team-administrator";
+
+async function prepareRole(): Promise<void> {
+  await call("CreatePrincipal", { principal: role }).catch((error: unknown) => {
+    if (codeOf(error) !== "entity_exists") throw error;
+  });
+  const Statement = [{ Effect: "Allow", NotAction: neverImplied, Resource: "*" }];
+  const policyDocument = JSON.stringify({ Version: "2012-10-17", Statement }, undefined, 2);
+  await call("PutPolicy", { holder: role, policyName: "administer", policyDocument });
+}
+
+function Administrators({ session: { sso = [] } }: { readonly session: Session }): ReactNode {
+  const providers = useWholeList("ListIdentityProviders").data?.items ?? [];
+  const items = providers.flatMap(({ provider = "", identities }) =>
+    identities
+      .filter(({ principal }) => principal === role)
+      .map(({ identityId = "", claims }) => ({
+        binding: { provider, identityId, principal: role },
+        who: claims.map(({ value }) => value).join(", "),
+      })),
+  );
+  const choices = sso.map(({ provider: value, label }) => ({ value, label }));
+  const add = (
+    <ChangeButton
+      operation="BindIdentity"
+      label="Add administrator"
+      fields={{
+        name: { label: "Provider", choices, when: () => choices.length > 1 },
+        who: { label: "Group or address", placeholder: "leads" },
+      }}
+      request={async ({ name, who }) => {
+        const [provider, value] = [`provider/${name}`, who.trim()];
+        if (items.some((each) => each.who === value && each.binding.provider === provider)) {
+          throw new Error(`${value} is already an administrator.`);
+        }
+        await prepareRole();
+        const { groupsClaim = "groups" } = sso.find((each) => each.provider === name) ?? {};
+        const key = value.includes("@") ? "email" : groupsClaim;
+        return { provider, principal: role, claims: [{ key, value }] };
+      }}
+      success="Added. It applies from their next sign-in."
+    >
+      An administrator may do everything except read values, and may grant that to anyone.
+    </ChangeButton>
+  );
+  return (
+    <ListPanel
+      title="Administrators"
+      description={
+        items.length > 0 && (
+          <>
+            They sign in as <PageLink to={holderPath(role)}>{role}</PageLink>.
+          </>
+        )
+      }
+      actions={add}
+      items={items}
+      textOf={({ binding, who }) => `${who} ${binding.identityId}`}
+      empty="No group or person has been made an administrator here."
+      columns={{
+        "Group or address": ({ who }) => <span className="wrap">{who}</span>,
+        Provider: ({ binding }) => binding.provider.replace("provider/", ""),
+        Actions: ({ binding, who }) => (
+          <ChangeButton
+            operation="UnbindIdentity"
+            resource={binding.provider}
+            label="Remove"
+            title={`Remove ${who} from the administrators`}
+            variant="inline-link"
+            request={() => binding}
+            success={`Removed ${who}.`}
+          >
+            Their sessions as administrators end immediately.
+          </ChangeButton>
+        ),
+      }}
+    />
+  );
+}
+
+function CiToken(): ReactNode {
+  return (
+    <ChangeButton
+      operation="CreateToken"
+      label="Create CI token"
+      fields={{
+        name: { label: "Name", description: "Of a new user for the pipeline", initial: "ci" },
+        prefix: targetField,
+        level: levelField,
+        days: { ...lifetimeField, initial: "90" },
+      }}
+      request={async ({ name, prefix, level, days }) => {
+        const principal = `user/${name.trim()}`;
+        await call("CreatePrincipal", { principal });
+        try {
+          await call("PutGrant", { holder: principal, prefix: prefix.trim(), level });
+        } catch (error) {
+          // So that the corrected form can be sent again.
+          await call("DeletePrincipal", { principal });
+          throw error;
+        }
+        return { principal, lifetimeSeconds: lifetimeOf(days) };
+      }}
+      result={({ token }) => <ShownOnce values={{ HOLDFAST_TOKEN: token }} />}
+    />
+  );
+}

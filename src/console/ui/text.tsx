@@ -1,0 +1,27 @@
+// Links and secondary text that wrap.
+import Box from "@cloudscape-design/components/box";
+import Link from "@cloudscape-design/components/link";
+import type { ReactNode } from "react";
+import { href } from "./links.ts";
+
+export function PageLink({
+  to,
+  children,
+}: {
+  readonly to: string;
+  readonly children: ReactNode;
+}): ReactNode {
+  return (
+    <Link variant="primary" href={href(to)}>
+      <span className="wrap">{children}</span>
+    </Link>
+  );
+}
+
+export function Secondary({ children }: { readonly children: ReactNode }): ReactNode {
+  return (
+    <Box color="text-body-secondary" fontSize="body-s">
+      <span className="wrap">{children}</span>
+    </Box>
+  );
+}

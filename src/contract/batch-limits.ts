@@ -1,0 +1,4 @@
+// Apart from batch.ts, which loads the codecs.
+
+/** A batch must fit into a forwarded request (4 MiB of JSON) and into a log entry (3 MiB). */
+export const batchLimits = { changes: 500, bytes: 2.5 * 1024 * 1024 } as const;
