@@ -78,10 +78,12 @@ describeConsole("the grid", (harness) => {
     await page.getByLabel("Select GONE").check();
     await button(page, "Remove").click();
     await review(page);
+    assert.ok(await button(page, "Save 4 changes").isDisabled());
     await button(page, "Read and check").click();
     await shown(page, "it refers to rows/GONE, which would not exist");
     await checkAccessibility(page);
     await button(page, "Leave out rows/GONE").click();
+    await page.getByLabel("Save without checking").check();
     await save(page, 3);
 
     assert.equal(await storedValue(harness, "rows/NEW"), "kept");
@@ -137,6 +139,41 @@ describeConsole("the grid", (harness) => {
     assert.equal(await storedValue(harness, "both/KEY"), "mine");
     const batches = (await trafficOf(page)).filter(({ url }) => url.endsWith("ChangeSecrets"));
     assert.equal(batches.length, 1);
+  });
+
+  it("replaces a value after a slow click, and points out what was pasted with it", async () => {
+    await store("slow/", { "HOST!": "localhost", KEY: "x" });
+    const page = await harness.open("/secrets?folder=slow/");
+    await shown(page, "localhost");
+
+    await button(page, "Edit slow/HOST").click({ delay: 200 });
+    await page.keyboard.type("db");
+    await typeInto(page, "slow/KEY", "KEY=pasted\n");
+    await review(page);
+
+    await shown(dialogOf(page), /ends with a space or a line break; it looks like NAME=VALUE/);
+    await save(page, 2);
+    assert.equal(await storedValue(harness, "slow/HOST"), "db");
+  });
+
+  it("follows a grant on one secret, and says when an edit has lost its right", async () => {
+    await store("one/", { MINE: "0", OTHER: "0" });
+    const token = await harness.createUser("one-secret");
+    const grant = { holder: "user/one-secret", prefix: "one/MINE" };
+    await harness.client.putGrant({ ...grant, level: "write" });
+    const page = await harness.open("/secrets?folder=one/", { token });
+    await typeInto(page, "one/MINE", "1");
+    await review(page);
+    await save(page, 1);
+    await typeInto(page, "one/MINE", "2");
+    await review(page);
+
+    await harness.client.putGrant({ ...grant, level: "read" });
+    await button(page, "Save 1 change").click();
+
+    await shown(dialogOf(page), "you may no longer change it");
+    await confirm(page, "Discard all");
+    assert.equal(await storedValue(harness, "one/MINE"), "1");
   });
 
   it("keeps what was typed through an expired session", async () => {

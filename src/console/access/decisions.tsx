@@ -9,6 +9,7 @@ import { useParams } from "react-router";
 import { policyActions } from "../../contract/operations.ts";
 import type { TestAccessRequest } from "../../generated/public-contract.ts";
 import { queryClient, useCall } from "../ui/calls.ts";
+import { breakable } from "../ui/breakable.tsx";
 import { useCan } from "../ui/can.ts";
 import { Copyable } from "../ui/change-button.tsx";
 import { pairsIn, unlessEmpty, useForm, type InputProps } from "../ui/form.tsx";
@@ -38,7 +39,7 @@ function Reasons({
     <div className="wrap">
       <SpaceBetween size="m">
         <Alert type={verdict === "Allowed" ? "success" : "error"} header={verdict}>
-          {decision}
+          {breakable(decision ?? "", /(?<=[:/])/)}
         </Alert>
         {statements.length > 0 && (
           <TextContent>

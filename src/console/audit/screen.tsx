@@ -16,6 +16,7 @@ import type { RequestOf, ResponseOf } from "../api.ts";
 import { read, usePaged } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { CsvButton } from "../ui/csv-button.tsx";
+import { principalOf } from "../activity/entry.tsx";
 import { breakable } from "../ui/breakable.tsx";
 import { href, secretPath } from "../ui/links.ts";
 import { notifyError } from "../ui/notifications.tsx";
@@ -169,15 +170,11 @@ function columnsOf(
   ];
 }
 
-function principalCell({ principal = "", person, nodeId }: AuditRecord): ReactNode {
+function principalCell(record: AuditRecord): ReactNode {
+  const { principal = "", nodeId } = record;
   if (principal === "Unknown") return <i>Not authenticated</i>;
   if (principal === "AWSService") return <i>Node {nodeId}</i>;
-  return (
-    <span className="wrap" title={principal}>
-      {person !== undefined && <>{breakable(person)} as </>}
-      {breakable(principal.replace(/^arn:aws:\w+::\d+:/, ""))}
-    </span>
-  );
+  return principalOf(record);
 }
 
 function secretCell({ secret, outcome, json = "{}" }: AuditRecord): ReactNode {

@@ -1,6 +1,6 @@
 // One cell of the grid. It becomes an editor with the focus, and stages its text on leaving.
 import Button from "@cloudscape-design/components/button";
-import { memo, useState, type KeyboardEvent, type ReactNode } from "react";
+import { memo, useState, type KeyboardEvent, type MouseEvent, type ReactNode } from "react";
 import { href, secretPath } from "../ui/links.ts";
 import { notifyError } from "../ui/notifications.tsx";
 import { useUnsaved } from "../ui/unsaved.tsx";
@@ -10,6 +10,14 @@ import type { Cell } from "./rows.ts";
 import type { Sheet } from "./sheet.ts";
 
 type Props = Cell & { readonly sheet: Sheet };
+
+/**
+ * An editor that opened at the press would lose its selection at the release. And Safari gives a
+ * pressed button no focus, so an editor would close before the click on one of its tools.
+ */
+function keepFocus(event: MouseEvent): void {
+  event.preventDefault();
+}
 
 const mask = "••••••••";
 
@@ -41,6 +49,7 @@ export const GridCell = memo((props: Props): ReactNode => {
             tabIndex={isOpen ? -1 : 0}
             onFocus={open}
             onClick={open}
+            onMouseDown={keepFocus}
           />
         )}
         {!isEditor && secretName !== "" && (
@@ -115,10 +124,9 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
     commit();
     if (!ctrlKey && !metaKey) neighbour(currentTarget, step)?.focus();
   };
-  const hint = props.state === "value" && text === undefined ? "Type a new value" : "";
   return (
     <div
-      className="editor"
+      className={value.length > 18 ? "editor wide" : "editor"}
       onBlur={({ currentTarget, relatedTarget }) => {
         // The focus stays here while the user copies something from another window.
         if (currentTarget.contains(document.activeElement)) return;
@@ -131,7 +139,7 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
         className="mono"
         aria-label={`Value of ${prefix}${name}`}
         value={value.replace(/\r\n?/g, "\n")}
-        placeholder={mayEdit ? hint : hint && mask}
+        placeholder={mayEdit ? name : mask}
         rows={Math.min(12, value.split("\n").length + Math.floor(value.length / 44))}
         readOnly={mayEdit !== true}
         autoComplete="off"
@@ -167,13 +175,7 @@ function Tools({ prefix, name, state, staged, secretName, sheet, ...cell }: Prop
   );
   if (state !== "value") return null;
   return (
-    // Safari gives a pressed button no focus, so the editor would close before the click.
-    <div
-      className="row tight"
-      onMouseDown={(event) => {
-        event.preventDefault();
-      }}
-    >
+    <div className="row tight" onMouseDown={keepFocus}>
       {cell.mayRead &&
         staged !== "removed" &&
         tool("Copy", "copy", () => void copy().catch(notifyError))}

@@ -91,7 +91,7 @@ export function Changes({
           {stage === "review" && (
             <Review sheet={sheet} onSaved={onSaved} onDismiss={stager(undefined)} />
           )}
-          {stage instanceof Blob && (
+          {stage instanceof Blob && targets.length > 0 && (
             <Import
               {...{ sheet, targets }}
               source={stage}

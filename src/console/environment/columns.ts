@@ -9,7 +9,7 @@ import {
 import { pagesOf } from "../../contract/pages.ts";
 import { listingOf } from "../activity/batches.ts";
 import { read } from "../ui/calls.ts";
-import { can } from "../ui/can.ts";
+import { allowedAmong } from "../ui/can.ts";
 import { inOrder, insideOf, lastPart, maxColumns } from "./inside.ts";
 
 export interface Column extends Folder {
@@ -21,6 +21,8 @@ export interface Column extends Folder {
   readonly primaryRegion: string | undefined;
   /** For a secret that no policy singles out. */
   readonly may: Readonly<Record<"read" | "write" | "delete" | "tag", boolean>>;
+  /** The secrets that they may change although `may` does not say so. */
+  readonly own: ReadonlySet<string>;
 }
 
 /** Undefined if it has more secrets than an environment can. */
@@ -41,22 +43,24 @@ async function secretsIn(prefix: string): Promise<FolderSecret[] | undefined> {
 }
 
 async function columnOf(prefix: string, region: string): Promise<Column | undefined> {
-  const name = `${prefix}NEW_VARIABLE`;
-  const [secrets, { isPartial = false, requestablePrefix }, mayRead, ...changes] =
-    await Promise.all([
-      secretsIn(prefix),
-      read("ListFolder", { prefix, maxResults: 0 }),
-      can("GetSecretValue", name),
-      can("PutSecretValue", name),
-      can("DeleteSecret", name),
-      can("TagResource", name),
-    ]);
+  // Not from the cache of `can`, so that an approval or an expiry shows.
+  const checks = ["GetSecretValue", "PutSecretValue", "DeleteSecret", "TagResource"].map(
+    (action) => ({ action: `holdfast:${action}`, resource: `${prefix}NEW_VARIABLE` }),
+  );
+  const [secrets, { isPartial = false, requestablePrefix }, { allowed }] = await Promise.all([
+    secretsIn(prefix),
+    read("ListFolder", { prefix, maxResults: 0 }),
+    read("CheckPermissions", { checks }),
+  ]);
+  const [mayRead = false, ...changes] = allowed;
   if (secrets === undefined) return undefined;
   const isCopy = secrets.every(({ primaryRegion = region }) => primaryRegion !== region);
   const primaryRegion = isCopy ? secrets[0]?.primaryRegion : undefined;
   const [write = false, remove = false, tag = false] = primaryRegion === undefined ? changes : [];
   const may = { read: mayRead, write, delete: remove, tag };
-  return { prefix, secrets, isPartial, requestable: requestablePrefix, primaryRegion, may };
+  const some = isPartial && !write && !isCopy ? secrets.map(({ name }) => name) : [];
+  const own = await allowedAmong("PutSecretValue", some);
+  return { prefix, secrets, own, isPartial, requestable: requestablePrefix, primaryRegion, may };
 }
 
 export type Layout =

@@ -18,7 +18,7 @@ import { Changes, type Stage } from "./changes.tsx";
 import { layoutOf } from "./columns.ts";
 import { maxColumns } from "./inside.ts";
 import { folderProblem, NameButton } from "./name-button.tsx";
-import { rowsOf } from "./rows.ts";
+import { rowsOf, type Row } from "./rows.ts";
 import { Sheet } from "./sheet.ts";
 import { isLocked, Table } from "./table.tsx";
 import { AddVariable, ReadButton, SelectionActions } from "./toolbar.tsx";
@@ -45,6 +45,8 @@ export function Grid({ folder, prefixes, list }: GridProps): ReactNode {
       return layout;
     },
     enabled: ({ state }) => region !== "" && !(state.data && "instead" in state.data),
+    // Watch reports neither a changed right nor a failover.
+    refetchInterval: 15_000,
     gcTime: 0,
   });
   const columns = query.data && "columns" in query.data ? query.data.columns : undefined;
@@ -98,16 +100,11 @@ interface EditingProps {
 function Editing({ sheet, folder, region, more }: EditingProps): ReactNode {
   const state = sheet.store.use();
   const { sides } = state;
-  const [view, setView] = useState({ text: "", onlyDifferences: false });
+  const [view, setView] = useState(everything);
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
   const [stage, setStage] = useState<Stage>();
   const all = useMemo(() => rowsOf(state, region), [state, region]);
-  const { text, onlyDifferences } = useDeferredValue(view);
-  const rows = all.filter(
-    ({ name, verdict }) =>
-      name.toLowerCase().includes(text.trim().toLowerCase()) &&
-      (!onlyDifferences || verdict === "Missing" || verdict === "Differs"),
-  );
+  const rows = rowsIn(useDeferredValue(view), all);
   // Only what is on screen can be selected, so that nothing out of sight is changed.
   const names = rows
     .filter((row) => row.isVariable && chosen.has(row.name))
@@ -130,28 +127,30 @@ function Editing({ sheet, folder, region, more }: EditingProps): ReactNode {
         <ReadButton sheet={sheet} />
         {more}
       </Filters>
-      {first !== undefined && (
+      {(first !== undefined || sides.some(({ own, edits }) => own.size + edits.size > 0)) && (
         <Changes sheet={sheet} folder={folder} targets={targets} stage={stage} onStage={setStage}>
           {names.length > 0 ? (
             <SelectionActions sheet={sheet} names={names} onDone={onDone} />
           ) : (
-            <>
-              <AddVariable
-                sheet={sheet}
-                prefix={first}
-                onAdd={() => {
-                  setView({ text: "", onlyDifferences: false });
-                }}
-              />
-              <FileInput
-                value={[]}
-                onChange={({ detail }) => {
-                  setStage(detail.value[0]);
-                }}
-              >
-                Import
-              </FileInput>
-            </>
+            first !== undefined && (
+              <>
+                <AddVariable
+                  sheet={sheet}
+                  prefix={first}
+                  onAdd={() => {
+                    setView(everything);
+                  }}
+                />
+                <FileInput
+                  value={[]}
+                  onChange={({ detail }) => {
+                    setStage(detail.value[0]);
+                  }}
+                >
+                  Import
+                </FileInput>
+              </>
+            )
           )}
         </Changes>
       )}
@@ -189,9 +188,19 @@ function Hint(props: {
   );
 }
 
+const everything: View = { text: "", onlyDifferences: false };
+
 interface View {
   readonly text: string;
   readonly onlyDifferences: boolean;
+}
+
+function rowsIn({ text, onlyDifferences }: View, all: readonly Row[]): Row[] {
+  return all.filter(
+    ({ name, verdict }) =>
+      name.toLowerCase().includes(text.trim().toLowerCase()) &&
+      (!onlyDifferences || verdict === "Missing" || verdict === "Differs"),
+  );
 }
 
 function Filters(props: {

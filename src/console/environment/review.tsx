@@ -2,9 +2,8 @@
 import Alert from "@cloudscape-design/components/alert";
 import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
-import Checkbox from "@cloudscape-design/components/checkbox";
 import { useQueries } from "@tanstack/react-query";
-import { useState, type ReactNode } from "react";
+import type { ReactNode } from "react";
 import { batchLimits } from "../../contract/batch-limits.ts";
 import { changesFor, type Plan, type Step } from "../../contract/environment/changes.ts";
 import {
@@ -12,7 +11,7 @@ import {
   withOutsideChecked,
   type Presence,
 } from "../../contract/environment/outside.ts";
-import { hasVariables, isSetting } from "../../contract/environment/variables.ts";
+import { isSetting } from "../../contract/environment/variables.ts";
 import type { ResponseOf } from "../api.ts";
 import { can } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
@@ -20,8 +19,9 @@ import { Dialog } from "../ui/dialog.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
 import { plural } from "../ui/time.tsx";
 import { describeIfFound } from "../values/reveal.ts";
+import { useRisks } from "./risks.tsx";
 import { isOpen } from "./rows.ts";
-import { isClosed, stampOf, type Sheet, type Side } from "./sheet.ts";
+import type { Edit, Sheet, Side } from "./sheet.ts";
 
 async function presenceOf(secretId: string): Promise<Presence> {
   if (!(await can("DescribeSecret", secretId))) return "hidden";
@@ -30,9 +30,17 @@ async function presenceOf(secretId: string): Promise<Presence> {
 }
 
 function planOf(side: Side, presences: ReadonlyMap<string, Presence | undefined>): Plan {
-  const all = [...side.edits];
+  const { may, own, variables, primaryRegion } = side;
+  const lost =
+    primaryRegion === undefined
+      ? "you may no longer change it"
+      : `it is now a replica; change it in ${primaryRegion}`;
+  const all = Array.from(side.edits, ([name, edit]): [string, Edit] => {
+    const mayChange = may.write || own.has(variables.get(name)?.secret.name ?? "");
+    return [name, mayChange ? edit : { ...edit, reason: lost }];
+  });
   const wanted = new Map(all.filter(([, { reason }]) => reason === undefined));
-  const { steps, changes } = changesFor([side], wanted, { marksSettings: side.may.tag });
+  const { steps, changes } = changesFor([side], wanted, { marksSettings: may.tag });
   const refused = all.flatMap(([name, { reason }]): Step[] =>
     reason === undefined ? [] : [{ name, action: "cannot", notes: [reason] }],
   );
@@ -61,27 +69,6 @@ function usePlans(sides: readonly Side[]): { plans: (Plan & Side)[]; isChecking:
   return { plans, isChecking: found.some(({ isPending }) => isPending) };
 }
 
-/** What its variable has become since the user began the edit. */
-function conflictsIn({ prefix, edits, variables }: Side): string[] {
-  return [...edits]
-    .filter(([name, { base }]) => base !== stampOf(variables.get(name)))
-    .map(([name]) => `${prefix}${name} ${stampOf(variables.get(name)) ?? ""}`);
-}
-
-/** The secrets whose values could change the plan: by a reference, or by a key of the same name. */
-function unreadIn({ prefix, secrets, steps }: Plan & Side): string[] {
-  const has = (action: Step["action"]): boolean => steps.some((step) => step.action === action);
-  const removed = steps
-    .filter(({ action }) => action === "delete")
-    .map(({ source }) => source?.secret);
-  return secrets
-    .filter(
-      (secret) => hasVariables(secret) && secret.value === undefined && !removed.includes(secret),
-    )
-    .filter((secret) => has("delete") || (has("create") && isClosed(prefix, secret)))
-    .map(({ name }) => name);
-}
-
 interface Props {
   readonly sheet: Sheet;
   readonly onSaved: (response: ResponseOf<"ChangeSecrets">, count: number) => void;
@@ -89,101 +76,51 @@ interface Props {
 }
 
 export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
-  const { sides, reads, problems } = sheet.store.use();
+  const { sides, reads } = sheet.store.use();
   const { plans, isChecking } = usePlans(sides);
-  const [accepted, setAccepted] = useState<readonly string[]>([]);
+  const { warnings, isCleared } = useRisks(sheet, plans);
   const steps = plans.flatMap((plan) => plan.steps);
+  const count = steps.filter(({ action }) => action !== "cannot").length;
   const changes = plans.flatMap((plan) => plan.changes);
   const save = useChange("ChangeSecrets", {
     errors: "inline",
     onSuccess: (response) => {
-      onSaved(response, steps.length);
+      onSaved(response, count);
     },
   });
-  const conflicts = plans.flatMap(conflictsIn);
-  const isAccepted = conflicts.every((each) => accepted.includes(each));
-  const isPossible = steps.every(({ action }) => action !== "cannot");
   const fits = changes.length <= batchLimits.changes;
-  const isReady = isAccepted && isPossible && fits && reads === 0 && !isChecking;
-  const unread = plans.flatMap(unreadIn).filter((name) => !problems.has(name));
+  const isReady = isCleared && count === steps.length && fits && reads === 0 && !isChecking;
+  const discard = (): void => {
+    sheet.discard();
+    onDismiss();
+  };
   return (
     <Dialog
       title="Review changes"
-      action={`Save ${plural(steps.length, "change")}`}
+      action={`Save ${plural(count, "change")}`}
       size="large"
       disabled={!isReady || changes.length === 0}
       change={save}
       onConfirm={() => void save.run({ changes })}
       onDismiss={onDismiss}
     >
-      {reads === 0 && !save.isPending && conflicts.length > 0 && (
-        <Conflicts {...{ conflicts, isAccepted }} onAccept={setAccepted} />
-      )}
+      {reads === 0 && !save.isPending && warnings}
       {!fits && (
         <Alert type="error">
           One batch changes at most {batchLimits.changes} secrets. Import a part of the file, or use
           "holdfast import".
         </Alert>
       )}
-      {unread.length > 0 && <Unread sheet={sheet} names={unread} />}
       {plans.map((plan) => (
         <Planned key={plan.prefix} sheet={sheet} plan={plan} />
       ))}
       <div className="row">
-        <span className="grow">
-          {steps.length === 0
-            ? "There is nothing to change."
-            : "All are saved in one batch, or none is."}
-        </span>
-        {plans.length > 0 && (
-          <Button
-            formAction="none"
-            onClick={() => {
-              sheet.discard();
-              onDismiss();
-            }}
-          >
-            Discard all
-          </Button>
-        )}
+        <span className="grow">All are saved in one batch, or none is.</span>
+        <Button formAction="none" onClick={discard}>
+          Discard all
+        </Button>
       </div>
     </Dialog>
-  );
-}
-
-function Conflicts(props: {
-  readonly conflicts: readonly string[];
-  readonly isAccepted: boolean;
-  readonly onAccept: (conflicts: readonly string[]) => void;
-}): ReactNode {
-  const { conflicts, isAccepted, onAccept } = props;
-  return (
-    <Alert type="warning" header="Changed since you began">
-      <p className="wrap">{conflicts.map((each) => each.split(" ")[0]).join(", ")}</p>
-      <Checkbox
-        checked={isAccepted}
-        onChange={({ detail }) => {
-          onAccept(detail.checked ? conflicts : []);
-        }}
-      >
-        Replace what is there now
-      </Checkbox>
-    </Alert>
-  );
-}
-
-function Unread(props: { readonly sheet: Sheet; readonly names: readonly string[] }): ReactNode {
-  const { sheet, names } = props;
-  const action = (
-    <Button formAction="none" onClick={() => void sheet.read(({ name }) => names.includes(name))}>
-      Read and check
-    </Button>
-  );
-  return (
-    <Alert action={action}>
-      {plural(names.length, "unread secret")} could refer to a variable that you remove, or already
-      hold one that you add.
-    </Alert>
   );
 }
 

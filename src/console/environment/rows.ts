@@ -24,7 +24,7 @@ export interface Cell {
   readonly tag?: string | undefined;
   readonly staged?: "added" | "changed" | "removed" | undefined;
   readonly secretName?: string | undefined;
-  /** Why it could not be read. */
+  /** Why it could not be read or resolved. */
   readonly problem?: string | undefined;
   readonly mayRead?: boolean;
   readonly mayEdit?: boolean;
@@ -101,9 +101,9 @@ function verdictOf(
   const isMissing = ({ state, staged }: Cell): boolean =>
     state === "missing" || staged === "removed";
   if (cells.length < 2 || cells.every(isMissing)) return undefined;
-  if (cells.some(isMissing)) return "Missing";
   const [first, ...rest] = values.filter((value) => value !== undefined);
   if (rest.some((value) => !isSameContent(first, value))) return "Differs";
+  if (cells.some(isMissing)) return "Missing";
   const isComplete = rest.length + 1 === cells.filter(({ state }) => state !== "unknown").length;
   if (rest.length === 0 || !isComplete) return undefined;
   return isReference(first) ? "Same text" : "Same";
@@ -146,7 +146,7 @@ export function isOpen(name: string, { value, isTyped, isSetting: isChosen }: Ed
 }
 
 function isObvious(name: string, value: Content | undefined): boolean {
-  return typeof value === "string" && (value === "" || looksLikeSetting(name, value));
+  return typeof value === "string" && looksLikeSetting(name, value);
 }
 
 function variableCell(side: Side, name: string, state: State, region: string): Cell {
@@ -159,7 +159,7 @@ function variableCell(side: Side, name: string, state: State, region: string): C
   const isEdited = edit !== undefined && edit.reason === undefined;
   const { value } = (isEdited ? edit : variable) ?? {};
   const isPlain = isEdited ? isOpen(name, edit) : variable !== undefined && isSetting(variable);
-  const isShown = isPlain || state.revealed?.has(prefix + name) === true;
+  const isShown = isPlain || value === "" || state.revealed?.has(prefix + name) === true;
   const change = value === undefined ? "removed" : variable === undefined ? "added" : "changed";
   return {
     prefix,
@@ -168,13 +168,16 @@ function variableCell(side: Side, name: string, state: State, region: string): C
     text: typeof value === "string" && isShown ? value : undefined,
     tag: tagOf(value, variable),
     staged: isEdited ? change : undefined,
-    ...(secret && { secretName: secret.name, problem: state.problems.get(secret.name) }),
+    ...(secret && {
+      secretName: secret.name,
+      problem: state.problems.get(secret.name) ?? side.broken.get(name),
+    }),
     ...rightsIn(side, secret, value, region),
   };
 }
 
 function rightsIn(
-  { may, isPartial }: Side,
+  { may, isPartial, own }: Side,
   secret: FolderSecret | undefined,
   value: Content | undefined,
   region: string,
@@ -183,7 +186,7 @@ function rightsIn(
   const isText = !(value instanceof Uint8Array);
   return {
     mayRead: (may.read || isPartial) && isText,
-    mayEdit: may.write && isOurs && isText,
+    mayEdit: (may.write || own.has(secret?.name ?? "")) && isOurs && isText,
     mayRemove: may.delete && isOurs,
   };
 }
@@ -193,6 +196,9 @@ function tagOf(value: Content | undefined, variable: Variable | undefined): stri
   if (variable?.secret.isRotated === true) return "rotated";
   if (value instanceof Uint8Array) return `binary, ${plural(value.length, "byte")}`;
   if (isReference(value)) return "reference";
+  if (value !== undefined && /^\s|\s$/.test(value) && !value.trim().includes("\n")) {
+    return "whitespace";
+  }
   const lines = value?.trimEnd().split("\n").length ?? 1;
   return lines > 1 ? `${lines} lines` : undefined;
 }

@@ -1,6 +1,7 @@
 // The state of a grid: the values that were read, those that are revealed, and the staged edits.
 // It lives as long as its page, and is in no cache.
 import { isSameContent, type Wanted } from "../../contract/environment/changes.ts";
+import { brokenReferences } from "../../contract/environment/links.ts";
 import { promoted } from "../../contract/environment/promotion.ts";
 import {
   hasVariables,
@@ -30,6 +31,8 @@ export interface Edit extends Wanted {
 export interface Side extends Column {
   readonly variables: ReadonlyMap<string, Variable>;
   readonly edits: ReadonlyMap<string, Edit>;
+  /** The references that lead nowhere, by variable, as far as values were read. */
+  readonly broken: ReadonlyMap<string, string>;
 }
 
 export interface State {
@@ -253,7 +256,12 @@ export class Sheet {
     const sides = this.#columns.map((column): Side => {
       const folder = { ...column, secrets: column.secrets.map(withValue) };
       const edits = this.#edits.get(column.prefix) ?? new Map<string, Edit>();
-      return { ...folder, variables: variablesOf([folder]), edits };
+      return {
+        ...folder,
+        variables: variablesOf([folder]),
+        edits,
+        broken: brokenReferences([folder]),
+      };
     });
     this.#set({ sides, problems });
   }

@@ -1,7 +1,6 @@
 // The grid itself. It is a plain table, because a thousand cells of Cloudscape's would lag.
 import Icon from "@cloudscape-design/components/icon";
-import * as tokens from "@cloudscape-design/design-tokens";
-import { useDeferredValue, type CSSProperties, type ReactNode } from "react";
+import { useDeferredValue, type ReactNode } from "react";
 import { RequestButton } from "../grants/request-button.tsx";
 import { folderPath } from "../secrets/folders.ts";
 import { breakable } from "../ui/breakable.tsx";
@@ -11,18 +10,11 @@ import "./grid.css";
 import type { Row } from "./rows.ts";
 import type { Sheet, Side } from "./sheet.ts";
 
-const colors = {
-  "--surface": tokens.colorBackgroundContainerContent,
-  "--line": tokens.colorBorderDividerDefault,
-  "--accent": tokens.colorTextLinkDefault,
-  "--quiet": tokens.colorTextBodySecondary,
-} as CSSProperties;
-
 /** More than fit on a screen. They are shown before the rest is rendered. */
 const firstRows = 30;
 
-export function isLocked({ isPartial, secrets, may }: Side): boolean {
-  return isPartial && secrets.length === 0 && !may.write;
+export function isLocked({ isPartial, secrets, may, edits }: Side): boolean {
+  return isPartial && secrets.length + edits.size === 0 && !may.write;
 }
 
 interface Props {
@@ -52,7 +44,7 @@ export function Table({ sheet, sides, folder, rows, selected, onSelect }: Props)
       />
     );
   return (
-    <div className="grid" style={colors} role="region" aria-label="Variables" tabIndex={0}>
+    <div className="grid" role="region" aria-label="Variables" tabIndex={0}>
       <table>
         <thead>
           <tr>

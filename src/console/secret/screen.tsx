@@ -2,7 +2,6 @@
 import Alert from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
 import Container from "@cloudscape-design/components/container";
-import KeyValuePairs from "@cloudscape-design/components/key-value-pairs";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Tabs from "@cloudscape-design/components/tabs";
 import { lazy, Suspense, useState, type ComponentType, type ReactNode } from "react";
@@ -19,6 +18,7 @@ import { Dialog } from "../ui/dialog.tsx";
 import { TextField } from "../ui/fields.tsx";
 import { useSecretName } from "../ui/links.ts";
 import { Page } from "../ui/page.tsx";
+import { Properties } from "../ui/panels.tsx";
 import { useParameter } from "../ui/search.ts";
 import { Loaded, Loading, Permitted, RequestAccessLink } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
@@ -132,21 +132,16 @@ function Summary({ secret }: SecretProps): ReactNode {
   const { arn = "", kmsKeyId = "Default key" } = secret;
   return (
     <Container>
-      <div className="summary">
-        <KeyValuePairs
-          items={[{ label: "ARN", value: <Copyable isValue text={arn} label="ARN" /> }]}
-        />
-        <KeyValuePairs items={[{ label: "Encryption key", value: kmsKeyId }]} />
-        <KeyValuePairs items={[{ label: "Created", value: <Time at={secret.createdDate} /> }]} />
-        <KeyValuePairs
-          items={[{ label: "Changed", value: <Time at={secret.lastChangedDate} /> }]}
-        />
-        <KeyValuePairs
-          items={[
-            { label: "Last read", value: <Time at={secret.lastAccessedDate} format="day" /> },
-          ]}
-        />
-      </div>
+      <Properties
+        of={{
+          ARN: <Copyable isValue text={arn} label="ARN" />,
+          "Encryption key": kmsKeyId,
+          Created: <Time at={secret.createdDate} />,
+          Changed: <Time at={secret.lastChangedDate} />,
+          "Last read": <Time at={secret.lastAccessedDate} format="day" />,
+        }}
+        columns={2}
+      />
     </Container>
   );
 }

@@ -151,7 +151,14 @@ function CiToken(): ReactNode {
         }
         return { principal, lifetimeSeconds: lifetimeOf(days) };
       }}
-      result={({ token }) => <ShownOnce values={{ HOLDFAST_TOKEN: token }} />}
+      result={({ token }) => (
+        <ShownOnce
+          values={{
+            HOLDFAST_TOKEN: token,
+            "First step of the pipeline": `printenv HOLDFAST_TOKEN | holdfast login ${location.origin} --token-stdin`,
+          }}
+        />
+      )}
     />
   );
 }

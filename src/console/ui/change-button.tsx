@@ -8,6 +8,7 @@ import Modal from "@cloudscape-design/components/modal";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useEffect, useState, type ReactNode } from "react";
 import type { Operation, RequestOf, ResponseOf } from "../api.ts";
+import { breakable } from "./breakable.tsx";
 import { useCan, type Check } from "./can.ts";
 import { useChange, type ChangeOptions, type Pending } from "./change.ts";
 import { Dialog } from "./dialog.tsx";
@@ -143,6 +144,7 @@ export function Copyable({
       <CopyToClipboard
         variant="inline"
         textToCopy={text}
+        textToDisplay={isValue ? text : breakable(text)}
         copyButtonAriaLabel={`Copy ${label}`}
         copySuccessText="Copied"
         copyErrorText="The browser did not allow copying"

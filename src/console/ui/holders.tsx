@@ -5,6 +5,7 @@ import TokenGroup from "@cloudscape-design/components/token-group";
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { loadSession, type Session } from "../sign-in/session.ts";
+import { breakable } from "./breakable.tsx";
 import { useCan } from "./can.ts";
 import type { InputProps } from "./form.tsx";
 import { personPath, shownName } from "./links.ts";
@@ -141,7 +142,7 @@ export function HolderName({ holder }: { readonly holder: string }): ReactNode {
     <PageLink to={personPath(holder)}>{shownName(holder)}</PageLink>
   ) : (
     <span className="wrap" title={holder}>
-      {shownName(holder)}
+      {breakable(shownName(holder))}
     </span>
   );
 }

@@ -48,7 +48,7 @@ export function Properties({
     label,
     value: <div className="wrap">{value === "" ? "–" : (value ?? "–")}</div>,
   }));
-  return <KeyValuePairs columns={columns} items={items} />;
+  return <KeyValuePairs columns={columns} minColumnWidth={200} items={items} />;
 }
 
 /** Cells by their heading. The first is the row's header, and `Actions` is kept narrow. */

@@ -43,7 +43,7 @@ export function PlanTable({ items }: { readonly items: readonly Line[] }): React
         {
           header: "Name",
           isRowHeader: true,
-          cell: ({ name }) => <span className="words">{breakable(name, /(?<=[/_])/)}</span>,
+          cell: ({ name }) => breakable(name, /(?<=[/_])/),
         },
         {
           header: "Detail",

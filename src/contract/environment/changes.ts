@@ -8,6 +8,7 @@ import { isSameValue, type Value } from "../undo/values.ts";
 import { isGuardedInEnvironment, powerOf } from "./guarded-names.ts";
 import { brokenReferences, referencesIn, withVariablesLocated } from "./links.ts";
 import { looksLikeSetting } from "./settings.ts";
+import { surprisesIn } from "./surprises.ts";
 import {
   hasVariables,
   isNamedByValue,
@@ -232,23 +233,17 @@ class Planner {
         `in place of ${[current, ...current.rivals].map(originOf).join(" and ")}`,
       secret.mark !== undefined && mark !== secret.mark && !isNowSetting && "no longer a setting",
       droppedReferences(current?.value, wanted.value),
-      this.#dollarNote(wanted.value),
+      ...surprisesIn(
+        name,
+        wanted.value,
+        (each) => this.#variables.has(each) || this.#after.has(this.#prefix + each),
+      ),
       isGuardedInEnvironment(name) &&
         `"holdfast run" will not start with it unless --env names it, because it controls ${powerOf(name)}`,
     ].filter((note) => typeof note === "string");
     const isNew = current === undefined;
     const action = secret.isDeleted === true ? "restore" : isNew ? "create" : "update";
     return { name, action, isSetting: isNowSetting, notes, source };
-  }
-
-  /** Its writer probably expected the variable's value there. */
-  #dollarNote(value: Content | undefined): string | undefined {
-    const found = typeof value === "string" ? [...value.matchAll(/\$\{(\w+)\}|\$(\w+)/g)] : [];
-    const isVariable = (name: string): boolean =>
-      this.#variables.has(name) || this.#after.has(this.#prefix + name);
-    const [all] =
-      found.find(([, braced, bare = ""]) => braced !== undefined || isVariable(bare)) ?? [];
-    return all && `${all} stays text; a reference is {{holdfast:./${all.replace(/\W/g, "")}}}`;
   }
 
   /** Undefined for a value that is no setting. */

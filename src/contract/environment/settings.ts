@@ -9,7 +9,7 @@ const settingName =
   /(?:^|_)(?:ENV|ENVIRONMENT|LEVEL|MODE|HOSTS?|HOSTNAME|DOMAINS?|REGION|ZONE|TZ|TIMEZONE|LOCALE|LANG|LANGUAGE|DRIVER|PROVIDER|FORMAT|BUCKET|QUEUE|DIR|NAME|TITLE|FROM|EMAIL|ADDRESS|MODEL|VERSION|DB|DATABASE|CONNECTION|ROOT|PATH|STORE|CHANNEL|MAILER|DISK|SCHEME|PROTOCOL|PREFIX|MODULE)$/i;
 
 const commonValue =
-  /^(?:true|false|yes|no|on|off|enabled|disabled|dev|development|prod|production|staging|test|local|trace|debug|info|warn(?:ing)?|error|localhost|127\.0\.0\.1|0\.0\.0\.0|\d{1,5}(?:\.\d{1,3})?|\d{1,6}(?:ms|[smhd]|[kmg]i?b)|#[\da-f]{6})$/i;
+  /^(?:true|false|yes|no|on|off|enabled|disabled|dev|development|prod|production|staging|test|local|trace|debug|info|warn(?:ing)?|error|localhost|\d{1,3}(?:\.\d{1,3}){3}|\d{1,5}(?:\.\d{1,3})?|\d{1,6}(?:ms|[smhd]|[kmg]i?b)|#[\da-f]{6})$/i;
 
 /** Without a user or a query. */
 const url = /^[a-z][a-z\d+]*:\/\/[\w.-]+(?::\d+)?(?<path>\/[\w./-]*)?$/i;

@@ -108,10 +108,10 @@ export class SignInRoutes {
     }
     const { url, access } = credentials.settings;
     const session = { state, region, hasLeader: hasLeader(), url, sso: sso.providers() };
-    const tested = credentials.decrypt("sso-test", this.#signOn.read(http) ?? "");
+    const tested = (): unknown => credentials.decrypt("sso-test", this.#signOn.read(http) ?? "");
     sendJson(response, 200, {
       ...session,
-      ...(state === "signed_in" && { sso: sso.settings(), tested }),
+      ...(state === "signed_in" && { sso: sso.settings(), tested: tested() }),
       ...(http.headers[consoleHeader] === "login" && access?.()),
     });
   }

@@ -1,0 +1,82 @@
+// What a user must decide before a save: to replace a colleague's change, or to skip a check.
+import Alert from "@cloudscape-design/components/alert";
+import Button from "@cloudscape-design/components/button";
+import Checkbox from "@cloudscape-design/components/checkbox";
+import { useState, type ReactNode } from "react";
+import type { Plan, Step } from "../../contract/environment/changes.ts";
+import { hasVariables } from "../../contract/environment/variables.ts";
+import { plural } from "../ui/time.tsx";
+import { isClosed, stampOf, type Sheet, type Side } from "./sheet.ts";
+
+/** What its variable has become since the user began the edit. */
+function conflictsIn({ prefix, edits, variables, steps }: Plan & Side): string[] {
+  return [...edits]
+    .filter(([name]) => steps.some((step) => step.name === name && step.action !== "cannot"))
+    .filter(([name, { base }]) => base !== stampOf(variables.get(name)))
+    .map(([name]) => `${prefix}${name} ${stampOf(variables.get(name)) ?? ""}`);
+}
+
+/** The secrets whose values could change the plan: by a reference, or by a key of the same name. */
+function unreadIn({ prefix, secrets, steps }: Plan & Side): string[] {
+  const has = (action: Step["action"]): boolean => steps.some((step) => step.action === action);
+  const removed = steps
+    .filter(({ action }) => action === "delete")
+    .map(({ source }) => source?.secret);
+  return secrets
+    .filter(
+      (secret) => hasVariables(secret) && secret.value === undefined && !removed.includes(secret),
+    )
+    .filter((secret) => has("delete") || (has("create") && isClosed(prefix, secret)))
+    .map(({ name }) => name);
+}
+
+export function useRisks(
+  sheet: Sheet,
+  plans: readonly (Plan & Side)[],
+): { warnings: ReactNode[]; isCleared: boolean } {
+  const [accepted, setAccepted] = useState<readonly string[]>([]);
+  const conflicts = plans.flatMap(conflictsIn);
+  const unread = plans.flatMap(unreadIn).filter((name) => !sheet.store.get().problems.has(name));
+  const removes = plans.some(({ steps }) => steps.some(({ action }) => action === "delete"));
+  const isAccepted = (risks: readonly string[]): boolean =>
+    risks.every((each) => accepted.includes(each));
+  const waiver = (label: string, risks: readonly string[]): ReactNode => (
+    <Checkbox
+      checked={isAccepted(risks)}
+      onChange={({ detail }) => {
+        setAccepted(detail.checked ? [...accepted, ...risks] : []);
+      }}
+    >
+      {label}
+    </Checkbox>
+  );
+  const check = (
+    <Button formAction="none" onClick={() => void sheet.read(({ name }) => unread.includes(name))}>
+      Read and check
+    </Button>
+  );
+  const warnings = [
+    conflicts.length > 0 && (
+      <Alert key="conflicts" type="warning" header="Changed since you began">
+        <p className="wrap">{conflicts.map((each) => each.split(" ")[0]).join(", ")}</p>
+        {waiver("Replace what is there now", conflicts)}
+      </Alert>
+    ),
+    unread.length > 0 && (
+      <Alert
+        key="unread"
+        type="warning"
+        header={plural(unread.length, "unread secret")}
+        action={check}
+      >
+        {removes ? (
+          <p>If one refers to a variable that you remove, programs will not start.</p>
+        ) : (
+          "One may already hold a variable that you add."
+        )}
+        {removes && waiver("Save without checking", unread)}
+      </Alert>
+    ),
+  ];
+  return { warnings, isCleared: isAccepted(conflicts) && (!removes || isAccepted(unread)) };
+}
