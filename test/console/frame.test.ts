@@ -4,27 +4,6 @@ import { button, link } from "./actions.ts";
 import { checkAccessibility, describeConsole, trafficOf } from "./browser.ts";
 
 describeConsole("the console's frame", (harness) => {
-  const firstPages = {
-    list: ["/secrets", "size/"],
-    grid: ["/secrets?folder=size/", "Open size/a"],
-  };
-  for (const [kind, [path = "", name = ""]] of Object.entries(firstPages)) {
-    it(`loads at most 600 KB before the first ${kind}`, async () => {
-      const versions = [{ secretString: "x" }];
-      await harness.client.changeSecrets({
-        changes: [{ name: "size/a", action: "put", versions }],
-      });
-      const page = await harness.open(path);
-      await link(page, name).waitFor();
-
-      const sizes = await page.evaluate<number[]>(
-        `performance.getEntries().flatMap(({ encodedBodySize }) => encodedBodySize ?? [])`,
-      );
-      const bytes = sizes.reduce((sum, size) => sum + size);
-      assert.ok(bytes > 100_000 && bytes <= 600_000, `${bytes} bytes`);
-    });
-  }
-
   it("reaches secrets, screens and actions from the keyboard, and goes back", async () => {
     await harness.client.createSecret({ name: "palette/zebra-key" });
     const page = await harness.open("/secrets/deleted");
@@ -80,3 +59,31 @@ describeConsole("the console's frame", (harness) => {
     await page.getByText("You may not see this secret").waitFor();
   });
 });
+
+describeConsole(
+  "the console's size",
+  (harness) => {
+    const firstPages = {
+      list: ["/secrets", "size/"],
+      grid: ["/secrets?folder=size/", "Open size/a"],
+    };
+    for (const [kind, [path = "", name = ""]] of Object.entries(firstPages)) {
+      it(`loads at most 600 KB before the first ${kind}`, async () => {
+        const versions = [{ secretString: "x" }];
+        await harness.client.changeSecrets({
+          changes: [{ name: "size/a", action: "put", versions }],
+        });
+        const page = await harness.open(path);
+        await link(page, name).waitFor();
+
+        const sizes = await page.evaluate<number[]>(
+          `performance.getEntries().flatMap(({ encodedBodySize }) => encodedBodySize ?? [])`,
+        );
+        const bytes = sizes.reduce((sum, size) => sum + size);
+        assert.ok(bytes > 100_000 && bytes <= 600_000, `${bytes} bytes`);
+      });
+    }
+  },
+  // A cluster of its own, because the listings count too.
+  { shape: { regions: ["eu-west-1"], nodesPerRegion: 1 } },
+);

@@ -173,6 +173,15 @@ describeConsole("the grid", (harness) => {
 
     await shown(dialogOf(page), "you may no longer change it");
     await confirm(page, "Discard all");
+    await harness.client.putGrant({ ...grant, level: "write" });
+    await page.reload();
+    await typeInto(page, "one/MINE", "3");
+    await review(page);
+    await harness.client.deleteGrant(grant);
+    await button(page, "Save 1 change").click();
+    await shown(dialogOf(page), "Access denied");
+    await link(page, "Deleted").waitFor({ state: "detached" });
+    await button(page, "Discard all").waitFor();
     assert.equal(await storedValue(harness, "one/MINE"), "1");
   });
 

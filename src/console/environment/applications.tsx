@@ -18,19 +18,20 @@ const RequestButton = lazy(async () => ({
 /** Watch does not refresh it, because a page has one for each row. */
 export function useInside(
   folder: string,
-  enabled: { readonly enabled?: boolean } = {},
+  { enabled = true, limit = 100 } = {},
 ): UseQueryResult<Inside> {
-  return useQuery({ queryKey: ["inside", folder], queryFn: () => insideOf(folder), ...enabled });
+  const queryFn = (): Promise<Inside> => insideOf(folder, limit);
+  return useQuery({ queryKey: ["inside", folder, limit], queryFn, enabled });
 }
 
 export function Environments({ folder }: { readonly folder: string }): ReactNode {
-  const { folders = [], locked = [] } = useInside(folder).data ?? {};
+  const { folders = [], locked = [] } = useInside(folder, { limit: maxColumns + 1 }).data ?? {};
   const above = useInside(folder.replace(/[^/]*\/$/, "")).data;
   return (
     <div className="row spaced">
       {folders.slice(0, maxColumns).map((each) =>
         locked.includes(each) ? (
-          <span key={each} className="unbroken">
+          <span key={each}>
             <Icon name="lock-private" ariaLabel="Locked" /> {lastPart(each)}{" "}
             <Suspense>
               <RequestButton prefix={each} />

@@ -23,7 +23,7 @@ import { Sheet } from "./sheet.ts";
 import { isLocked, Table } from "./table.tsx";
 import { AddVariable, ReadButton, SelectionActions } from "./toolbar.tsx";
 
-interface GridProps {
+export interface GridProps {
   /** An application or an environment. Absent: only `prefixes`. */
   readonly folder?: string;
   /** Environments to show, even if they have no secret yet. */

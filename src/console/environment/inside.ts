@@ -23,10 +23,12 @@ export function inOrder(folders: readonly string[]): string[] {
   return [...new Set(folders)].sort((one, other) => byStage(lastPart(one), lastPart(other)));
 }
 
-/** From the first hundred entries. */
-export async function insideOf(prefix: string): Promise<Inside> {
+/** From its first entries. */
+export async function insideOf(prefix: string, maxResults = 100): Promise<Inside> {
   const pages = [];
-  for await (const page of pagesOf((nextToken) => read("ListFolder", { prefix, nextToken }))) {
+  for await (const page of pagesOf((nextToken) =>
+    read("ListFolder", { prefix, maxResults, nextToken }),
+  )) {
     pages.push(page);
     if (page.folders.length + page.secretList.length > 0) break;
   }

@@ -1,8 +1,10 @@
 // A folder's page: its variables, its secrets, its activity and who has access.
 import Button from "@cloudscape-design/components/button";
+import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { lazy, Suspense, useState, type ReactNode } from "react";
 import { useNavigate, useSearchParams } from "react-router";
 import { CreateApplication } from "../environment/applications.tsx";
+import type { GridProps } from "../environment/grid.tsx";
 import { maxColumns } from "../environment/inside.ts";
 import { folderProblem } from "../environment/name-button.tsx";
 import { useWarnings } from "../grants/warnings.tsx";
@@ -11,11 +13,10 @@ import { TextInput } from "../ui/fields.tsx";
 import { href, secretPath, withQuery } from "../ui/links.ts";
 import { Page } from "../ui/page.tsx";
 import { PermittedTabs, type Tab } from "../ui/permitted-tabs.tsx";
-import { Empty, RequestAccessLink } from "../ui/states.tsx";
+import { Empty, Loaded, RequestAccessLink } from "../ui/states.tsx";
+import { hasUnsaved } from "../ui/unsaved.tsx";
 import { crumbsAbove, useMayCreateIn } from "./folders.ts";
 
-const EntryTable = lazy(async () => ({ default: (await import("./list.tsx")).EntryTable }));
-const Grid = lazy(async () => ({ default: (await import("../environment/grid.tsx")).Grid }));
 const Activity = lazy(async () => ({ default: (await import("../activity/tab.tsx")).ActivityTab }));
 const GrantButton = lazy(async () => ({
   default: (await import("../grants/grant-button.tsx")).GrantButton,
@@ -23,6 +24,26 @@ const GrantButton = lazy(async () => ({
 const Access = lazy(async () => ({
   default: (await import("../grants/folder-access.tsx")).FolderAccess,
 }));
+
+const parts = {
+  list: async () => (await import("./list.tsx")).EntryTable,
+  grid: async () => (await import("../environment/grid.tsx")).Grid,
+};
+
+/** Not with `lazy`, because React shows a fallback for 300 ms at least. */
+function usePart<Name extends keyof typeof parts>(
+  name: Name,
+): UseQueryResult<Awaited<ReturnType<(typeof parts)[Name]>>> {
+  return useQuery({ queryKey: ["part", name], queryFn: parts[name] as never, staleTime: "static" });
+}
+
+function EntryTable(props: { readonly folder: string }): ReactNode {
+  return <Loaded query={usePart("list")}>{(Part) => <Part {...props} />}</Loaded>;
+}
+
+function Grid(props: GridProps): ReactNode {
+  return <Loaded query={usePart("grid")}>{(Part) => <Part {...props} />}</Loaded>;
+}
 
 const listParameters = ["q", "view", "tag-key", "tag-value", "primary-region"];
 
@@ -52,9 +73,13 @@ function Folder(props: {
   const mayList = useCan("ListSecrets");
   const mayCreate = useMayCreateIn(folder);
   const mayCreateAnywhere = useCan("CreateSecret", "new-application/dev/NEW_VARIABLE");
+  // It loads while the permissions are checked.
+  usePart(folder === "" || parameters.get("tab") === "secrets" ? "list" : "grid");
   const [alerts, onWarnings] = useWarnings();
   // It stays the list when the search is cleared.
-  const [initial] = useState(listParameters.some((name) => parameters.has(name)) ? "secrets" : "");
+  const [initial] = useState(
+    listParameters.some((name) => parameters.has(name)) ? "secrets" : undefined,
+  );
   const names = parameters.get("environments")?.split(",").slice(0, maxColumns) ?? [];
   const tabs = tabsOf(
     folder,
@@ -83,7 +108,11 @@ function Folder(props: {
       actions={actions}
     >
       {alerts}
-      {mayList === false ? <OpenByName /> : <PermittedTabs tabs={tabs} initial={initial} />}
+      {mayList === false && !hasUnsaved() ? (
+        <OpenByName />
+      ) : (
+        <PermittedTabs tabs={tabs} initial={initial} />
+      )}
     </Page>
   );
 }

@@ -5,6 +5,7 @@ import { useSearchParams } from "react-router";
 import type { Operation } from "../api.ts";
 import { useCanEach } from "./can.ts";
 import { Empty, Loading } from "./states.tsx";
+import { hasUnsaved } from "./unsaved.tsx";
 
 export interface Tab {
   readonly id: string;
@@ -16,16 +17,19 @@ export interface Tab {
 interface Props {
   readonly tabs: readonly Tab[];
   /** The tab for a URL that names none. Default: the first. */
-  readonly initial?: string;
+  readonly initial?: string | undefined;
 }
 
-export function PermittedTabs({ tabs, initial }: Props): ReactNode {
+export function PermittedTabs({ tabs, initial = tabs[0]?.id }: Props): ReactNode {
   const [parameters, setParameters] = useSearchParams();
   const can = useCanEach(tabs.map(({ needs }) => needs));
   if (tabs.some(({ needs }) => can(needs) === undefined)) return <Loading />;
-  const permitted = tabs.filter(({ needs }) => can(needs) === true);
-  const active =
-    permitted.find(({ id }) => id === (parameters.get("tab") ?? initial)) ?? permitted[0];
+  const wanted = parameters.get("tab") ?? initial;
+  // Unsaved edits stay on screen when the permission ends.
+  const permitted = tabs.filter(
+    ({ id, needs }) => can(needs) === true || (id === wanted && hasUnsaved()),
+  );
+  const active = permitted.find(({ id }) => id === wanted) ?? permitted[0];
   if (active === undefined) {
     return (
       <Empty title="Nothing to show">Your policies allow none of the listings on this page.</Empty>
