@@ -62,7 +62,13 @@ describeConsole(
       await shown(page, "The test of company signed in ada@example.com");
       await shown(page, "Groups: platform.");
       await page.getByRole("button", { name: /^Signed in as .*user\/admin/ }).waitFor();
+      await harness.client.createPrincipal({ principal: "role/team-administrator" });
       await submitDialog(page, ["Add administrator"], { "Group or address": "platform" });
+      await shown(page, "exists for another purpose");
+      await harness.client.deletePrincipal({ principal: "role/team-administrator" });
+      await confirm(page, "Add administrator");
+      await submitDialog(page, ["Add administrator"], { "Group or address": "sam@example.com" });
+      await page.getByRole("rowheader", { name: "sam@example.com" }).waitFor();
       await page.getByRole("rowheader", { name: "platform" }).waitFor();
       await checkAccessibility(page);
       await screenshot(page, "team");

@@ -240,6 +240,8 @@ describeConsole("the grid", (harness) => {
     await link(page, "N0").waitFor();
     await page.goto(await harness.url("/secrets?folder=unit/"));
     await page.getByRole("row", { name: "cafe/ prod" }).waitFor();
+    await page.goto(await harness.url("/compare?prefix=huge/N1&prefix=huge/N2"));
+    await shown(page, "The secret huge/N1 is not shown");
   });
 
   it("shows in a secret's history what changed in a plain value", async () => {

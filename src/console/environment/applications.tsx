@@ -4,7 +4,7 @@ import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { lazy, Suspense, type ReactNode } from "react";
 import { useNavigate } from "react-router";
 import { usualEnvironments } from "../../contract/environment/stages.ts";
-import { folderPath } from "../secrets/folders.ts";
+import { folderPath } from "../ui/folders.ts";
 import { withQuery } from "../ui/links.ts";
 import { PageLink } from "../ui/text.tsx";
 import { Empty } from "../ui/states.tsx";

@@ -5,7 +5,7 @@ import FileInput from "@cloudscape-design/components/file-input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useQuery } from "@tanstack/react-query";
 import { useDeferredValue, useId, useLayoutEffect, useMemo, useState, type ReactNode } from "react";
-import { folderPath } from "../secrets/folders.ts";
+import { folderPath } from "../ui/folders.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { TextInput } from "../ui/fields.tsx";

@@ -179,7 +179,7 @@ export class Sheet {
     this.#set({ added: [...this.store.get().added, name] });
   }
 
-  /** An edit that changes nothing, or undefined, takes back the staged one. */
+  /** An edit that changes nothing, or undefined, removes the staged one. */
   stage(prefix: string, wishes: Iterable<readonly [string, Edit | undefined]>): void {
     const edits = new Map(this.#edits.get(prefix));
     for (const [name, edit] of wishes) {

@@ -2,7 +2,7 @@
 import Icon from "@cloudscape-design/components/icon";
 import { useDeferredValue, type ReactNode } from "react";
 import { RequestButton } from "../grants/request-button.tsx";
-import { folderPath } from "../secrets/folders.ts";
+import { folderPath } from "../ui/folders.ts";
 import { breakable } from "../ui/breakable.tsx";
 import { href } from "../ui/links.ts";
 import { GridCell } from "./cell.tsx";

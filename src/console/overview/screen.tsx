@@ -11,7 +11,7 @@ import { Navigate } from "react-router";
 import type { ListRotationsResponse, RotationSummary } from "../../generated/public-contract.ts";
 import { Environments, FirstApplication, useInside } from "../environment/applications.tsx";
 import { RotationLink } from "../rotation/summary.tsx";
-import { folderPath } from "../secrets/folders.ts";
+import { folderPath } from "../ui/folders.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan, useCanAll } from "../ui/can.ts";
 import { Page } from "../ui/page.tsx";

@@ -9,7 +9,7 @@ import { useNavigate } from "react-router";
 import type { Operation } from "../api.ts";
 import { DeleteDialog, useMayDelete } from "../secrets/bulk.tsx";
 import { RestoreButton } from "../secrets/deleted.tsx";
-import { crumbsAbove, folderOf, folderPath } from "../secrets/folders.ts";
+import { crumbsAbove, folderOf, folderPath } from "../ui/folders.ts";
 import { KeyField } from "../secrets/key-field.tsx";
 import { usePaged } from "../ui/calls.ts";
 import { useCan, useCanEach } from "../ui/can.ts";

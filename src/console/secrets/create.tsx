@@ -29,7 +29,7 @@ import { DraftEditor, RowsEditor } from "../values/editor.tsx";
 import type { Value } from "../values/reveal.ts";
 import { JsonWarning } from "../values/view.tsx";
 import { DatabaseForm, databaseJson, databaseProblem, emptyDatabase } from "./database-form.tsx";
-import { crumbsAbove, folderPath } from "./folders.ts";
+import { crumbsAbove, folderPath } from "../ui/folders.ts";
 import { KeyField } from "./key-field.tsx";
 
 const kinds = [

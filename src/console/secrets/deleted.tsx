@@ -13,7 +13,7 @@ import { PagedTable } from "../ui/paged-table.tsx";
 import { useParameter } from "../ui/search.ts";
 import { Empty } from "../ui/states.tsx";
 import { formatDuration, Time } from "../ui/time.tsx";
-import { crumbsAbove } from "./folders.ts";
+import { crumbsAbove } from "../ui/folders.ts";
 
 const warnBelowMs = 3 * 86_400_000;
 

@@ -15,7 +15,7 @@ import { Page } from "../ui/page.tsx";
 import { PermittedTabs, type Tab } from "../ui/permitted-tabs.tsx";
 import { Empty, Loaded, RequestAccessLink } from "../ui/states.tsx";
 import { hasUnsaved } from "../ui/unsaved.tsx";
-import { crumbsAbove, useMayCreateIn } from "./folders.ts";
+import { crumbsAbove, useMayCreateIn } from "../ui/folders.ts";
 
 const Activity = lazy(async () => ({ default: (await import("../activity/tab.tsx")).ActivityTab }));
 const GrantButton = lazy(async () => ({

@@ -14,7 +14,7 @@ import { PagedTable } from "../ui/paged-table.tsx";
 import { useParameter, useTypedParameter, wordFilters } from "../ui/search.ts";
 import { Empty, RequestAccessLink } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
-import { folderPath, useMayCreateIn } from "./folders.ts";
+import { folderPath, useMayCreateIn } from "../ui/folders.ts";
 import { Tags } from "./tags.tsx";
 
 type Secret = ResponseOf<"ListSecrets">["secretList"][number];

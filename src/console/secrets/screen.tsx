@@ -5,7 +5,7 @@ import { useCan } from "../ui/can.ts";
 import { PermittedPage } from "../ui/page.tsx";
 import { useParameter } from "../ui/search.ts";
 import { FolderPage } from "./folder-page.tsx";
-import { folderPath } from "./folders.ts";
+import { folderPath } from "../ui/folders.ts";
 
 const Create = lazy(async () => ({ default: (await import("./create.tsx")).CreateSecret }));
 const Deleted = lazy(async () => ({ default: (await import("./deleted.tsx")).DeletedSecrets }));

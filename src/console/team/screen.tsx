@@ -50,10 +50,16 @@ function Team(): ReactNode {
 
 const role = "role/team-administrator";
 
+/** A role that someone else has made may trust anyone, so it must not gain these rights. */
 async function prepareRole(): Promise<void> {
-  await call("CreatePrincipal", { principal: role }).catch((error: unknown) => {
+  try {
+    await call("CreatePrincipal", { principal: role });
+  } catch (error) {
     if (codeOf(error) !== "entity_exists") throw error;
-  });
+    const { principal } = await call("DescribePrincipal", { principal: role });
+    if (principal?.ownPolicies.includes("administer") === true) return;
+    throw new Error(`${role} exists for another purpose. Delete it first.`, { cause: error });
+  }
   const Statement = [{ Effect: "Allow", NotAction: neverImplied, Resource: "*" }];
   const policyDocument = JSON.stringify({ Version: "2012-10-17", Statement }, undefined, 2);
   await call("PutPolicy", { holder: role, policyName: "administer", policyDocument });

@@ -26,7 +26,7 @@ export function useSession(): UseQueryResult<Session> {
 /** A plain name is a group of the identity provider, and an address is a person. */
 export async function holderNamed(typed: string): Promise<string> {
   const name = typed.trim();
-  if (/^(?:\*$|(?:user|role|group|[^:/]+:(?:person|group))\/)/.test(name)) return name;
+  if (/^(?:\*$|arn:|(?:user|role|group|[^:/]+:(?:person|group))\/)/.test(name)) return name;
   const { sso = [] } = await loadSession();
   const forms = sso.map(
     ({ provider }) => `${provider}:${name.includes("@") ? "person" : "group"}/${name}`,

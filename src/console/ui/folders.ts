@@ -1,8 +1,8 @@
 // Folders are the prefixes of names that end in a slash.
 import { nameProblem } from "../../base/import-plan.ts";
-import { useCan, type Permission } from "../ui/can.ts";
-import { withQuery } from "../ui/links.ts";
-import type { Crumb } from "../ui/page.tsx";
+import { useCan, type Permission } from "./can.ts";
+import { withQuery } from "./links.ts";
+import type { Crumb } from "./page.tsx";
 
 export function folderPath(folder: string): string {
   return withQuery("/secrets", { folder });
