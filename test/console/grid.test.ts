@@ -141,12 +141,15 @@ describeConsole("the grid", (harness) => {
     assert.equal(batches.length, 1);
   });
 
-  it("replaces a value after a slow click, and points out what was pasted with it", async () => {
+  it("replaces a value that arrives after the click, and points out what was pasted", async () => {
     await store("slow/", { "HOST!": "localhost", KEY: "x" });
-    const page = await harness.open("/secrets?folder=slow/");
-    await shown(page, "localhost");
+    const page = await harness.open("/secrets?folder=slow/&tab=activity");
+    const editor = page.getByLabel("Value of slow/HOST");
+    await page.route(/GetSecretValue$/, (route) => editor.waitFor().then(() => route.continue()));
+    await page.getByRole("tab", { name: "Variables" }).click();
 
     await button(page, "Edit slow/HOST").click({ delay: 200 });
+    await shown(page, "localhost");
     await page.keyboard.type("db");
     await typeInto(page, "slow/KEY", "KEY=pasted\n");
     await review(page);

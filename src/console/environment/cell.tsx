@@ -1,6 +1,15 @@
 // One cell of the grid. It becomes an editor with the focus, and stages its text on leaving.
 import Button from "@cloudscape-design/components/button";
-import { memo, useState, type KeyboardEvent, type MouseEvent, type ReactNode } from "react";
+import {
+  memo,
+  useLayoutEffect,
+  useRef,
+  useState,
+  type KeyboardEvent,
+  type MouseEvent,
+  type ReactNode,
+  type RefObject,
+} from "react";
 import { href, secretPath } from "../ui/links.ts";
 import { notifyError } from "../ui/notifications.tsx";
 import { useUnsaved } from "../ui/unsaved.tsx";
@@ -11,10 +20,7 @@ import type { Sheet } from "./sheet.ts";
 
 type Props = Cell & { readonly sheet: Sheet };
 
-/**
- * An editor that opened at the press would lose its selection at the release. And Safari gives a
- * pressed button no focus, so an editor would close before the click on one of its tools.
- */
+/** Safari gives a pressed button no focus, so an editor would close before the click. */
 function keepFocus(event: MouseEvent): void {
   event.preventDefault();
 }
@@ -105,6 +111,7 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
   const { prefix, name, text, mayEdit, sheet, onOpen } = props;
   const [typed, setTyped] = useState<string>();
   useUnsaved(typed === undefined ? "none" : "unsaved");
+  const area = useSelected(typed === undefined ? text : null);
   const commit = (): void => {
     // Typing into a masked cell and deleting it again must not empty the value.
     const isNothing = typed === "" && text === undefined;
@@ -135,7 +142,8 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
       }}
     >
       <textarea
-        ref={focusAll}
+        ref={area}
+        autoFocus
         className="mono"
         aria-label={`Value of ${prefix}${name}`}
         value={value.replace(/\r\n?/g, "\n")}
@@ -155,9 +163,13 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
   );
 }
 
-function focusAll(area: HTMLTextAreaElement | null): void {
-  area?.focus();
-  area?.select();
+/** Typing replaces the value, also one that arrives after the editor has opened. */
+function useSelected(text: string | undefined | null): RefObject<HTMLTextAreaElement | null> {
+  const area = useRef<HTMLTextAreaElement>(null);
+  useLayoutEffect(() => {
+    if (text !== null) area.current?.setSelectionRange(0, area.current.value.length);
+  }, [text]);
+  return area;
 }
 
 function Tools({ prefix, name, state, staged, secretName, sheet, ...cell }: Props): ReactNode {

@@ -8,6 +8,7 @@ import { useState, type ReactNode } from "react";
 import { csvText } from "../../contract/csv.ts";
 import type { Report, Row } from "../../contract/incidents/inquiry.ts";
 import { CsvButton } from "../ui/csv-button.tsx";
+import { withLocalTimes } from "../ui/time.tsx";
 import { VerdictAlert } from "../ui/verdict.tsx";
 
 const pageSize = 50;
@@ -34,7 +35,7 @@ export function ReportView({ report }: { readonly report: Report }): ReactNode {
 }
 
 function lines(texts: readonly string[]): ReactNode {
-  return texts.map((text, at) => <div key={at}>{text}</div>);
+  return texts.map((text, at) => <div key={at}>{withLocalTimes(text)}</div>);
 }
 
 function textsOf(cell: Row[string] | undefined): readonly string[] {

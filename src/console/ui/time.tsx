@@ -18,6 +18,13 @@ export function formatTime(at: number): string {
   return timeFormat.format(at);
 }
 
+/** The reports that the command line shares have their times in UTC. */
+export function withLocalTimes(text: string): string {
+  return text.replace(/\b\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/g, (time) =>
+    Number.isNaN(Date.parse(time)) ? time : formatTime(Date.parse(time)),
+  );
+}
+
 /** For the dates that the server keeps as midnight UTC, such as the day of the last read. */
 function formatDay(at: number): string {
   return dayFormat.format(at);

@@ -2,6 +2,7 @@
 import Alert from "@cloudscape-design/components/alert";
 import type { ReactNode } from "react";
 import { outcomeOf, verdictHeading, type Verdict } from "../../contract/verdict.ts";
+import { withLocalTimes } from "./time.tsx";
 
 const types = { clear: "success", findings: "warning", incomplete: "error" } as const;
 
@@ -17,7 +18,7 @@ export function VerdictAlert({ verdict, notes = [] }: VerdictProps): ReactNode {
       <Alert type={types[outcomeOf(verdict)]} header={verdictHeading(verdict)}>
         {[...verdict.gaps, ...notes].map((line, at) => (
           <div key={at} className="wrap">
-            {line}
+            {withLocalTimes(line)}
           </div>
         ))}
       </Alert>
