@@ -91,7 +91,7 @@ export function ActivityTab({ folder }: { readonly folder: string }): ReactNode 
   );
   return (
     <SpaceBetween size="m">
-      {gaps.length > 0 && <Alert>{gaps.join(" ")} A secret's History tab has more.</Alert>}
+      {gaps.length > 0 && <Alert>{gaps.join(" ")} A secret's page has its history.</Alert>}
       {error !== undefined && <ErrorAlert error={error} />}
       <Table
         key="changes"
