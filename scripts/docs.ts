@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Command } from "commander";
 import { packageFolder } from "../src/base/package-folder.ts";
+import { commandTable, commandTableFile } from "./docs/commands.ts";
 import { undescribedKeys } from "./docs/configuration.ts";
 import { alertFile, withHealthAlerts } from "./docs/health.ts";
 import { brokenLinks, readPages, regenerate } from "./docs/pages.ts";
@@ -13,6 +14,8 @@ new Command("npm run docs --")
   .parse();
 
 const root = packageFolder();
+
+writeFileSync(join(root, commandTableFile), commandTable());
 
 // First, because the manual lists the rules.
 const alerts = join(root, alertFile);

@@ -32,7 +32,9 @@ function load(group, entry) {
     const known = chunks.get(name);
     if (known !== undefined) return known.exports;
     const [file, chunk] = [path.join(folder, name), { exports: {} }];
-    const script = compile(file, readFileSync(path.join(folder, runtime, `${name}.cache`)));
+    // The clean-up of an image may have deleted it.
+    const cache = path.join(folder, runtime, `${name}.cache`);
+    const script = compile(file, existsSync(cache) ? readFileSync(cache) : undefined);
     chunks.set(name, chunk);
     script.runInThisContext()(chunk.exports, requireChunk, chunk, file, folder);
     return chunk.exports;

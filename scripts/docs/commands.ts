@@ -1,7 +1,8 @@
 // The command-line reference, from the definitions that `--help` prints.
 import type { Command } from "commander";
 import { buildProgram } from "../../src/cli/program.ts";
-import { code } from "./pages.ts";
+import { CliCommand, listedCommands } from "../../src/cli/core/command.ts";
+import { code, table } from "./pages.ts";
 
 const program = await buildProgram(() => true);
 
@@ -10,7 +11,41 @@ export function commandReference(): string {
     `## ${command.name()}`,
     ...entries(command, program.name(), new Set()),
   ]);
-  return ["## Global options", parameters(program), ...groups].join("\n\n");
+  const others = ["## Other spellings", table(["Also runs", "Listed as"], replaced(program))];
+  return ["## Global options", parameters(program), ...groups, ...others].join("\n\n");
+}
+
+/** The commands that no help lists. */
+function replaced(parent: Command): string[][] {
+  return parent.commands.flatMap((each) => {
+    const { path, replacement } = each as CliCommand;
+    const former = each.aliases().map((name) => [path.replace(/\S+$/, name), `holdfast ${path}`]);
+    const rows = replacement === undefined ? former : [[path, replacement]];
+    return [...rows.map((row) => row.map(code)), ...replaced(each)];
+  });
+}
+
+export const commandTableFile = "src/contract/commands/command-table.ts";
+
+/** The types against which the compiler checks every command that a message recommends. */
+export function commandTable(): string {
+  const rows = listedCommands(program).map(({ path, registeredArguments, options }) => {
+    const operands = registeredArguments.map((each) => (each.variadic ? "...Word[]" : "Word?"));
+    const names = (kind: "value" | "switch"): string =>
+      options
+        .filter(({ hidden, required }) => !hidden && required === (kind === "value"))
+        .map((each) => each.name().replaceAll(/-(.)/g, (_, first: string) => first.toUpperCase()))
+        .map((name) => `"${name}"`)
+        .join(" | ") || "never";
+    return `  "${path}": [[${operands.join(", ")}], ${names("value")}, ${names("switch")}];\n`;
+  });
+  return `// Each listed command's arguments, flags with a value, and flags without one.
+// \`npm run docs\` writes this file from the command line's definitions.
+type Word = string | number;
+
+export interface CommandTable {
+${rows.join("")}}
+`;
 }
 
 function entries(command: Command, parent: string, seen: Set<string>): string[] {

@@ -72,6 +72,17 @@ export function secretRegionIn(secretId: string): string | undefined {
   return /^arn:aws:secretsmanager:([^:]*):/.exec(secretId)?.[1];
 }
 
+/** The name in a `SecretId`, whichever region an ARN is of. */
+export function secretNameIn(secretId: string): string {
+  const [, tail] = /^arn:aws:secretsmanager:[^:]*:[^:]*:secret:(.*)/s.exec(secretId) ?? [];
+  return tail === undefined ? secretId : (completeTail.exec(tail)?.[1] ?? tail);
+}
+
+/** The name in a rotation function's name or ARN. */
+export function functionNameIn(id: string): string {
+  return id.replace(/^arn:.*:function:/, "");
+}
+
 /** The six characters that distinguish secrets of one name. They are the same in every region. */
 export function arnSuffix(arn: SecretArn): string {
   return arn.slice(-suffixLength);

@@ -1,10 +1,10 @@
 // The command line as a whole: top-level commands, global options, and how a failure is reported.
 // Commands are declared in commands/, and a file there loads only when the arguments name it.
-import { Command, CommanderError, Option } from "commander";
+import { Command, CommanderError, Help, Option } from "commander";
 import { packageVersion } from "../base/package-folder.ts";
 import { hasColour, printEscaped, styled } from "../base/terminal.ts";
-import type { CliCommand } from "./core/command.ts";
-import { exitCodes, reportFailure, reportUsage } from "./core/errors.ts";
+import { group, isListed, subcommand, type CliCommand } from "./core/command.ts";
+import { exitCodes, mayBeMistyped, reportFailure, reportUsage } from "./core/errors.ts";
 import { formatOf, formats } from "./core/output.ts";
 
 type Loader = () => Promise<{ readonly commands: readonly CliCommand[] }>;
@@ -34,7 +34,7 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     export: ["export a .env file, or secrets to Vault, OpenBao or AWS", transfer],
   },
   "Work with secrets:": {
-    secret: ["create, read, update and delete secrets", secret],
+    secret: ["work with single secrets: history, rollback, rotation", secret],
     apply: ["apply a file of changes atomically", changes],
     copy: ["copy secrets to another prefix or region", changes],
     restore: ["return secrets to their values at an earlier time", changes],
@@ -45,18 +45,17 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     "random-password": ["generate a random password", secret],
   },
   "Give secrets to programs:": {
-    project: ["name a project's secrets in a file", () => import("./commands/project.ts")],
     inject: ["render a template that refers to secrets", run],
     agent: ["serve cached secrets to local programs", run],
   },
-  "Set up the command line:": {
-    login: ["sign in, and store the settings in a profile", login],
+  "Sign in:": {
+    login: ["sign in", login],
     logout: ["remove the stored token", login],
     profile: ["list, choose and delete profiles", login],
     completion: ["print the completion script for bash, zsh or fish", completion],
   },
   "Control access and encryption:": {
-    access: ["manage principals, policies and credentials", () => import("./commands/access.ts")],
+    access: ["grant, request and review access", () => import("./commands/access.ts")],
     service: ["register services that own their secrets", () => import("./commands/service.ts")],
     key: ["manage the keys that encrypt secrets", () => import("./commands/key.ts")],
     audit: ["search and verify audit logs", () => import("./commands/audit.ts")],
@@ -70,7 +69,6 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     cluster: ["manage membership and leadership", () => import("./commands/cluster.ts")],
   },
   "Seal and unseal:": {
-    init: ["generate a new region's root key and seal it", seal],
     unseal: ["unseal a node", seal],
     seal: ["seal a node", seal],
     rekey: ["replace the unseal key, passphrase or shares", seal],
@@ -81,14 +79,33 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
   },
 };
 
-const footer = `
-Examples:
-  holdfast server dev
-  holdfast setup shop
-  holdfast import .env
-  holdfast run -- npm start
-  holdfast secret create --help
+/** They run, but no help lists them. */
+const unlisted: Record<string, Loader> = {
+  init: seal,
+  project: () => import("./commands/project.ts"),
+};
 
+/** What a developer does every day, in the order in which they first do it. */
+const daily =
+  "login setup import run list get set unset edit diff promote export secret access console";
+
+function shortHelp(): string {
+  const summaries = new Map(Object.values(topLevel).flatMap((each) => Object.entries(each)));
+  const rows = daily
+    .split(" ")
+    .map((name) => `  ${styled("stdout", "cyan", name.padEnd(10))}${summaries.get(name)?.[0]}`);
+  return `Usage: holdfast [options] [command]
+
+Holdfast, a self-hosted secrets manager with the API of AWS Secrets Manager
+
+${rows.join("\n")}
+
+"holdfast help all" adds rotation, audit, clusters, backups and global options.
+"holdfast COMMAND --help" has the options of a command, with examples.
+`;
+}
+
+const footer = `
 Environment:
   HOLDFAST_ENDPOINT   host:port of one or more nodes, separated by commas
   HOLDFAST_TOKEN      an access token (hft_...) or a session token (hfs_...)
@@ -105,45 +122,89 @@ export async function runProgram(args: readonly string[]): Promise<number> {
   }
   const program = await buildProgram((name) => args.includes(name));
   let current = program;
-  program.hook("preAction", (_program, command) => {
+  const onCommand = (command: Command): void => {
     current = command;
+  };
+  program.hook("preAction", (_program, command) => {
+    onCommand(command);
   });
+  reportErrorsTo(program, onCommand);
   try {
     await program.parseAsync(normalized(program, args), { from: "user" });
     return exitCodes.success;
   } catch (error) {
-    if (!(error instanceof CommanderError)) return reportFailure(error, current);
-    if (error.code === "commander.help" && error.exitCode !== 0 && formatOf(program) === "json") {
-      reportUsage("No command was given", program);
-    }
-    // Commander has printed the message. It also throws after --help and --version.
-    return error.exitCode === 0 ? exitCodes.success : exitCodes.usage;
+    if (error instanceof CommanderError) return reportMistake(error, current, args);
+    if (!mayBeMistyped(error)) return reportFailure(error, current);
+    const { nearMatches } = await import("./core/names.ts");
+    return reportFailure(error, current, await nearMatches(current));
   }
+}
+
+/** Commander also throws after --help and --version. */
+async function reportMistake(
+  { code, message, exitCode }: CommanderError,
+  at: Command,
+  args: readonly string[],
+): Promise<number> {
+  if (exitCode === 0) return exitCodes.success;
+  if (code === "commander.help") {
+    if (formatOf(at) === "json") reportUsage("No command was given", at);
+    return exitCodes.usage;
+  }
+  const { adviceFor } = await import("./guesses/guess.ts");
+  // Building it gives `at` a new parent, which has not parsed the global options.
+  const format = formatOf(at);
+  const whole = (await buildProgram(() => true)).setOptionValue("output", format);
+  reportUsage(message, at, adviceFor(whole, { code, message, at, args }));
+  return exitCodes.usage;
+}
+
+function reportErrorsTo(command: Command, onError: (command: Command) => void): void {
+  command.configureOutput({
+    outputError: () => {
+      onError(command);
+    },
+  });
+  for (const each of command.commands) reportErrorsTo(each, onError);
 }
 
 /** The arguments, in the form in which Commander reads them as they are meant. */
 function normalized(program: Command, args: readonly string[]): string[] {
+  if (args[0] === "help") return args[1] === "all" ? ["--help-all"] : [...args.slice(1), "--help"];
   const words: string[] = [];
+  /** From the first one that looks like a flag. */
+  const operands: string[] = [];
   let command = program;
   for (const [at, word] of args.entries()) {
     const flag = words.at(-1);
     const isValue = takesValue(command, flag) || takesValue(program, flag);
-    const isOperand = !isValue && !word.startsWith("-");
-    if (word === "--") return [...words, ...args.slice(at)];
+    const isOperand = !isValue && (!word.startsWith("-") || isDashedId(command, word));
+    if (word === "--") return [...words, "--", ...operands, ...args.slice(at + 1)];
     if (isOperand && command.name() === "run" && command.parent === program) {
       const rest = args.slice(at);
       // All that follows is the program's, except in `holdfast run PROGRAM --from NAME`.
       const isOurs = flag === "run" && rest.some((each) => /^--from(?:-prefix)?(?:=|$)/.test(each));
       return [...words, ...(isOurs ? [] : ["--"]), ...rest];
     }
-    // Commander looks for global options first, so it would read `--exclude-characters -oO0` as
-    // `-o`. It leaves `--exclude-characters=-oO0` to the subcommand.
-    if (isValue && word.startsWith("-o") && flag?.startsWith("--") === true) {
-      words.splice(-1, 1, `${flag}=${word}`);
-    } else words.push(isValue ? word : withEnvironment(command, word, args[at + 1]));
-    if (isOperand) command = command.commands.find((each) => each.name() === word) ?? command;
+    if (isValue) words.splice(-1, 1, ...withValue(flag, word));
+    else if (isOperand && (word.startsWith("-") || operands.length > 0)) operands.push(word);
+    else words.push(withEnvironment(command, word, args[at + 1]));
+    if (isOperand) command = subcommand(command, word) ?? command;
   }
-  return words;
+  return operands.length === 0 ? words : [...words, "--", ...operands];
+}
+
+/**
+ * Commander looks for global options first, so it would read `--exclude-characters -oO0` as `-o`.
+ * It leaves `--exclude-characters=-oO0` to the subcommand.
+ */
+function withValue(flag = "", value: string): string[] {
+  return /^-[oV]/.test(value) && flag.startsWith("--") ? [`${flag}=${value}`] : [flag, value];
+}
+
+/** An ID in base64url, such as a subject of Entra ID, may begin with a hyphen. */
+function isDashedId(command: Command, word: string): boolean {
+  return /^-(?=.*[A-Z0-9])[\w-]{15,}$/.test(word) && !takesValue(command, word.slice(0, 2));
 }
 
 function takesValue({ options }: Command, flag = ""): boolean {
@@ -168,18 +229,26 @@ export async function buildProgram(isNeeded: (name: string) => boolean): Promise
     .option("--endpoint <host:port>", "the nodes to connect to; overrides HOLDFAST_ENDPOINT")
     .option("--token-file <file>", "read the token from a file; overrides HOLDFAST_TOKEN")
     .option("--ca-file <file>", "the CA certificates; overrides HOLDFAST_CA_FILE")
-    .addHelpText("after", footer);
+    .addOption(new Option("--help-all").hideHelp())
+    .on("option:help-all", () => {
+      program.configureHelp(helpStyle).addHelpText("after", footer).help();
+    });
+  const add = async (name: string, load: Loader): Promise<Command> => {
+    const declared = isNeeded(name) ? (await load()).commands : [];
+    const command = declared.find(({ path }) => path === name) ?? group(name, "");
+    program.addCommand(command);
+    addSubcommands(command, name, declared);
+    return command;
+  };
   for (const [heading, entries] of Object.entries(topLevel)) {
     for (const [name, [summary, load]] of Object.entries(entries)) {
-      const declared = isNeeded(name) ? (await load()).commands : [];
-      const command = declared.find(({ path }) => path === name) ?? new Command(name);
+      const command = (await add(name, load)).summary(summary).helpGroup(heading);
       if (command.description() === "") command.description(summary);
-      program.addCommand(command.summary(summary).helpGroup(heading));
-      addSubcommands(command, name, declared);
     }
   }
-  configure(program.commandsGroup("Get help:").helpCommand(true));
-  return program;
+  for (const [name, load] of Object.entries(unlisted)) if (isNeeded(name)) await add(name, load);
+  configure(program);
+  return program.configureHelp({ ...helpStyle, formatHelp: shortHelp });
 }
 
 function addSubcommands(parent: Command, path: string, declared: readonly CliCommand[]): void {
@@ -190,22 +259,27 @@ function addSubcommands(parent: Command, path: string, declared: readonly CliCom
   }
 }
 
+const plainHelp = new Help();
+
+/** Earlier spellings are aliases or have a replacement, and no help shows them. */
+const helpStyle: Partial<Help> = {
+  styleTitle: (text) => styled("stdout", "bold", text),
+  styleSubcommandTerm: (text) => styled("stdout", "cyan", text),
+  styleOptionTerm: (text) => styled("stdout", "cyan", text),
+  visibleCommands: (command) => command.commands.filter(isListed),
+  subcommandTerm: (command) => plainHelp.subcommandTerm(command).replace(/^(\S+?)\|\S+/, "$1"),
+  commandUsage: (command) => plainHelp.commandUsage(command).replace(/\|[\w-]+ /, " "),
+};
+
 /** Commander does not pass its settings on to commands that were added with `addCommand`. */
 function configure(command: Command): void {
   command.commands.forEach(configure);
-  command.configureHelp({
-    styleTitle: (text) => styled("stdout", "bold", text),
-    styleSubcommandTerm: (text) => styled("stdout", "cyan", text),
-    styleOptionTerm: (text) => styled("stdout", "cyan", text),
-  });
+  command.configureHelp(helpStyle).showSuggestionAfterError(false);
   // Only help is written this way, and it has no text from users.
   command.exitOverride().configureOutput({
     writeOut: (text) => void printEscaped("stdout", text),
     writeErr: (text) => void printEscaped("stderr", text),
     getOutHasColors: () => hasColour("stdout"),
     getErrHasColors: () => hasColour("stderr"),
-    outputError: (text) => {
-      reportUsage(text, command);
-    },
   });
 }

@@ -1,6 +1,6 @@
 // The Holdfast client. Every operation is a method with the operation's name in camelCase:
 //
-//   const client = new HoldfastClient({ endpoints: ["localhost:7001"], token, ca });
+//   const client = new HoldfastClient({ endpoints: ["localhost:7400"], token, ca });
 //   const { secretString } = await client.getSecretValue({ secretId: "prod/db" });
 //
 // The methods, their routing and their retries are derived from the table of operations.

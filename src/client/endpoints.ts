@@ -13,7 +13,7 @@ export function parseEndpoints(text: string): readonly string[] {
     const port = Number(endpointPattern.exec(endpoint)?.[2] ?? 0);
     if (port < 1 || port > 65_535) {
       throw new TypeError(
-        `Cannot use the endpoint "${endpoint}": expected host:port, such as localhost:7001`,
+        `Cannot use the endpoint "${endpoint}": expected host:port, such as localhost:7400`,
       );
     }
   }

@@ -1,5 +1,6 @@
 // How a caller drives SwitchOver, FailOver and FailBack, for the command line and the console.
 import type { ConsultedRegion, FailBackRequest, TornBatch } from "../generated/public-contract.ts";
+import { quotedCommand } from "./commands/remedy.ts";
 
 /** Sends a name as the prefix too, or a release that ignores `name` would move everything. */
 export function moveScope({ prefix, name, dryRun }: FailBackRequest): FailBackRequest {
@@ -62,7 +63,7 @@ export function describeConsulted(
     problem !== undefined &&
       `${region} could not be asked, so what is newer there becomes orphans. ${problem}`,
     others > 0 &&
-      `Secrets of ${from} that only ${region} can take over: ${others}. Run "holdfast region failover --to ${region} --from ${from}" after this one.`,
+      `Secrets of ${from} that only ${region} can take over: ${others}. Run ${quotedCommand("region failover", { to: region, from })} after this one.`,
   ].filter((line) => typeof line === "string");
 }
 

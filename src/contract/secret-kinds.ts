@@ -3,6 +3,7 @@
 import { leaseService, parseLeaseVersion, leasedName } from "./leases.ts";
 import { since } from "./feature-levels.ts";
 import { leasedReason } from "./skip-leased.ts";
+import { quotedCommand } from "./commands/remedy.ts";
 
 export interface ProducedKind {
   readonly title: string;
@@ -25,7 +26,7 @@ export const producedKinds: ReadonlyMap<string | undefined, ProducedKind> = new 
       title: "leased secret",
       since: since.leases,
       error: "secret_leased",
-      withoutValue: `${leasedReason}. Create it again with "holdfast lease create"`,
+      withoutValue: `${leasedReason}. Create it again with ${quotedCommand("lease create")}`,
       outdated: pastPeriods,
     },
   ],

@@ -1,6 +1,7 @@
 // Every kind of state that a region stores, and what a disaster does to it. Replication takes its
 // tables from here, readiness checks the regional kinds that applications need, the simulation's
 // workload covers each row, and the manual prints it.
+import { commandLine } from "./commands/remedy.ts";
 
 export interface StateRow {
   readonly title: string;
@@ -150,7 +151,7 @@ export const storedState = {
   followUps: {
     title: "What a disaster has left to do",
     ...regional,
-    failover: "`holdfast doctor` lists it, in the region where it arose",
+    failover: `\`${commandLine("doctor")}\` lists it, in the region where it arose`,
     restore: "As in the backup, with what the restore adds",
   },
   webhooks: {

@@ -25,6 +25,7 @@ import type { RecoveryWindowsDeps } from "../core/services/jobs/recovery-windows
 import { memoryPlan } from "../base/memory-plan.ts";
 import type { NodeContext } from "./node-context.ts";
 import type { ReceivedRequest, ForwardedResponse } from "../core/consensus/raft-group.ts";
+import { quotedCommand } from "../contract/commands/remedy.ts";
 
 interface Beginning {
   /** The initial Raft membership, used only if the data directory is new. */
@@ -57,7 +58,7 @@ export async function foundOrJoin(deps: StartDeps): Promise<Beginning> {
   if (start === undefined) {
     throw new ConfigurationError(
       `The data directory ${dataDir} is empty, and the configuration does not say how to start. ` +
-        'A node that lost its data must join under a new ID: run "holdfast cluster add". To bootstrap ' +
+        `A node that lost its data must join under a new ID: run ${quotedCommand("cluster add")}. To bootstrap ` +
         'a new region, set "start": {"kind": "found", "until": "..."}',
     );
   }
@@ -76,7 +77,7 @@ function requireTimely({ dataDir }: Configuration, until: string | undefined, no
   const problem = until === undefined ? "has no deadline" : `expired at ${until}`;
   throw new ConfigurationError(
     `The data directory ${dataDir} is empty, and the setting to bootstrap a region ${problem}. A ` +
-      'node that lost its data must join under a new ID: run "holdfast cluster add". If the region ' +
+      `node that lost its data must join under a new ID: run ${quotedCommand("cluster add")}. If the region ` +
       'does not exist yet, set "until" in "start" to a time in the future',
   );
 }
@@ -105,7 +106,7 @@ async function join(
     if (!(error instanceof RefusedError)) throw error;
     if (error.refusal.code === "node_removed") throw new NodeRemovedError(nodeId);
     throw new ConfigurationError(
-      `${nodeId} cannot join ${region}: ${error.message} Get a new join token with "holdfast cluster add"`,
+      `${nodeId} cannot join ${region}: ${error.message} Get a new join token with ${quotedCommand("cluster add")}`,
       { cause: error },
     );
   }

@@ -203,11 +203,11 @@ describe("holdfast cluster", () => {
     [
       "cluster promote",
       2,
-      /^Missing required argument 'node-id'\. See "holdfast cluster promote --help"/,
+      /^Missing required argument 'node'\. For example: .* See "holdfast cluster promote --help"/,
     ],
     ["cluster add n4 --valid soon", 2, /Expected a whole number/],
-    ["cluster replace n2", 2, /^Missing required argument 'new-id'\. /],
-    ["cluster mebers", 2, /^Unknown command 'mebers' \(Did you mean members\?\)\. /],
+    ["cluster replace n2", 2, /^Missing required argument 'new-node'\. /],
+    ["cluster mebers", 2, /^Unknown command 'mebers'\. Did you mean "holdfast cluster members"\? /],
   ];
   for (const [line, exitCode, sentence] of refused) {
     it(`ends with ${exitCode} and one sentence on "${line}"`, async () => {

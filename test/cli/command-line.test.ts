@@ -120,8 +120,9 @@ describe("holdfast, the command", () => {
 
       assert.equal(stderr, "");
       assert.equal(exitCode, 0);
-      assert.equal(bench.requests.length, 1);
-      const [[seen, members] = assert.fail("nothing was asked")] = bench.requests;
+      // A forced deletion first checks that the secret exists.
+      assert.equal(bench.requests.length, line.includes("--force") ? 2 : 1);
+      const [seen, members] = bench.requests.at(-1) ?? assert.fail("nothing was asked");
       const given = Object.entries(members).filter(([name]) => name !== "clientRequestToken");
       assert.equal(seen, operation);
       assert.deepEqual(Object.fromEntries(given), request);
@@ -198,19 +199,19 @@ describe("holdfast, the command", () => {
     [
       "secrte list",
       2,
-      /^Unknown command 'secrte' \(Did you mean secret\?\)\. See "holdfast --help"\.\n$/,
+      /^Unknown command 'secrte'\. Did you mean "holdfast secret"\? See "holdfast help all"\.\n$/,
     ],
     [
       "secret lst",
       2,
-      /^Unknown command 'lst' \(Did you mean list\?\)\. See "holdfast secret --help"\.\n$/,
+      /^Unknown command 'lst'\. Did you mean "holdfast secret list"\? See "holdfast secret --help"\.\n$/,
     ],
+    ["secret get db --stgae x", 2, /Did you mean --stage\? See "holdfast secret get --help"\.\n$/],
     [
-      "secret get db --stgae x",
+      "secret get",
       2,
-      /Did you mean --stage\?\)\. See "holdfast secret get --help"\.\n$/,
+      /^Missing required argument 'secret'\. For example: .* See "holdfast secret get --help"\.\n$/,
     ],
-    ["secret get", 2, /^Missing required argument 'id'\. See "holdfast secret get --help"\.\n$/],
     [
       "secret put db --value hunter2",
       2,

@@ -8,7 +8,7 @@ import { variablesIn } from "../../src/base/env-file.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
 // Its library defines globals, which mocha would report as a leak if it loaded during a test.
 import "../../src/core/crypto/certificate-authority.ts";
-import { startNode } from "../../src/node/assembly.ts";
+import { startNode, type RunningNode } from "../../src/node/assembly.ts";
 import { loadConfiguration } from "../../src/node/config/config.ts";
 import { nodeDirectory } from "../../src/node/config/node-directory.ts";
 import { bringUp } from "../../src/node/launch/bring-up.ts";
@@ -25,6 +25,7 @@ export interface DevNode extends AsyncDisposable {
   readonly folder: string;
   readonly environment: Readonly<Record<string, string>>;
   readonly client: HoldfastClient;
+  readonly services: RunningNode["services"];
   /** Runs a command that must succeed, as the administrator, and returns its output. */
   holdfast(line: string): Promise<string>;
   /** Creates a user, and returns a client with its token, which is closed with the node. */
@@ -78,6 +79,7 @@ export async function startDevNode({
     folder: folder.path,
     environment,
     client,
+    services: node.services,
     async holdfast(line) {
       const { exitCode, stdout, stderr } = await runHoldfast(line.split(" "), { environment });
       assert.equal(exitCode, 0, stdout + stderr);

@@ -57,11 +57,30 @@ describe("--help", () => {
     }
   });
 
-  it("groups the commands by task", async () => {
+  it("fits a screen, begins with the daily commands, and leads to the rest", async () => {
     const { stdout } = await runHoldfast(["--help"], {});
+    const all = await runHoldfast(["help", "all"], {});
 
-    assert.match(stdout, /^Work with secrets:\n {2}secret /m);
-    assert.match(stdout, /^Recover from failures:\n {2}backup /m);
+    const lines = stdout.trimEnd().split("\n");
+    assert.ok(lines.length <= 24 && lines.every((line) => line.length <= 80), stdout);
+    assert.match(stdout, /^ {2}login .*\n {2}setup .*\n {2}import .*\n {2}run /m);
+    assert.match(stdout, /"holdfast help all"/);
+    assert.match(all.stdout, /^Recover from failures:\n {2}backup /m);
+    assert.match(all.stdout, /--token-file[^]*HOLDFAST_ENDPOINT +host:port/);
+    assert.doesNotMatch(all.stdout, /^ {2}(?:init|project) /m);
+  });
+
+  it("shows one spelling, and names it in the help of another", async () => {
+    const [key, tokens, former] = await Promise.all(
+      ["help key", "access token --help", "rotation run --help"].map((line) =>
+        runHoldfast(line.split(" "), {}),
+      ),
+    );
+
+    assert.match(key?.stdout ?? "", /^ {2}show <kms-key> /m);
+    assert.doesNotMatch(key?.stdout ?? "", /describe|schedule-deletion|\|/);
+    assert.doesNotMatch(tokens?.stdout ?? "", /\b(?:on|off)\b <|\|/);
+    assert.match(former?.stdout ?? "", /^The current spelling is: holdfast secret rotate SECRET$/m);
   });
 
   it("does not load grpc-js", () => {

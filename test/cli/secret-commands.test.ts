@@ -120,9 +120,12 @@ describe("holdfast, the commands for secrets", () => {
     it(`asks for ${operation} on "${line}"`, async () => {
       const { exitCode, stderr } = await bench.holdfast(line, { stdin });
 
-      const [[seen, members] = assert.fail("nothing was asked")] = bench.requests;
+      // A removal first checks the names of its regions.
+      const checks = line.includes("remove-regions") ? ["DescribeSecret", "ListRegions"] : [];
+      const requests = bench.requests.filter(([name]) => !checks.includes(name));
+      const [[seen, members] = assert.fail("nothing was asked")] = requests;
       const given = Object.entries(members).filter(([name]) => name !== "clientRequestToken");
-      assert.deepEqual([exitCode, stderr, bench.requests.length], [0, "", 1]);
+      assert.deepEqual([exitCode, stderr, requests.length], [0, "", 1]);
       assert.equal(seen, operation);
       assert.deepEqual(Object.fromEntries(given), request);
     });
@@ -150,14 +153,10 @@ describe("holdfast, the commands for secrets", () => {
     [
       "secret policy gte db",
       2,
-      /^Unknown command 'gte' \(Did you mean get\?\)\. See "holdfast secret policy --help"\.\n$/,
+      /^Unknown command 'gte'\. "holdfast secret policy" has show, put, delete\. See "holdfast secret policy --help"\.\n$/,
     ],
-    ["secret policy put db", 2, /^No policy was given: use --policy-file or --policy-stdin\. /],
-    [
-      "secret policy put db --policy-stdin --policy-file x",
-      2,
-      /^Cannot read a policy twice: use one of /,
-    ],
+    ["secret policy put db", 2, /^Expected one policy: use --file FILE/],
+    ["secret policy put db --policy-stdin --policy-file x", 2, /^Expected one policy: /],
     [
       "secret policy put db --policy-file /no/such",
       2,
@@ -189,7 +188,7 @@ describe("holdfast, the commands for secrets", () => {
     [
       "secret cancel-rotation unsure",
       1,
-      /^The outcome is not known .*\. Run "holdfast secret describe ID" to see the outcome\. \(/,
+      /^The outcome is not known .*\. Run "holdfast secret show SECRET" to see the outcome\. \(/,
     ],
     [
       "cluster promote n4",
@@ -313,6 +312,7 @@ function answer(operation: string, request: Asked): Promise<object> {
   }
   const isBad = secretId === "bad";
   const answers: Record<string, object> = {
+    ListRegions: { regions: [{ region: "eu-west-1" }, { region: "us-east-2" }] },
     ListSecrets: paged(request, "secretList") ?? {},
     BatchGetSecretValue: paged(request, "secretValues") ?? batch(request),
     GetResourcePolicy: { name: "db", ...(secretId === "bare" ? {} : { resourcePolicy: policy }) },

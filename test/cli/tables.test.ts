@@ -3,9 +3,9 @@ import Table from "cli-table3";
 import { describe, it } from "mocha";
 import { reply, tableOf } from "../../src/cli/core/output.ts";
 
-describe("a table that is drawn in chunks", () => {
+describe("a table", () => {
   for (const count of [0, 1, 19, 20, 45]) {
-    it(`looks like one drawn at once, with ${count} rows`, () => {
+    it(`looks like one of cli-table3, with ${count} rows`, () => {
       const secretList = Array.from({ length: count }, (_, at) => ({
         name: "n".repeat(at + 1),
         description: ["", "two\nlines", "秘密の説明はとても長い"][at % 3] ?? "",

@@ -18,7 +18,7 @@ describe("parseEndpoints", () => {
     ":1",
   ]) {
     it(`refuses "${text}" with a sentence that shows what was expected`, () => {
-      assert.throws(() => parseEndpoints(text), /expected host:port, such as localhost:7001/);
+      assert.throws(() => parseEndpoints(text), /expected host:port, such as localhost:7400/);
     });
   }
 });

@@ -43,7 +43,7 @@ describeConsole("a secret's page", (harness) => {
     await openTab(page, "Replicas", "No replicas");
     await openTab(page, "Policy", "No resource policy");
     await openTab(page, "Reads", "No reads found");
-    await openTab(page, "Code", "holdfast run --from='quiet/a/db'");
+    await openTab(page, "Code", "holdfast run --from quiet/a/db");
     await openTab(page, "Value", "Reveal");
     assert.doesNotMatch(JSON.stringify(await trafficOf(page)), /canary|call\/\w*GetSecretValue/);
 

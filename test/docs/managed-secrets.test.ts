@@ -36,7 +36,7 @@ describe("the manual's PostgreSQL provisioner", () => {
     const page = readFileSync(join(docs, "guides/managed-secrets.md"), "utf8");
     const policyDocument = /```json\n(.*?)```/s.exec(page)?.[1] ?? "";
     await admin.putPolicy({ holder: principal, policyName: "provisioner", policyDocument });
-    await holdfast(/^holdfast (service register .*)$/m.exec(page)?.[1] ?? "");
+    await holdfast(/^holdfast (service create .*)$/m.exec(page)?.[1] ?? "");
     const key = await admin.createAccessKey({ principal });
     env = {
       AWS_ACCESS_KEY_ID: key.accessKeyId,

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { z } from "zod";
+import { commandTable, commandTableFile } from "../../scripts/docs/commands.ts";
 import { configurationReference, undescribedKeys } from "../../scripts/docs/configuration.ts";
 import { alertFile, withHealthAlerts } from "../../scripts/docs/health.ts";
 import { brokenLinks, readPages, regenerate } from "../../scripts/docs/pages.ts";
@@ -25,6 +26,14 @@ describe("the manual", () => {
     const paths = stale.map(([path]) => path);
 
     assert.deepEqual(paths, [], `Run "npm run docs" to update ${paths.join(", ")}.`);
+  });
+
+  it("has a table of commands that is up to date, for the compiler", () => {
+    assert.equal(
+      readFileSync(join(root, commandTableFile), "utf8"),
+      commandTable(),
+      "npm run docs",
+    );
   });
 
   it("ships an alert rule for each health check", () => {

@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { execFile, fork } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+  renameSync,
+} from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -133,6 +140,19 @@ describe("the package, installed from its tarball", () => {
     const help = [installed.command, "secret", "get", "--help"];
     assert.match(await node("--max-old-space-size=300", ...help), /^Usage: /);
     assert.match((await run(requireCondaProgram(this, "nodejs", "node"), help)).stdout, /^Usage: /);
+  });
+
+  it("runs after a clean-up has deleted a file of that cache", async () => {
+    const chunks = join(installed.folder, "dist/bundled/chunks/cli");
+    const caches = readdirSync(chunks, { recursive: true, encoding: "utf8" });
+    const file = join(chunks, caches.find((name) => name.endsWith("program.cjs.cache")) ?? "");
+
+    renameSync(file, `${file}.away`);
+    const version = await node(installed.command, "--version").finally(() => {
+      renameSync(`${file}.away`, file);
+    });
+
+    assert.match(version, /^\d+\./);
   });
 
   it("has libsodium for this platform", async () => {

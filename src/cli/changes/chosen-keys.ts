@@ -4,6 +4,7 @@ import { sourcesIn } from "../../contract/environment/variables.ts";
 import { CommandFailure } from "../core/errors.ts";
 import { forEachSecret } from "./read-secrets.ts";
 import type { Value } from "../../contract/undo/values.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** Keys, and the JSON text of their values. */
 export type Fields = ReadonlyMap<string, string>;
@@ -43,7 +44,7 @@ export async function withChosenKeys<Secret extends { readonly suffix: string }>
     throw new CommandFailure(
       "key_not_found",
       `Nothing was changed: ${source.name} has no key ${missing.map((key) => `"${key}"`).join(", ")}`,
-      'A key is a top-level key of a JSON secret, or a name after the prefix. "holdfast diff" shows those that differ.',
+      `A key is a top-level key of a JSON secret, or a name after the prefix. ${quotedCommand("diff")} shows those that differ.`,
     );
   }
   return [...whole, ...parts];

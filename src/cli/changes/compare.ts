@@ -26,6 +26,7 @@ import {
 } from "./read-secrets.ts";
 import { isSameValue, labelsOf, type Value } from "../../contract/undo/values.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface DiffOptions {
   readonly showValues?: true;
@@ -115,7 +116,7 @@ function nothingAt(text: string): CommandFailure {
     "secret_not_found",
     `There is no secret at ${text}`,
     /[/*]$/.test(text)
-      ? 'Run "holdfast secret list" to see the secrets.'
+      ? `Run ${quotedCommand("secret list")} to see the secrets.`
       : "End a location with / or * to make it a prefix.",
   );
 }
@@ -310,7 +311,7 @@ function sourceReference(
   const [id] = referencesInto(secretString, from.name);
   return (
     id &&
-    `${name} refers to ${id}, as its source does. Edit it if it should refer to the copy, as it would after "holdfast promote".`
+    `${name} refers to ${id}, as its source does. Edit it if it should refer to the copy, as it would after ${quotedCommand("promote")}.`
   );
 }
 

@@ -7,6 +7,7 @@ import { clientOptionsOf, connect, settingsOf } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { readProfiles } from "../core/profiles.ts";
 import { readProblem } from "./read-secrets.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface Location extends Disposable {
   readonly client: HoldfastClient;
@@ -70,7 +71,7 @@ async function open(
     const { clusterId, region } = await client.status();
     if (known === undefined && (place ?? region) !== region) {
       throw new UsageError(
-        `Unknown region "${place}": create a profile for it with "holdfast login --profile ${place}", or add it to HOLDFAST_OTHER_REGIONS`,
+        `Unknown region "${place}": create a profile for it with ${quotedCommand("login", { profile: place })}, or add it to HOLDFAST_OTHER_REGIONS`,
       );
     }
     const close = (): void => {
@@ -94,6 +95,6 @@ function accessTo(place: string, self: Command): ClientOptions | undefined {
   }
   if (profile.token !== undefined) return optionsFromEnvironment(settingsOf(profile));
   throw new UsageError(
-    `The profile "${place}" is logged out: run "holdfast login --profile ${place}"`,
+    `The profile "${place}" is logged out: run ${quotedCommand("login", { profile: place })}`,
   );
 }

@@ -9,6 +9,7 @@ import { byName } from "../../base/objects.ts";
 import { prefixForm } from "../../contract/scan/load-values.ts";
 import { leasedReason } from "../../contract/skip-leased.ts";
 import type { Value } from "../../contract/undo/values.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type ListedSecret = SecretListEntry & { readonly name: string };
 
@@ -52,7 +53,7 @@ export function leasedFailure(name: string): CommandFailure {
   return new CommandFailure(
     "secret_leased",
     `Cannot use ${name}: ${leasedReason}`,
-    'See "holdfast lease --help".',
+    `${quotedCommand("lease list")} shows the leased secrets.`,
   );
 }
 

@@ -31,6 +31,7 @@ import {
   secretsUnder,
 } from "./read-secrets.ts";
 import { siblingWarning, warnIfPartial } from "../core/partial-list.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface RollbackOptions extends ApplyPlanOptions {
   readonly to?: string;
@@ -145,7 +146,7 @@ function cannotRollBack({ name = "" }: History, why: string): CommandFailure {
   return new CommandFailure(
     "version_not_found",
     `Cannot roll back ${name}: ${why}`,
-    `Run "holdfast secret history ${name}" to see its versions, and choose one with --to.`,
+    `Run ${quotedCommand("secret history", name)} to see its versions, and choose one with --to.`,
   );
 }
 
@@ -172,7 +173,7 @@ export async function restore(
     throw new CommandFailure(
       "secret_not_found",
       `No secret's name starts with ${prefix}`,
-      'Run "holdfast secret list" to see the secrets.',
+      `Run ${quotedCommand("secret list")} to see the secrets.`,
     );
   }
   const source = sourceOf(client);

@@ -5,16 +5,19 @@ import {
   collect,
   collectTag,
   command,
+  formerOption,
   group,
+  lifetimeOptions,
+  untagOption,
   type CliCommand,
   type KeyValue,
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { readText, warnOfPolicy } from "../core/input.ts";
-import { printWarning, reply } from "../core/output.ts";
+import { printWarning, reply, type Output } from "../core/output.ts";
 import { principalArgument } from "./access-policies.ts";
 import { signOnOptions, signOnRequest, type SignOnOptions } from "./access-sign-on.ts";
-import { seconds } from "../core/time.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 type ProviderOptions = Partial<
   Record<"issuer" | "keys" | "keysUrl" | "authorities", string> &
@@ -23,7 +26,7 @@ type ProviderOptions = Partial<
 >;
 
 type ProviderChanges = Partial<
-  Record<"addAudience" | "removeAudience" | "thumbprint" | "removeTag", string[]>
+  Record<"addAudience" | "removeAudience" | "thumbprint" | "untag", string[]>
 > & {
   readonly authorities?: string;
   readonly tag?: readonly KeyValue[];
@@ -37,7 +40,7 @@ const trustOptions = [
 
 interface AssumeOptions {
   readonly sessionName: string;
-  readonly duration?: number;
+  readonly for?: number;
   readonly policy?: string;
   readonly externalId?: string;
   readonly tag?: readonly KeyValue[];
@@ -49,11 +52,13 @@ interface AssumeOptions {
 
 /** A session policy or a trust policy. */
 export const inlinePolicy = { what: "the policy", limitBytes: 8_192 };
-const providerArgument = ["<name>", "the provider's name"] as const;
+const providerArgument = ["<provider>", "the provider's name"] as const;
 const github = "https://token.actions.githubusercontent.com";
 
 export const credentialCommands = [
-  group("access key", "manage access keys for the AWS-compatible API"),
+  group("access key", "create access keys for the AWS-compatible API").details(
+    `${quotedCommand("access token list")} and its siblings also handle access keys.`,
+  ),
 
   command("access key create", "create an access key; its secret is shown only once", "role/shop")
     .argument(...principalArgument)
@@ -61,36 +66,26 @@ export const credentialCommands = [
       reply("CreateAccessKeyResponse", await client.createAccessKey({ principal })),
     ),
 
-  ...lifecycleCommands("key", (client, principal, accessKeyId, active) =>
-    active === undefined
-      ? client.deleteAccessKey({ principal, accessKeyId })
-      : client.updateAccessKey({ principal, accessKeyId, active }),
+  ...lifecycleCommands("key").map((each) =>
+    each.replacedBy(`holdfast ${each.path.replace("key", "token")}`),
   ),
 
-  group("access token", "manage tokens for gRPC and the command line"),
+  group("access token", "manage the tokens and access keys of users and roles"),
 
-  command(
-    "access token create",
-    "create a token; it is shown only once",
-    "user/alice --valid 86400",
-  )
+  command("access token create", "create a token; it is shown only once", "user/alice --for 30d")
     .argument(...principalArgument)
-    .option("--valid <seconds>", "the token's lifetime; unlimited by default", seconds)
+    .addOptions(lifetimeOptions("its lifetime, such as 12h or 30d; unlimited by default"))
     .option("--description <text>", "a description")
-    .call(async (client, principal: string, options: { valid?: number; description?: string }) => {
+    .call(async (client, principal: string, options: { for?: number; description?: string }) => {
       const request = {
         principal,
-        lifetimeSeconds: options.valid,
+        lifetimeSeconds: options.for,
         description: options.description,
       };
       return reply("CreateTokenResponse", await client.createToken(request));
     }),
 
-  ...lifecycleCommands("token", (client, principal, tokenId, active) =>
-    active === undefined
-      ? client.deleteToken({ principal, tokenId })
-      : client.updateToken({ principal, tokenId, active }),
-  ),
+  ...lifecycleCommands("token"),
 
   command(
     "access assume-role",
@@ -100,7 +95,7 @@ export const credentialCommands = [
   )
     .argument("<role>", "the role's name or ARN")
     .option("--session-name <name>", "identifies the session in the audit log", "holdfast")
-    .option("--duration <seconds>", "900 to 43200; 3600 by default", seconds)
+    .addOptions(lifetimeOptions("15m to 12h; 1h by default", "--duration"))
     .option("--policy <file>", "a session policy that further limits the permissions")
     .option("--external-id <text>", "the external ID, if the trust policy requires one")
     .option("--tag <key=value>", "a session tag; repeatable", collectTag)
@@ -109,7 +104,7 @@ export const credentialCommands = [
       "a tag that chained sessions inherit; repeatable",
       collect,
     )
-    .option("--policy-arn <name>", "a managed policy as a session policy; repeatable", collect)
+    .option("--policy-arn <policy>", "a managed policy as a session policy; repeatable", collect)
     .option("--source-identity <name>", "who started the session, for policies and the audit log")
     .addOption(
       new Option(
@@ -118,7 +113,7 @@ export const credentialCommands = [
       ).conflicts(["externalId", "tag", "transitiveTagKey", "sourceIdentity"]),
     )
     .call(async (client, name: string, options: AssumeOptions) => {
-      const { sessionName, duration: durationSeconds, policyArn: policyArns } = options;
+      const { sessionName, for: durationSeconds, policyArn: policyArns } = options;
       const {
         externalId,
         tag: tags,
@@ -161,7 +156,7 @@ export const credentialCommands = [
     "mesh --authorities mesh-ca.pem",
     "company --issuer https://login.example.com --audience CLIENT_ID --sso --client-secret-file secret.txt",
   )
-    .argument(...providerArgument)
+    .argument("<name>", "the provider's name")
     .option("--issuer <url>", "the iss claim of its tokens")
     .option("--audience <text>", "an accepted aud claim; repeatable", collect)
     .option("--keys <file>", "its public keys, as a JSON Web Key Set (JWKS)")
@@ -191,18 +186,24 @@ export const credentialCommands = [
       const message = await client.putIdentityProvider({ provider, authorities, ...tokens });
       if (signOn !== undefined) await client.setSingleSignOn({ provider, ...signOn });
       if (signOn?.enabled === true) {
-        const example = `holdfast access grant ${provider.replace("provider/", "")}:group/NAME read FOLDER/`;
+        const example = commandLine(
+          "access grant",
+          `${provider.replace("provider/", "")}:group/NAME`,
+          "read",
+          "FOLDER/",
+        );
         const text = `The console offers ${provider} for signing in. Let a group in: ${example}`;
         return reply("PutIdentityProviderResponse", message, text);
       }
       const arn = message.provider?.arn;
       const text =
-        `${provider} is trusted. Bind it to a principal with "holdfast access provider bind"` +
+        `${provider} is trusted. Bind it to a principal with ${quotedCommand("access provider bind")}` +
         (arn === undefined ? "." : `, or name ${arn} in a role's trust policy.`);
       return reply("PutIdentityProviderResponse", message, text);
     }),
 
-  command("access provider describe", "show a provider and its bindings", "github")
+  command("access provider show", "show a provider and its bindings", "github")
+    .alias("describe")
     .argument(...providerArgument)
     .call(async (client, name: string) => {
       const message = await client.describeIdentityProvider({ provider: idOf("provider", name) });
@@ -220,7 +221,8 @@ export const credentialCommands = [
     .option("--authorities <file>", "the CA bundle for the issuer's TLS; an empty file removes it")
     .option("--thumbprint <sha1>", "replaces the thumbprints; repeatable", collect)
     .option("--tag <key=value>", "a tag to add or replace; repeatable", collectTag)
-    .option("--remove-tag <key>", "a tag to remove; repeatable", collect)
+    .option(...untagOption)
+    .addOption(formerOption("--remove-tag <key>", "untag").argParser(collect))
     .addOptions(trustOptions)
     .call(async (client, name: string, options: ProviderChanges) => {
       const message = await client.updateIdentityProvider({
@@ -230,7 +232,7 @@ export const credentialCommands = [
         authorities: await read(options.authorities, "the CA bundle"),
         thumbprints: options.thumbprint,
         tags: options.tag,
-        removeTags: options.removeTag,
+        removeTags: options.untag,
         trustAddresses: options.trustAddresses,
       });
       return reply("UpdateIdentityProviderResponse", message);
@@ -265,18 +267,12 @@ export const credentialCommands = [
     "revoke the sessions that one person began, in every role",
     "corp dana@example.com",
   )
+    .replacedBy(commandLine("access end-sessions", "PROVIDER:person/NAME"))
     .argument(...providerArgument)
     .argument("<subject>", 'their address or subject, as "access people" shows it')
-    .call(async (client, ...[name, subject, , self]: [string, string, object, Command]) => {
-      const principal = idOf("provider", name);
-      const message = await client.endSessions({ principal, subject });
-      const text = `Revoked any sessions that ${principal} started for ${subject}. New ones may start.`;
-      if (message.unmatched !== undefined) printWarning(message.unmatched, self);
-      return reply("EndSessionsResponse", message, {
-        text,
-        isFailure: message.unmatched !== undefined,
-      });
-    }),
+    .call((client, ...[name, subject, , self]: [string, string, object, Command]) =>
+      endPersonSessions(client, name, subject, self),
+    ),
 
   command(
     "access provider bind",
@@ -307,6 +303,20 @@ export const credentialCommands = [
     }),
 ];
 
+export async function endPersonSessions(
+  client: HoldfastClient,
+  provider: string,
+  subject: string,
+  self: Command,
+): Promise<Output> {
+  const principal = idOf("provider", provider);
+  const message = await client.endSessions({ principal, subject });
+  const text = `Revoked any sessions that ${principal} started for ${subject}. New ones may start.`;
+  if (message.unmatched !== undefined) printWarning(message.unmatched, self);
+  const isFailure = message.unmatched !== undefined;
+  return reply("EndSessionsResponse", message, { text, isFailure });
+}
+
 async function read(file: string | undefined, what: string): Promise<string | undefined> {
   return file === undefined ? undefined : readText(file, { what, limitBytes: 65_536 });
 }
@@ -315,20 +325,27 @@ export function idOf(kind: "user" | "role" | "group" | "provider", name: string)
   return name.includes("/") ? name : `${kind}/${name}`;
 }
 
-/** `change` deletes the credential when `active` is undefined. */
-function lifecycleCommands(
+/** Without `active`, it deletes the token or access key. */
+function changeCredential(
+  client: HoldfastClient,
   kind: "key" | "token",
-  change: (
-    client: HoldfastClient,
-    principal: string,
-    id: string,
-    active?: boolean,
-  ) => Promise<object>,
-): CliCommand[] {
+  { principal, id, active }: { principal: string; id: string; active: boolean | undefined },
+): Promise<object> {
+  if (kind === "key" || /^(?:HFKA|AKIA)[A-Z0-9]{16}$/.test(id)) {
+    return active === undefined
+      ? client.deleteAccessKey({ principal, accessKeyId: id })
+      : client.updateAccessKey({ principal, accessKeyId: id, active });
+  }
+  return active === undefined
+    ? client.deleteToken({ principal, tokenId: id })
+    : client.updateToken({ principal, tokenId: id, active });
+}
+
+function lifecycleCommands(kind: "key" | "token"): CliCommand[] {
   const verbs = [
-    ["off", false, `deactivate a ${kind}`, "Deactivated"],
-    ["on", true, `reactivate a ${kind}`, "Activated"],
-    ["delete", undefined, `revoke a ${kind} permanently`, "Deleted"],
+    ["disable", ["off"], false, "disable a token or an access key", "Deactivated"],
+    ["enable", ["on"], true, "enable a token or an access key again", "Activated"],
+    ["delete", [], undefined, "revoke a token or an access key permanently", "Deleted"],
   ] as const;
   return [
     command(`access ${kind} list`, "list a principal's access keys and tokens", "role/shop")
@@ -339,14 +356,15 @@ function lifecycleCommands(
           columns: ["Credentials", "Kind", "Id", "Active", ...dates, "Description"],
         });
       }),
-    ...verbs.map(([verb, active, description, done]) =>
-      command(`access ${kind} ${verb}`, description, `role/shop ${kind.toUpperCase()}-ID`)
+    ...verbs.map(([verb, aliases, active, description, done]) =>
+      command(`access ${kind} ${verb}`, description, "role/shop ID")
+        .aliases(aliases)
         .argument(...principalArgument)
-        .argument("<id>", `the ${kind}'s ID, from "access ${kind} list"`)
+        .argument("<id>", 'its ID, from "access token list"')
         .call(async (client, principal: string, id: string) =>
           reply(
             "DeleteTokenResponse",
-            await change(client, principal, id, active),
+            await changeCredential(client, kind, { principal, id, active }),
             `${done} ${id}.`,
           ),
         ),

@@ -5,17 +5,19 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { durationOf } from "../../base/time-text.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import type { AccessRequestDescription } from "../../generated/public-contract.ts";
+import { requireHolder } from "../core/bare-names.ts";
 import { command, group, wholeNumber } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { print, printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 type Level = RequestOf<"PutGrant">["level"];
 
 const levels: readonly Level[] = ["list", "read", "write", "manage"];
 const whoArgument = [
   "<who>",
-  "user/NAME, role/NAME, group/NAME, PROVIDER:group/NAME or PROVIDER:person/EMAIL",
+  "an address or a name; in full, user/NAME, role/NAME, group/NAME or PROVIDER:group/NAME",
 ] as const;
 const prefixArgument = ["<prefix>", "a folder such as shop/dev/, or '*' for every secret"] as const;
 const targetArgument = [
@@ -119,6 +121,7 @@ export const grantCommands = [
       const grants = (await allPages("grants", page)).grants.toSorted((one, other) =>
         `${one.prefix} ${one.holder}`.localeCompare(`${other.prefix} ${other.holder}`, "en"),
       );
+      if (holder !== undefined && grants.length === 0) await requireHolder(client, holder);
       const columns = ["Prefix", "Holder", "Level", "ExpiresDate", "GrantedBy", "AccessRequestId"];
       return reply("ListGrantsResponse", { grants }, { columns: ["Grants", ...columns] });
     }),
@@ -240,7 +243,11 @@ export const grantCommands = [
         "BreakGlass",
         "Reason",
       ];
-      return reply("ListAccessRequestsResponse", await allPages("requests", page), {
+      const all = await allPages("requests", page);
+      if (requester !== undefined && all.requests.length === 0) {
+        await requireHolder(client, requester);
+      }
+      return reply("ListAccessRequestsResponse", all, {
         columns: ["Requests", ...columns],
       });
     }),
@@ -307,7 +314,7 @@ function requestOutput(request: Request): Output {
 }
 
 function requestText(request: AccessRequestDescription): string {
-  const { id, state, requester, level, prefix, durationSeconds = 0, required = 0 } = request;
+  const { id = "", state, requester, level, prefix, durationSeconds = 0, required = 0 } = request;
   const start = `Request ${id} of ${requester} to ${level} ${prefix} is ${state}`;
   const note = request.hasExceptions
     ? " It leaves out the folders inside that have rules of their own."
@@ -315,5 +322,5 @@ function requestText(request: AccessRequestDescription): string {
   if (state === "approved") return `${start}${until(request.expiresDate)}.${note}`;
   if (state !== "pending") return `${start}.`;
   const missing = required - request.approvedBy.length;
-  return `${start}, for ${durationOf(durationSeconds)}. It needs ${missing} more approval(s): holdfast access approve ${id}`;
+  return `${start}, for ${durationOf(durationSeconds)}. It needs ${missing} more approval(s): ${commandLine("access approve", id)}`;
 }

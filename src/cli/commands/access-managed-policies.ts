@@ -1,18 +1,19 @@
 // `holdfast access policy`: what only shared policies have: a path, tags, versions and holders.
+// The AWS CLI has these commands too, so the help does not list them.
 import { maxFileBytes } from "../../base/text-file.ts";
-import { collectTag, command, group, type KeyValue } from "../core/command.ts";
+import { collectTag, command, group, untagOption, type KeyValue } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { printWarnings, readText } from "../core/input.ts";
 import { reply } from "../core/output.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 export const pathOption = [
   "--path <path>",
   "a path in its ARN, such as /ci/; cannot be changed",
 ] as const;
-export const untagOption = ["--untag <key...>", "the keys of tags to remove"] as const;
 const tagOption = ["--tag <key=value>", "a tag; repeatable", collectTag] as const;
 const fileOption = ["--file <file>", "the policy, in AWS's JSON policy language"] as const;
-const policyArgument = ["<name>", "the policy's name"] as const;
+const policyArgument = ["<policy>", "the policy's name"] as const;
 const versionArgument = ["<version>", "the version's ID, such as v2"] as const;
 const input = { what: "the policy", limitBytes: maxFileBytes.policy };
 
@@ -29,7 +30,8 @@ export const managedPolicyCommands = [
     "create a shared policy; fails if it exists",
     "read-payments --file policy.json",
   )
-    .argument(...policyArgument)
+    .replacedBy(commandLine("access policy put", "NAME", { file: "FILE" }))
+    .argument("<name>", "the policy's name")
     .requiredOption(...fileOption)
     .option(...pathOption)
     .option("--description <text>", "a description")
@@ -53,6 +55,7 @@ export const managedPolicyCommands = [
     "add or remove a shared policy's tags",
     "read-payments --tag team=payments",
   )
+    .replacedBy("aws iam tag-policy")
     .argument(...policyArgument)
     .option(...tagOption)
     .option(...untagOption)
@@ -67,6 +70,7 @@ export const managedPolicyCommands = [
     "list the users, roles and groups that use a policy",
     "read-payments",
   )
+    .replacedBy("aws iam list-entities-for-policy")
     .argument(...policyArgument)
     .call(async (client, policyName: string) => {
       const message = await allPages("holders", (nextToken) =>
@@ -82,6 +86,7 @@ export const managedPolicyCommands = [
     "add a version; a policy can have five",
     "read-payments --file policy.json --use",
   )
+    .replacedBy("aws iam create-policy-version")
     .argument(...policyArgument)
     .requiredOption(...fileOption)
     .option("--use", "put it in force")
@@ -98,6 +103,7 @@ export const managedPolicyCommands = [
     }),
 
   command("access policy version show", "show a version's document", "read-payments v1")
+    .replacedBy("aws iam get-policy-version")
     .argument(...policyArgument)
     .argument(...versionArgument)
     .call(async (client, policyName: string, versionId: string) =>
@@ -111,6 +117,7 @@ export const managedPolicyCommands = [
     ] as const
   ).map(([verb, method, description, state]) =>
     command(`access policy version ${verb}`, description, "read-payments v1")
+      .replacedBy(`aws iam ${verb === "use" ? "set-default" : "delete"}-policy-version`)
       .argument(...policyArgument)
       .argument(...versionArgument)
       .call(async (client, policyName: string, versionId: string) => {

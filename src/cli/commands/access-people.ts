@@ -10,9 +10,9 @@ export const peopleCommands = [
     "access people",
     "list the people who have signed in, with their groups and access",
     "",
-    "company:person/dana@example.com",
+    "dana@example.com",
   )
-    .argument("[who]", "only those whom this PROVIDER:person/NAME finds")
+    .argument("[person]", "an address, or PROVIDER:person/SUBJECT")
     .call(async (client, who: string | undefined, ...[, self]: [object, Command]) => {
       const { people } = await allPages("people", async (nextToken) => {
         const page = await client.listPeople({ who, nextToken });
@@ -32,12 +32,12 @@ export const peopleCommands = [
   command(
     "access reassign",
     "pass an address to another account of its provider",
-    "company:person/dana@example.com 00u8f3k2",
+    "dana@example.com 00u8f3k2",
   )
     .details(
       "An address belongs to the first account that signed in with it. Grants to that person stay with them.",
     )
-    .argument("<who>", "PROVIDER:person/ADDRESS")
+    .argument("<person>", "the address, or PROVIDER:person/ADDRESS")
     .argument("<subject>", 'the new owner\'s sub claim, from "access people" or "audit search"')
     .call(async (client, ...[who, subject, , self]: [string, string, object, Command]) => {
       const message = await client.reassignAddress({ who, subject });

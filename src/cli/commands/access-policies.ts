@@ -5,14 +5,14 @@ import { maxFileBytes } from "../../base/text-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { collectTag, command, group, type KeyValue } from "../core/command.ts";
 import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
-import { UsageError } from "../core/errors.ts";
+import { unlessDenied, UsageError } from "../core/errors.ts";
 import { inFile, printWarnings, readText } from "../core/input.ts";
 import { reply } from "../core/output.ts";
 import { lintCommand } from "./access-policy-lint.ts";
 import { parseYaml } from "../../base/yaml-text.ts";
 
 export const principalArgument = ["<principal>", "user/<name> or role/<name>"] as const;
-const policyArgument = ["<name>", "the policy's name"] as const;
+const policyArgument = ["<policy>", "the policy's name"] as const;
 const ofOption = new Option("--of <holder>", "an inline policy of this user, role or group");
 const testFormat = `The file is a list in YAML or JSON:
   - principal: user/alice
@@ -29,7 +29,7 @@ export const policyCommands = [
     "create or replace a policy, effective immediately",
     "read-payments --file policy.json",
   )
-    .argument(...policyArgument)
+    .argument("<name>", "the policy's name")
     .requiredOption("--file <file>", "the policy, in AWS's JSON policy language")
     .addOption(ofOption)
     .call(
@@ -79,6 +79,7 @@ export const policyCommands = [
       .argument(...policyArgument)
       .argument("<holder>", "user/<name>, role/<name> or group/<name>")
       .call(async (client, policyName: string, holder: string) => {
+        if (verb === "detach") await unlessDenied(client.describePolicy({ policyName }));
         const message = await client.access(method, { policyName, holder });
         return reply(`${method}Response`, message, `${holder} ${state} the policy ${policyName}.`);
       }),
@@ -105,8 +106,8 @@ export const policyCommands = [
     "user/alice secretsmanager:GetSecretValue prod/db",
   )
     .argument(
-      "<principal>",
-      "user/NAME, role/NAME, group/NAME, PROVIDER:person/EMAIL or PROVIDER:group/NAME",
+      "<who>",
+      "an address or a name; in full, user/NAME, role/NAME, group/NAME or PROVIDER:group/NAME",
     )
     .argument("<action>", "the action, such as secretsmanager:GetSecretValue")
     .argument("[resource]", "a secret's name or ARN, or another ARN")

@@ -7,6 +7,7 @@ import {
   type SearchedEvent,
 } from "../../contract/audit-search.ts";
 import type { AuditHeadDetail, VerifyAuditOrder } from "../../contract/local/offline-order.ts";
+import { secretNameIn } from "../../base/arn.ts";
 import { tokenIdOr } from "../../contract/token-text.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
@@ -17,6 +18,7 @@ import { time, timeExamples } from "../core/time.ts";
 import { runOffline } from "../local/subprocess.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import type { SearchAuditResponse } from "../../generated/public-contract.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const logs = "/var/lib/holdfast/audit";
 const pathsArgument = ["<path...>", "audit directories or files, of one or more nodes"] as const;
@@ -39,8 +41,8 @@ export const commands = [
       tokenIdOr,
     )
     .option("--secret <text>", "part of the secret's name or ARN")
-    .option("--secret-name <name>", "the secret's whole name")
-    .option("--action <name>", "the operation, such as GetSecretValue")
+    .option("--secret-name <secret>", "the secret's whole name or ARN", secretNameIn)
+    .option("--action <action>", "the operation, such as GetSecretValue")
     .addOption(new Option("--outcome <outcome>", "how the request ended").choices(auditOutcomes))
     .option("--since <time>", `start time, ${timeExamples}`, isoTime)
     .option("--until <time>", "end time, exclusive", isoTime)
@@ -181,7 +183,7 @@ async function readHeads(file: string): Promise<KnownHeads> {
     });
     return known(JSON.parse(text) as HeadsJson);
   } catch (error) {
-    const expected = 'expected what "holdfast audit heads --output json" prints';
+    const expected = `expected what ${quotedCommand("audit heads", { output: "json" })} prints`;
     throw new UsageError(`Cannot read the heads from "${file}": ${expected}`, { cause: error });
   }
 }

@@ -7,6 +7,7 @@ import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
 import { userTags } from "../changes/read-secrets.ts";
 import { allPages } from "../core/connection.ts";
 import { isCallError, UsageError } from "../core/errors.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface RestoreStep {
   readonly description: string;
@@ -67,7 +68,7 @@ function hasContent({ versionIdsToStages, deletedDate }: LiveSecret): boolean {
 
 function rejected(reason: string): UsageError {
   return new UsageError(
-    `Cannot restore the secret: ${reason}. Nothing was changed; "holdfast backup extract" ` +
+    `Cannot restore the secret: ${reason}. Nothing was changed; ${quotedCommand("backup extract")} ` +
       "prints its value",
   );
 }
@@ -178,8 +179,8 @@ function notRestored({ name, rotationFunction, replicaRegions }: BackedUpSecret)
   if (rotationFunction !== undefined) {
     notes.push(
       `Rotation stays off, and the password may have changed since the backup. Test it with ` +
-        `"holdfast rotation check ${name} --function ${rotationFunction}", then turn it on with ` +
-        `"holdfast secret rotate".`,
+        `${quotedCommand("rotation check", name, { function: rotationFunction })}, then turn it on with ` +
+        `${quotedCommand("secret rotate")}.`,
     );
   }
   if (replicaRegions.length > 0) {

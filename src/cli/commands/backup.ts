@@ -108,7 +108,10 @@ export const commands = [
     .argument(...backupArgument)
     .argument(...secretArgument)
     .addOptions([...unsealOptions, ...planOptions])
-    .option("--kms-key <id>", "if the secret is recreated: use this key instead of its old one")
+    .option(
+      "--kms-key <kms-key>",
+      "if the secret is recreated: use this key instead of its old one",
+    )
     .option("--no-policy", "if the secret is recreated: omit its resource policy")
     // Another region may have a different secret of the same name.
     .call(restoreSecret, { otherRegions: [] }),

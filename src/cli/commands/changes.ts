@@ -9,6 +9,7 @@ import { UsageError } from "../core/errors.ts";
 import { planOptions } from "../core/input.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { pastTime, timeExamples } from "../core/time.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const batchOptions = [
   ...planOptions,
@@ -43,17 +44,19 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
     "prod/ eu:prod/ --overwrite",
     "staging/app prod/app --key API_URL TIMEOUT --overwrite",
   )
-    .argument("<source>", "the location to read")
+    .argument("<location>", "what to read")
     .argument("<destination>", "the location to write")
     .option("--key <key...>", "only these keys of JSON secrets, or these names after the prefix")
     .option("--overwrite", "add a version to existing secrets whose value differs")
     .option("--with-tags", "copy tags too; access policies may depend on them")
-    .option("--kms-key <id>", "the key of new secrets; the source's by default")
+    .option("--kms-key <kms-key>", "the key of new secrets; the source's by default")
     .addOptions(batchOptions)
     .details(locations)
     .run(async (source: string, destination: string, options: CopyOptions, self: Command) => {
       if (await namesEnvironment([source, destination])) {
-        throw new UsageError(`For environments, use "holdfast promote ${source} ${destination}"`);
+        throw new UsageError(
+          `For environments, use ${quotedCommand("promote", source, destination)}`,
+        );
       }
       const { copy } = await import("../changes/compare.ts");
       return copy([source, destination], options, self);
@@ -86,7 +89,7 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
     "--prefix prod/ --at 15m --dry-run",
     "--prefix prod/ --at 2026-01-31T12:00:00Z",
   )
-    .requiredOption("--prefix <name>", "the secrets whose names start with this; * for all")
+    .requiredOption("--prefix <prefix>", "the secrets whose names start with this; * for all")
     .requiredOption("--at <time>", timeExamples, pastTime)
     .option("--skip-rotated", "leave secrets that are rotated as they are")
     .option("--delete-new", "schedule the deletion of secrets that did not exist then")

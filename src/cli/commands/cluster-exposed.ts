@@ -7,6 +7,7 @@ import { printWarning, reply, showProgress } from "../core/output.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { isCallError } from "../core/errors.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface Options {
   readonly limit: number;
@@ -14,8 +15,7 @@ interface Options {
   readonly includePlain?: true;
 }
 
-const neverReplaced =
-  'This region\'s keys were never replaced, so nothing was examined. The list begins with "holdfast server restore --new-keys" or "holdfast region forget --stolen".';
+const neverReplaced = `This region's keys were never replaced, so nothing was examined. The list begins with ${quotedCommand("server restore", { newKeys: true })} or ${quotedCommand("region forget", { stolen: true })}.`;
 
 export const exposedCommand = command(
   "cluster exposed",

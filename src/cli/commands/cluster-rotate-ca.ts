@@ -1,17 +1,18 @@
 // `holdfast cluster rotate-ca`: replaces the region's CA in steps, while the region serves.
 import { X509Certificate } from "node:crypto";
 import { setTimeout as pause } from "node:timers/promises";
-import { Option, type Command } from "commander";
+import { Argument, type Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { caPhase, nextCaStep, type CaPhase, type CaStep } from "../../contract/ca-phases.ts";
 import type { CaLaggard, DescribeCaResponse } from "../../generated/public-contract.ts";
-import { collect, command, group, type CliCommand } from "../core/command.ts";
+import { collect, command } from "../core/command.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface Options {
   readonly wait?: number;
@@ -22,10 +23,6 @@ interface Options {
 const pollMs = 500;
 /** Allows for a member that does not respond. */
 const timeout = { deadlineMs: 15_000 };
-const bundleOption = new Option(
-  "--bundle-file <file>",
-  "replace this file with the CA bundle for clients",
-);
 
 const summaries: Readonly<Record<CaPhase, string>> = {
   none: "The region has its first CA.",
@@ -36,44 +33,48 @@ const summaries: Readonly<Record<CaPhase, string>> = {
   aborted: "The region has dropped the new CA.",
 };
 
-export const rotateCaCommands = [
-  group("cluster rotate-ca", "replace the region's CA while it serves"),
-  stepCommand("prepare", "create a new CA, trust both, and print the bundle for clients"),
-  stepCommand("switch", "reissue the nodes' certificates from the new CA"),
-  stepCommand("finish", "drop the old CA and close its connections"),
-  stepCommand("abort", "return to the old CA and drop the new one"),
-  command("cluster rotate-ca status", "show the phase and who is behind", "--bundle-file ca.pem")
-    .addOption(bundleOption)
-    .call(
-      async (client, options: Options) => report(await client.describeCa({}), options),
-      timeout,
-    ),
-];
+const steps: Readonly<Record<CaStep | "status", string>> = {
+  prepare: "create a new CA, trust both, and print the bundle for clients",
+  switch: "reissue the nodes' certificates from the new CA",
+  finish: "drop the old CA and close its connections",
+  abort: "return to the old CA and drop the new one",
+  status: "show the phase and who is behind",
+};
 
-function stepCommand(step: CaStep, description: string): CliCommand {
-  return command(`cluster rotate-ca ${step}`, description, "")
-    .addOption(bundleOption)
-    .option(
-      "--wait <seconds>",
-      "exit with 1 if a member or region is behind after this long",
-      seconds,
-      30,
-    )
-    .option("--skip-region <region>", "do not wait for this linked region; repeatable", collect)
-    .call(async (client, options: Options, self: Command) => {
-      // A caller who may not see the outcome is denied before anything changes.
-      const before = await client.describeCa({});
-      if (step === "switch" && before.phase === "prepared") requireOwnTrust(before, self);
-      const take = async (): Promise<DescribeCaResponse> => {
-        await client.rotateCa({ step, skipRegions: [...(options.skipRegion ?? [])] });
-        return onceConfirmed(client, options);
-      };
-      const state = await take();
-      const isHalfway =
-        step === "abort" && state.phase === "aborting" && awaited(state, options).length === 0;
-      return report(isHalfway ? await take() : state, options);
-    }, timeout);
-}
+export const rotateCaCommand = command(
+  "cluster rotate-ca",
+  "replace the region's CA in steps, while it serves",
+  "prepare --bundle-file ca.pem",
+  "status",
+)
+  .addArgument(new Argument("<step>", "what to do").choices(Object.keys(steps)))
+  .option("--bundle-file <file>", "replace this file with the CA bundle for clients")
+  .option(
+    "--wait <duration>",
+    "exit with 1 if a member or region is behind after this long",
+    seconds,
+    30,
+  )
+  .option("--skip-region <region>", "do not wait for this linked region; repeatable", collect)
+  .details(
+    Object.entries(steps)
+      .map(([step, effect]) => `${step.padEnd(9)}${effect}`)
+      .join("\n"),
+  )
+  .call(async (client, step: CaStep | "status", options: Options, self: Command) => {
+    // A caller who may not see the outcome is denied before anything changes.
+    const before = await client.describeCa({});
+    if (step === "status") return report(before, options);
+    if (step === "switch" && before.phase === "prepared") requireOwnTrust(before, self);
+    const take = async (): Promise<DescribeCaResponse> => {
+      await client.rotateCa({ step, skipRegions: [...(options.skipRegion ?? [])] });
+      return onceConfirmed(client, options);
+    };
+    const state = await take();
+    const isHalfway =
+      step === "abort" && state.phase === "aborting" && awaited(state, options).length === 0;
+    return report(isHalfway ? await take() : state, options);
+  }, timeout);
 
 /** A command line that trusts only the old CA could not even abort after the switch. */
 function requireOwnTrust(state: DescribeCaResponse, self: Command): void {
@@ -82,7 +83,7 @@ function requireOwnTrust(state: DescribeCaResponse, self: Command): void {
   const [hasOld, hasNew] = authoritiesOf(state).map((pem) => own.includes(compact(pem)));
   if (hasOld !== true || hasNew === true) return;
   throw new UsageError(
-    'Your own CA file lacks the new CA, so the switch would lock you out. Update it, and that of every client, with "holdfast cluster rotate-ca status --bundle-file FILE"',
+    `Your own CA file lacks the new CA, so the switch would lock you out. Update it, and that of every client, with ${quotedCommand("cluster rotate-ca", "status", { bundleFile: "FILE" })}`,
   );
 }
 
@@ -123,7 +124,7 @@ function report(state: DescribeCaResponse, options: Options): Output {
         `${at === 0 ? "Signs" : "Also trusted"}: SHA-256 ${new X509Certificate(pem).fingerprint256}`,
     ),
     ...behind.map(({ message = "" }) => `Behind: ${oneLine(message)}`),
-    ...(next === "prepare" ? [] : [`Next: holdfast cluster rotate-ca ${next}`]),
+    ...(next === "prepare" ? [] : [`Next: ${commandLine("cluster rotate-ca", next)}`]),
     phase === "prepared" && options.bundleFile === undefined ? `\n${bundle}` : "",
   ];
   const isFailure = awaited(state, options).length > 0;

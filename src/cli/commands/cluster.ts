@@ -13,7 +13,7 @@ import type {
   InviteMemberResponse,
   ResumeClusterResponse,
 } from "../../generated/public-contract.ts";
-import { collect, command } from "../core/command.ts";
+import { collect, command, lifetimeOptions } from "../core/command.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
 import { confirm, confirmPlan, planOptions, yesOption, type PlanOptions } from "../core/input.ts";
@@ -21,11 +21,12 @@ import { isoDate, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { runOffline } from "../local/subprocess.ts";
 import type { MemberSurvey, RegionSurvey } from "../../contract/health/status-checks.ts";
-import { rotateCaCommands } from "./cluster-rotate-ca.ts";
+import { rotateCaCommand } from "./cluster-rotate-ca.ts";
 import { surveyRegion } from "./doctor-region.ts";
 import { exposedCommand } from "./cluster-exposed.ts";
-import { statusCommand } from "./seal.ts";
+import { initCommand, statusCommand } from "./seal.ts";
 import { hostAndBasePort, joinCommand } from "./server-flags.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface ForceOptions {
   readonly dataDir: string;
@@ -42,7 +43,8 @@ const forceWarning =
   "next failure, until enough voters return. If they never do, writes that only they had are lost.\n";
 
 export const commands = [
-  statusCommand("cluster status"),
+  statusCommand("cluster status").replacedBy(commandLine("status")),
+  initCommand("cluster init"),
 
   command("cluster members", "list the members and their replication progress", "").call(
     async (client) =>
@@ -51,8 +53,8 @@ export const commands = [
       }),
   ),
 
-  command("cluster wait", "wait until every member is up, unsealed and caught up", "--timeout 300")
-    .option("--timeout <seconds>", "exit with 1 after this long", seconds, 120)
+  command("cluster wait", "wait until every member is up, unsealed and caught up", "--timeout 5m")
+    .option("--timeout <duration>", "exit with 1 after this long", seconds, 120)
     .run(async ({ timeout }: { timeout: number }, self: Command) => {
       const waiting = await waitUntilReady(clientOptionsOf(self), timeout * 1_000);
       const isFailure = waiting.length > 0;
@@ -62,19 +64,17 @@ export const commands = [
     }),
 
   command("cluster add", "create a join token and print the command for the new node", "")
-    .argument("[node-id]", "an ID that was never used; the next free one by default")
+    .argument("[name]", "an ID that was never used; the next free one by default")
     .option("--learner", "keep it a learner until it is promoted or replaces a member")
-    .option("--valid <seconds>", "how long the join token is valid; 900 by default", seconds)
-    .call(
-      async (client, nodeId: string | undefined, options: { learner?: true; valid?: number }) => {
-        const { learner, valid: lifetimeSeconds } = options;
-        const message = await client.inviteMember({ nodeId, learner, lifetimeSeconds });
-        return reply("InviteMemberResponse", message, joinText(message));
-      },
-    ),
+    .addOptions(lifetimeOptions("how long the join token is valid; 15m by default"))
+    .call(async (client, nodeId: string | undefined, options: { learner?: true; for?: number }) => {
+      const { learner, for: lifetimeSeconds } = options;
+      const message = await client.inviteMember({ nodeId, learner, lifetimeSeconds });
+      return reply("InviteMemberResponse", message, joinText(message));
+    }),
 
   command("cluster promote", "promote a learner that has caught up to voter", "eu-west-1-n4")
-    .argument("<node-id>", "the learner")
+    .argument("<node>", "the learner")
     .call(async (client, nodeId: string) => {
       const message = await client.promoteMember({ nodeId });
       return reply("PromoteMemberResponse", message, `${nodeId} is a voter.`);
@@ -85,9 +85,9 @@ export const commands = [
     "replace a member with a new node atomically",
     "eu-west-1-n2 eu-west-1-n4",
   )
-    .argument("<old-id>", "the member to remove; its ID cannot be reused")
-    .argument("<new-id>", "the new node, which has already joined")
-    .option("--wait <seconds>", "how long to wait for it to catch up", seconds, 120)
+    .argument("<node>", "the member to remove; its ID cannot be reused")
+    .argument("<new-node>", "the new node, which has already joined")
+    .option("--wait <duration>", "how long to wait for it to catch up", seconds, 120)
     .call(async (client, nodeId: string, replacementId: string, { wait }: { wait: number }) => {
       const request = { nodeId, replacementId };
       const message = await onceCaughtUp(() => client.replaceMember(request), wait * 1_000);
@@ -112,7 +112,7 @@ export const commands = [
     ),
 
   command("cluster remove", "remove a member permanently; its ID cannot be reused", "eu-west-1-n2")
-    .argument("<node-id>", "the member")
+    .argument("<node>", "the member")
     .addOption(yesOption)
     .option("--force", "even if too few voters would remain")
     .call(async (client, nodeId: string, options: PlanOptions & { force?: true }) => {
@@ -127,13 +127,13 @@ export const commands = [
     }, changeTimeout),
 
   command("cluster transfer", "transfer leadership to a voter", "eu-west-1-n2")
-    .argument("<node-id>", "the new leader")
+    .argument("<node>", "the new leader")
     .call(async (client, nodeId: string) => {
       const message = await client.transferLeadership({ nodeId });
       return reply("TransferLeadershipResponse", message, `${nodeId} is the leader.`);
     }, changeTimeout),
 
-  ...rotateCaCommands,
+  rotateCaCommand,
 
   command(
     "cluster inspect",
@@ -249,7 +249,7 @@ function joinText(invitation: InviteMemberResponse): string {
     "",
     `  URI:spiffe://holdfast/cluster/${clusterId}/region/${region}/node/${nodeId}`,
     "",
-    'Start it with an empty data directory; "holdfast cluster members" shows its progress.',
+    `Start it with an empty data directory; ${quotedCommand("cluster members")} shows its progress.`,
     "",
   ].join("\n");
 }
@@ -313,7 +313,7 @@ async function followUpsText(client: HoldfastClient): Promise<string> {
     .map(({ message = "", remedy = "" }) => `${oneLine(`- ${message} ${remedy}`)}\n`);
   return lines.length === 0
     ? ""
-    : `\n"holdfast doctor" lists these until they are done:\n${lines.join("")}`;
+    : `\n${quotedCommand("doctor")} lists these until they are done:\n${lines.join("")}`;
 }
 
 async function onceIndexed(

@@ -6,9 +6,12 @@
 import { homedir } from "node:os";
 import { Argument, type Command, type Option } from "commander";
 import { printEscaped } from "../../base/terminal.ts";
-import { command } from "../core/command.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { command, subcommand } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { readText } from "../core/input.ts";
+import { pathKinds, sources } from "../core/names.ts";
+import { placeholderOf } from "../core/parameters.ts";
 import { readProfiles } from "../core/profiles.ts";
 
 const scripts = {
@@ -140,7 +143,7 @@ async function candidatesFor(program: Command, words: string[], word: string): P
 function positionAfter(program: Command, words: readonly string[]): Position {
   const position: Position = { command: program, option: undefined, operands: 0 };
   for (const word of words.flatMap((each) => /^(--[^=]+)=(.*)/s.exec(each)?.slice(1) ?? each)) {
-    const inner = position.command.commands.find((each) => each.name() === word);
+    const inner = subcommand(position.command, word);
     if (position.option !== undefined) {
       program.setOptionValue(position.option.attributeName(), word);
       position.option = undefined;
@@ -176,36 +179,34 @@ async function optionCandidates(at: Command, word: string, program: Command): Pr
   return values === "files" ? values : values.map(([each]) => [`${flag}=${each}`]);
 }
 
-/** What a parameter takes follows from its placeholder and its description in `--help`. */
+/** What a parameter takes follows from its placeholder. */
 async function valuesOf(
   parameter: Argument | Option,
   word: string,
   program: Command,
 ): Promise<Candidates> {
   if (parameter.argChoices !== undefined) return parameter.argChoices.map((choice) => [choice]);
-  const name = parameter instanceof Argument ? parameter.name() : parameter.flags;
-  if (/\b(file|dir|path|backup|template)\b(>|$|\.)/.test(name)) return "files";
+  const kind = placeholderOf(parameter);
+  if (/\b(file|dir|path|backup|template)$/.test(kind)) return "files";
   if (parameter.description.startsWith("FILE")) return "files";
-  if (name.includes("profile")) return [...readProfiles().byName.keys()].map((each) => [each]);
-  const isSecret =
-    /prefix|\bsecret\b/.test(name) ||
-    /secret's name|names or ARNs|ARN of the secret|(a JSON|one) secret|prefix|location/.test(
-      parameter.description,
-    );
-  return isSecret ? await secretNames(word, program) : [];
+  if (kind === "profile") return [...readProfiles().byName.keys()].map((each) => [each]);
+  const source = sources[kind];
+  if (source === undefined && ![...pathKinds, "destination"].includes(kind)) return [];
+  using client = await connect({
+    ...clientOptionsOf(program),
+    deadlineMs: lookupMs,
+    onAnswer: () => undefined,
+  });
+  if (source === undefined) return await secretNames(client, word);
+  return (await source(client)).map((name = "") => [name]);
 }
 
 /** A shell blocks while it waits. */
 const lookupMs = 2_000;
 
 /** Up to the next "/", as with directories. */
-async function secretNames(prefix: string, program: Command): Promise<Candidate[]> {
+async function secretNames(client: HoldfastClient, prefix: string): Promise<Candidate[]> {
   const deadline = performance.now() + lookupMs;
-  using client = await connect({
-    ...clientOptionsOf(program),
-    deadlineMs: lookupMs,
-    onAnswer: () => undefined,
-  });
   const found = new Set<string>();
   let nextToken: string | undefined;
   let filters = prefix === "" ? [] : [{ key: "name", values: [prefix] }];

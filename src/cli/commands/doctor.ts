@@ -8,9 +8,11 @@ import { Option, type Command } from "commander";
 import {
   errorOf,
   findingsOf,
+  isProblem,
   type Finding,
   type NodeDiagnosis,
 } from "../../contract/health/finding.ts";
+import type { Verdict } from "../../contract/verdict.ts";
 import { variablesIn } from "../../base/env-file.ts";
 import { compiledProgram } from "../../base/package-folder.ts";
 import { oneLine } from "../../base/terminal.ts";
@@ -20,10 +22,11 @@ import type { ClientOptions } from "../../client/client.ts";
 import { command } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { exitCodes, isCallError, isSettingsError, SilentExit } from "../core/errors.ts";
-import { print, reply, type Output } from "../core/output.ts";
+import { reply, type Output } from "../core/output.ts";
 import { namedProfile } from "../core/profiles.ts";
 import { callNode, NodeUnreachable, requireNode } from "../local/operator-socket.ts";
 import { checkRegion, findingLines, findingsJson, surveyRegion } from "./doctor-region.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 interface DoctorOptions {
   readonly config?: string;
@@ -41,9 +44,7 @@ export const commands = [
   )
     .option("--config <file>", "check this node, and its region if it is running")
     .addOption(
-      new Option("--data-dir <dir>", 'the same for a directory of "holdfast server"').env(
-        "HOLDFAST_DATA_DIR",
-      ),
+      new Option("--data-dir <dir>", "the same for a node's directory").env("HOLDFAST_DATA_DIR"),
     )
     .option("--strict", "also exit with 1 on a warning")
     .option("--dismiss <id>", "close a follow-up that you have dealt with, and check nothing")
@@ -55,11 +56,16 @@ export const commands = [
         : diagnoseNode(file, self));
       const failing = strict === true ? ["error", "warning"] : ["error"];
       const failed = findings.filter(({ status }) => failing.includes(status));
-      const json = { Healthy: failed.length === 0, Findings: findingsJson(findings) };
-      await print({ json, text: textOf(findings) }, self);
-      if (failed.length === 0) return undefined;
-      const isUnreachable = failed.every(({ check }) => check === "connection");
-      throw new SilentExit(isUnreachable ? exitCodes.unreachable : exitCodes.failure);
+      const verdict = verdictOf(findings);
+      const Healthy = failed.length + verdict.gaps.length === 0;
+      const json = { Healthy, Findings: findingsJson(findings) };
+      const output = { json, text: findingLines(findings) + countsOf(findings), verdict };
+      const isUnreachable = failed.length === 1 && failed[0]?.check === "connection";
+      return {
+        ...output,
+        isFailure: !Healthy,
+        ...(isUnreachable && { exitCode: exitCodes.unreachable }),
+      };
     }),
 ];
 
@@ -80,7 +86,7 @@ async function diagnoseNode(file: string, self: Command): Promise<Finding[]> {
   if (child.exitCode !== 0) throw new SilentExit(exitCodes.failure);
   const { findings, node } = JSON.parse(output) as NodeDiagnosis;
   if (node === undefined) return [...findings];
-  if (!node.isRunning) return [...findings, skipped("the node is not running")];
+  if (!node.isRunning) return [...findings, stopped];
   const running = [...findings, ...(await checkRunningNode(file))];
   try {
     return [...running, ...(await diagnoseRegion(accessBeside(file, self), node.clusterId))];
@@ -89,6 +95,9 @@ async function diagnoseNode(file: string, self: Command): Promise<Finding[]> {
     return [...running, skipped(error.message)];
   }
 }
+
+/** The files of a stopped node are all that was to be checked. */
+const stopped = skipped("the node is not running");
 
 function skipped(why: string): Finding {
   return { check: "connection", status: "skipped", message: `The region was not checked: ${why}.` };
@@ -103,7 +112,7 @@ async function checkRunningNode(config: string): Promise<Finding[]> {
         ? undefined
         : errorOf(
             `The node is sealed: ${(seal.reason ?? "it has no unseal key").replace(/\.$/, "")}.`,
-            `Run: holdfast unseal --config ${config}`,
+            `Run: ${commandLine("unseal", { config })}`,
           ),
       seal.leader === undefined
         ? errorOf("The node knows no leader.", "Check that it reaches a majority of the voters.")
@@ -144,12 +153,27 @@ async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promi
   }
 }
 
-function textOf(findings: readonly Finding[]): string {
+/** Without a connection or a valid token, none of the region's checks has run. */
+function verdictOf(findings: readonly Finding[]): Verdict {
+  const missed = findings.filter(
+    (each) =>
+      (each.status === "skipped" && each !== stopped) ||
+      (each.status === "error" && ["connection", "credentials"].includes(each.check)),
+  );
+  const names = [...new Set(missed.map(({ check }) => check))].join(", ");
+  return {
+    findings: findings.filter(isProblem).length,
+    gaps: names === "" ? [] : [`Checks that could not run: ${names}.`],
+  };
+}
+
+function countsOf(findings: readonly Finding[]): string {
   const count = (status: Finding["status"]): string => {
     const { length } = findings.filter((finding) => finding.status === status);
     return `${length} ${status}${length === 1 ? "" : "s"}`;
   };
-  const skipped = findings.filter(({ status }) => status === "skipped").length;
-  const rest = skipped === 0 ? "" : ` Checks that could not run: ${skipped}.`;
-  return `${findingLines(findings)}\n${count("error")}, ${count("warning")}.${rest}`;
+  const scope = findings.includes(stopped)
+    ? " The node is stopped, so only its files were checked."
+    : "";
+  return `\n${count("error")}, ${count("warning")}.${scope}`;
 }

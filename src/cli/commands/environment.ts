@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { command } from "../core/command.ts";
 import { environmentOption, planOptions, yesOption } from "../core/input.ts";
 import type { EnvironmentOptions } from "../environment/session.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export const commands = [
   command("setup", "write holdfast.yaml, with an environment for each folder", "shop")
@@ -21,7 +22,7 @@ export const commands = [
     ),
 
   command("get", "print the value that a program would get", "DATABASE_URL", "-e prod API_KEY")
-    .argument("<name>", "the variable")
+    .argument("<variable>", "its name")
     .addOption(environmentOption)
     .run(async (name: string, options: EnvironmentOptions, self: Command) =>
       (await import("../environment/show.ts")).get(name, options, self),
@@ -49,9 +50,11 @@ export const commands = [
     ),
 
   command("unset", "remove variables, all or none", "OLD_FLAG")
-    .argument("<name...>", "the variables")
+    .argument("<variable...>", "their names")
     .addOptions([environmentOption, ...planOptions])
-    .details('A variable\'s secret can be restored for 30 days, with "holdfast secret restore".')
+    .details(
+      `A variable's secret can be restored for 30 days, with ${quotedCommand("secret restore")}.`,
+    )
     .run(async (names: readonly string[], options: EnvironmentOptions, self: Command) =>
       (await import("../environment/set.ts")).unset(names, options, self),
     ),
@@ -69,9 +72,9 @@ export const commands = [
     "dev staging",
     "staging prod FEATURE_FLAGS TIMEOUT",
   )
-    .argument("<from>", "an environment of holdfast.yaml, or a folder")
-    .argument("<to>", "another one")
-    .argument("[names...]", "the variables; default: those that the destination lacks")
+    .argument("<environment>", "where to copy from: an environment of holdfast.yaml, or a folder")
+    .argument("<destination>", "another one")
+    .argument("[variable...]", "the variables; default: those that the destination lacks")
     .addOptions(planOptions)
     .run(async (...[from, to, names, options, self]: [string, string, string[], object, Command]) =>
       (await import("../environment/promote.ts")).promote([from, to], names, options, self),

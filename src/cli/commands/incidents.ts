@@ -14,10 +14,6 @@ const archive = new Option(
   "--archive <dir|s3-url>",
   "also read this audit archive or saved audit directory; repeatable",
 ).argParser(collect);
-const personArgument = [
-  "<who>",
-  "user/NAME, or PROVIDER:person/NAME by address or subject",
-] as const;
 /** A relayed call tries each node of a region that is down. */
 const connection = { otherRegions: [], deadlineMs: 30_000 };
 
@@ -52,9 +48,9 @@ export const incidentCommands = [
     "access offboard",
     "end a person's access, and list the secrets whose value they know",
     "user/alice --dry-run",
-    "company:person/alice@example.com --rotate",
+    "alice@example.com --rotate",
   )
-    .argument(...personArgument)
+    .argument("<person>", "an address, user/NAME, or PROVIDER:person/SUBJECT")
     .option("--dry-run", "change nothing; also accepts role/NAME")
     .option(
       "--fail-if-any",
@@ -71,7 +67,7 @@ export const incidentCommands = [
     ),
 
   command("access reinstate", "let an offboarded person authenticate again", "user/alice")
-    .argument("<who...>", "each name whose sign-in was revoked")
+    .argument("<person...>", "each name whose sign-in was revoked")
     .call(async (client, names: readonly string[]) => {
       for (const who of names) await client.reinstate({ who });
       return reply("ReinstateResponse", {});
@@ -82,7 +78,7 @@ export const incidentCommands = [
     "print a policy of the permissions that were used",
     "role/ci --since 30d",
   )
-    .argument("<who>", "user/NAME, role/NAME or PROVIDER:person/NAME")
+    .argument("<person>", "an address, user/NAME or role/NAME")
     .addOptions([sinceOption("90d"), archive, localOnly])
     .call(
       inquire(async (inquiry, who, { since = pastTime("90d") }) =>

@@ -1,22 +1,31 @@
 // `holdfast key`: the keys that encrypt secrets, with their aliases and policies.
 import type { HoldfastClient } from "../../client/client.ts";
-import { collectTag, command, group, wholeNumber, type KeyValue } from "../core/command.ts";
+import {
+  collectTag,
+  command,
+  formerOption,
+  group,
+  untagOption,
+  wholeNumber,
+  type KeyValue,
+} from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { policyOptions, readPolicy, warnOfPolicy, type PolicyOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { days } from "../core/time.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 interface KeyOptions {
   readonly description?: string;
   readonly alias?: string;
   readonly tag?: readonly KeyValue[];
   readonly untag?: readonly string[];
-  readonly policyFile?: string;
+  readonly file?: string;
 }
 
 const example = "alias/payments";
-const keyArgument = ["<key>", "the key's ID, ARN or alias"] as const;
+const keyArgument = ["<kms-key>", "the key's ID, ARN or alias"] as const;
 const aliasArgument = ["<alias>", "the alias, such as alias/payments"] as const;
 
 export const commands = [
@@ -24,9 +33,10 @@ export const commands = [
     .option("--alias <name>", "an alias for the key")
     .option("--description <text>", "a description")
     .option("--tag <key=value>", "a tag; repeatable", collectTag)
-    .option("--policy-file <file>", "read the JSON key policy from a file")
-    .call(async (client, { alias: aliasName, description, tag: tags, policyFile }: KeyOptions) => {
-      const policy = policyFile === undefined ? undefined : await readPolicy({ policyFile });
+    .option("--file <file>", "the key policy, in AWS's JSON policy language")
+    .addOption(formerOption("--policy-file <file>", "file"))
+    .call(async (client, { alias: aliasName, description, tag: tags, file }: KeyOptions) => {
+      const policy = file === undefined ? undefined : await readPolicy({ file });
       const { keyMetadata } = await client.createKey({ aliasName, description, tags, policy });
       await warnOfPolicy(client, "resource", policy);
       return reply("KeyMetadata", keyMetadata ?? {});
@@ -34,8 +44,9 @@ export const commands = [
 
   command("key list", "list the region's keys, the default key first", "")
     .option("--limit <count>", "print one page of up to 1,000; all by default", wholeNumber)
-    .option("--marker <marker>", "continue from a NextMarker")
-    .call(async (client, { limit, marker: first }: { limit?: number; marker?: string }) => {
+    .option("--next-token <token>", "continue from a NextMarker")
+    .addOption(formerOption("--marker <token>", "nextToken"))
+    .call(async (client, { limit, nextToken: first }: { limit?: number; nextToken?: string }) => {
       const page = (marker = first) => client.listKeys({ limit, marker });
       const message = await (limit === undefined ? allPages("keys", page, "nextMarker") : page());
       return reply("ListKeysResponse", message, {
@@ -43,7 +54,8 @@ export const commands = [
       });
     }),
 
-  command("key describe", "show a key's metadata", example)
+  command("key show", "show a key's metadata", example)
+    .alias("describe")
     .argument(...keyArgument)
     .call(describeKey),
 
@@ -51,7 +63,7 @@ export const commands = [
     .argument(...keyArgument)
     .option("--description <text>", "a description")
     .option("--tag <key=value>", "a tag; repeatable", collectTag)
-    .option("--untag <key...>", "the tags to remove")
+    .option(...untagOption)
     .call(async (client, keyId: string, { description, tag: tags, untag: tagKeys }: KeyOptions) => {
       if ((description ?? tags ?? tagKeys) === undefined) {
         throw new UsageError("Nothing to change: use --description, --tag or --untag");
@@ -118,7 +130,8 @@ export const commands = [
       },
     ),
 
-  command("key schedule-deletion", "disable a key and destroy it after a waiting period", example)
+  command("key delete", "disable a key and destroy it after a waiting period", example)
+    .alias("schedule-deletion")
     .argument(...keyArgument)
     .option("--window <days>", "the waiting period, 7 to 30 days; 30 by default", days)
     .option("--force", "even if it encrypts secrets, whose values are then lost")
@@ -127,17 +140,18 @@ export const commands = [
       return reply("ScheduleKeyDeletionResponse", await client.scheduleKeyDeletion(request));
     }),
 
-  command("key cancel-deletion", "cancel a key's deletion; the key stays disabled", example)
+  command("key restore", "cancel a key's deletion; the key stays disabled", example)
+    .alias("cancel-deletion")
     .argument(...keyArgument)
     .call(async (client, keyId: string) => {
-      const text = `Cancelled the deletion. The key is disabled; run: holdfast key enable ${keyId}`;
+      const text = `Cancelled the deletion. The key is disabled; run: ${commandLine("key enable", keyId)}`;
       return reply("CancelKeyDeletionResponse", await client.cancelKeyDeletion({ keyId }), text);
     }),
 
   group("key alias", "manage key aliases"),
 
   command("key alias create", "create an alias for a key", `${example} KEY-ID`)
-    .argument(...aliasArgument)
+    .argument("<name>", "the alias, such as alias/payments")
     .argument(...keyArgument)
     .call(async (client, aliasName: string, targetKeyId: string) => {
       const message = await client.createAlias({ aliasName, targetKeyId });
@@ -161,7 +175,8 @@ export const commands = [
     }),
 
   command("key alias list", "list the aliases", "")
-    .option("--key <key>", "only the aliases of this key")
+    .replacedBy(commandLine("key list"))
+    .option("--key <kms-key>", "only the aliases of this key")
     .call(async (client, { key: keyId }: { key?: string }) => {
       const page = (marker?: string) => client.listAliases({ keyId, marker });
       return reply("ListAliasesResponse", await allPages("aliases", page, "nextMarker"), {
@@ -178,14 +193,15 @@ export const commands = [
 
   group("key policy", "manage a key's policy"),
 
-  command("key policy get", "print the key policy, byte for byte", example)
+  command("key policy show", "print the key policy, byte for byte", example)
+    .alias("get")
     .argument(...keyArgument)
     .call(async (client, keyId: string) => {
       const message = await client.getKeyPolicy({ keyId });
       return reply("GetKeyPolicyResponse", message, { raw: message.policy ?? "" });
     }),
 
-  command("key policy put", "replace the key policy", `${example} --policy-file policy.json`)
+  command("key policy put", "replace the key policy", `${example} --file policy.json`)
     .argument(...keyArgument)
     .addOptions(policyOptions)
     .call(async (client, keyId: string, options: PolicyOptions) => {

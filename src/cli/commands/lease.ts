@@ -2,12 +2,14 @@
 import { Option, type Command } from "commander";
 import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
 import { leaseService, parseLeaseVersion } from "../../contract/leases.ts";
+import { requireHolder } from "../core/bare-names.ts";
 import { command, secretArgument, wholeNumber } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
 import { partialListWarning } from "../core/partial-list.ts";
 import { seconds } from "../core/time.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface Settings {
   readonly superuser?: string;
@@ -29,8 +31,10 @@ interface RevokeOptions {
 }
 
 const settingOptions = [
-  new Option("--period <time>", "how often holders get a new login, 60s to 7d").argParser(seconds),
-  new Option("--grace <time>", "how long a login outlives its period, 60s to 7d").argParser(
+  new Option("--period <duration>", "how often holders get a new login, 60s to 7d").argParser(
+    seconds,
+  ),
+  new Option("--grace <duration>", "how long a login outlives its period, 60s to 7d").argParser(
     seconds,
   ),
   new Option("--max <count>", "the most holders in one period, up to 10000").argParser(wholeNumber),
@@ -46,8 +50,11 @@ export const commands = [
     "prod/orders --superuser prod/postgres --role orders",
   )
     .argument("<name>", "the new secret's name")
-    .requiredOption("--superuser <id>", "the secret of a user that may create users; read as you")
-    .requiredOption("--role <role>", "the database role that every login is a member of")
+    .requiredOption(
+      "--superuser <secret>",
+      "the secret of a user that may create users; read as you",
+    )
+    .requiredOption("--role <text>", "the database role that every login is a member of")
     .option("--database <name>", "the database; that of the superuser's secret by default")
     .addOptions(settingOptions)
     .details("The defaults are --period 12h --grace 4h --max 200.")
@@ -61,7 +68,7 @@ export const commands = [
 
   command("lease update", "change a leased secret's settings", "prod/orders --max 500")
     .argument(...secretArgument)
-    .option("--superuser <id>", "the secret of another superuser of the same server")
+    .option("--superuser <secret>", "the secret of another superuser of the same server")
     .addOptions(settingOptions)
     .details("The superuser's secret is read as you from now on. Logins keep their expiry.")
     .call(async (client, secretId: string, options: Settings, self: Command) => {
@@ -72,7 +79,7 @@ export const commands = [
     }, oneRegion),
 
   command("lease list", "show the holder of each database user", "", "prod/orders")
-    .argument("[id]", "a secret's name or ARN, to show its settings too; all by default")
+    .argument("[secret]", "a secret's name or ARN, to show its settings too; all by default")
     .call(list, oneRegion),
 
   command(
@@ -81,9 +88,9 @@ export const commands = [
     "--principal user/alice",
     "--secret prod/orders",
   )
-    .argument("[lease]", "a lease ID, which is the name of the database user")
-    .option("--secret <id>", "a secret's name or ARN; alone, it selects all of its logins")
-    .option("--principal <who>", "the logins of user/NAME, role/NAME or PROVIDER:person/NAME")
+    .argument("[id]", "a lease ID, which is the name of the database user")
+    .option("--secret <secret>", "a secret's name or ARN; alone, it selects all of its logins")
+    .option("--principal <person>", "the logins of user/NAME, role/NAME or PROVIDER:person/NAME")
     .option("--forget", "for a deleted --secret: give up on its users if the database is gone")
     .details(
       `A holder that may still read the secret gets a new login with its next read.
@@ -108,9 +115,9 @@ async function leasesOf(
 ): Promise<ReplyFrom<"ListLeases">> {
   const all = await allPages("leases", (nextToken) => client.listLeases({ secretId, nextToken }));
   for (const warning of all.warnings) printWarning(`${secretId}: ${warning}`, self);
-  for (const { holder, leaseId } of all.leases.filter((each) => each.hasLostAccess)) {
+  for (const { holder, leaseId = "" } of all.leases.filter((each) => each.hasLostAccess)) {
     printWarning(
-      `${secretId}: ${holder} could no longer read it, and its login still works. To end it: holdfast lease revoke ${leaseId}`,
+      `${secretId}: ${holder} could no longer read it, and its login still works. To end it: ${commandLine("lease revoke", leaseId)}`,
       self,
     );
   }
@@ -195,14 +202,18 @@ async function revoke(
       : { results: [await revokeIn(secret)], gaps: [] };
   const isUnmatched = results.every(({ Revoked }) => Revoked === 0);
   if (isUnmatched && found.isUnknown) {
-    gaps.push(`This region knows no ${who}. Check the name with "holdfast lease list".`);
+    gaps.push(`This region knows no ${who}. Check the name with ${quotedCommand("lease list")}.`);
   }
+  if (who !== undefined && results.length + gaps.length === 0) await requireHolder(client, who);
   const open = results.filter(({ Pending, Problem }) => Pending > 0 || Problem !== undefined);
   const Complete = open.length + gaps.length === 0;
   if (open.length > 0) {
-    printWarning('Some logins may still work. Run "holdfast lease list" to follow them.', self);
+    printWarning(
+      `Some logins may still work. Run ${quotedCommand("lease list")} to follow them.`,
+      self,
+    );
   } else if (Complete && forget !== true && isUnmatched) {
-    printWarning('No login matched. Run "holdfast lease list" to see the holders.', self);
+    printWarning(`No login matched. Run ${quotedCommand("lease list")} to see the holders.`, self);
   }
   return {
     json: { Secrets: results, Complete },
@@ -259,6 +270,6 @@ async function leasedSecrets(client: HoldfastClient, leaseId: string | undefined
   throw new CommandFailure(
     "secret_not_found",
     "The lease ID belongs to no secret that you may list in this region",
-    'Check it with "holdfast lease list", or name its secret with --secret.',
+    `Check it with ${quotedCommand("lease list")}, or name its secret with --secret.`,
   );
 }

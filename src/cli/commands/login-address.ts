@@ -16,6 +16,7 @@ import { readFailure } from "../../base/text-file.ts";
 import { writeWholeFile } from "../../base/whole-file.ts";
 import { CommandError, CommandFailure, exitCodes, UsageError } from "../core/errors.ts";
 import { profilesPath } from "../core/profiles.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface Found {
   readonly origin: string;
@@ -217,7 +218,7 @@ class Trust {
         : `The certificate of ${host} is from a CA that this machine does not trust.`,
       `  ${oneLine(ca.subject.replaceAll("\n", ", "))}`,
       `  SHA-256 ${ca.fingerprint256}`,
-      'Compare that with what your administrator gets from "holdfast cluster rotate-ca status".',
+      `Compare that with what your administrator gets from ${quotedCommand("cluster rotate-ca", "status")}.`,
       "Type yes to trust it for Holdfast: ",
     ];
     if (!(await this.#prompt.confirm(lines.join("\n")))) {

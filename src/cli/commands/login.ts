@@ -21,6 +21,7 @@ import {
   type Profile,
 } from "../core/profiles.ts";
 import { consoleOriginOf, isRemoteShell, tokenBySingleSignOn } from "./login-sso.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const profileArgument = ["<profile>", "the profile's name"] as const;
 
@@ -215,7 +216,7 @@ async function login(url: string | undefined, typed: LoginOptions, self: Command
     `Saved as the profile "${name}" in ${profilesPath()}.`,
   ];
   if (nowCurrent !== name) {
-    lines.push(`To use it, add --profile ${name} or run "holdfast profile use ${name}".`);
+    lines.push(`To use it, add --profile ${name} or run ${quotedCommand("profile use", name)}.`);
   }
   return { json: viewOf(name, stored, nowCurrent), text: lines.join("\n") };
 }
@@ -273,7 +274,7 @@ async function logout({ all }: { all?: true }, self: Command): Promise<Output> {
     names.map((each) => revokeSignOn(requireProfile(stored, each))),
   );
   const note = revoked.includes(false)
-    ? '\nA token stays valid until it expires or "holdfast access token delete" revokes it.'
+    ? `\nA token stays valid until it expires or ${quotedCommand("access token delete")} revokes it.`
     : "";
   const text = `Logged out of ${names.map((each) => `"${each}"`).join(", ")}.${note}`;
   return { json: { LoggedOut: names }, text: names.length === 0 ? "Not logged in." : text };

@@ -7,6 +7,7 @@ import { writeWholeFile } from "../../base/whole-file.ts";
 import { command } from "../core/command.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface InitOptions {
   readonly upcase?: true;
@@ -16,11 +17,12 @@ interface InitOptions {
 export const commands = [
   command(
     "project init",
-    "write a holdfast.yaml of version 1; prefer holdfast setup",
+    "write a holdfast.yaml of version 1",
     "shop/dev/ shop/staging/",
     "dev=shop/dev/app dev=shared/dev/ ci=shop/ci/app",
   )
-    .argument("<secrets...>", "[ENVIRONMENT=]NAME; a prefix if it ends with / or *")
+    .replacedBy(commandLine("setup", "APPLICATION"))
+    .argument("<source...>", "[ENVIRONMENT=]NAME; a prefix if it ends with / or *")
     .option("--upcase", "convert the names of the variables to upper case")
     .option("--force", "replace an existing file")
     .details(
@@ -43,13 +45,13 @@ async function init(
     if (force === true) writeWholeFile(file, text, "everybody");
     else writeFileSync(file, text, { flag: "wx" });
     for (const source of sources.filter((each) => !/[/*]$|=/.test(each))) {
-      const advice = `For a folder, write ${source}/ with its slash, or use "holdfast setup".`;
+      const advice = `For a folder, write ${source}/ with its slash, or use ${quotedCommand("setup")}.`;
       printWarning(`${source} is taken as one secret. ${advice}`, self);
     }
     const Environments = Object.keys(environments);
     return {
       json: { File: file, Default, Environments },
-      text: `Wrote ${projectFileName} with ${Environments.join(", ")}. "holdfast run -- COMMAND" uses ${Default}.`,
+      text: `Wrote ${projectFileName} with ${Environments.join(", ")}. ${quotedCommand("run", "COMMAND")} uses ${Default}.`,
     };
   } catch (error) {
     const reason = readFailure(error);

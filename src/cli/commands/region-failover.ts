@@ -1,5 +1,6 @@
 // `holdfast region switchover`, `failover` and `failback`: they change secrets' primary region.
 import { Option, type Command } from "commander";
+import { secretNameIn } from "../../base/arn.ts";
 import { printErr, oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import {
@@ -22,6 +23,7 @@ import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { findingsText } from "./region-protection.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface MoveFlags extends PlanOptions {
   readonly prefix?: string;
@@ -39,10 +41,10 @@ const failbackHint =
 export const regionTimeout = { deadlineMs: 20_000 };
 
 const moveOptions = [
-  new Option("--prefix <text>", "only secrets whose names start with this"),
-  new Option("--secret <name>", "only this secret").conflicts("prefix"),
+  new Option("--prefix <prefix>", "only secrets whose names start with this"),
+  new Option("--secret <secret>", "only this secret").argParser(secretNameIn).conflicts("prefix"),
   ...planOptions,
-  new Option("--wait <seconds>", "how long to wait for completion")
+  new Option("--wait <duration>", "how long to wait for completion")
     .argParser(seconds)
     .default(defaultMoveWaitSeconds),
 ];
@@ -79,10 +81,12 @@ export const failoverCommands = [
     .run(async (flags: FailoverFlags, self: Command) => {
       const { otherRegions = [], ...first } = clientOptionsOf(self);
       let unreachable: Error | undefined;
+      const reached: string[] = [];
       for (const access of [first, ...otherRegions]) {
         using client = await connect({ ...access, ...regionTimeout });
         try {
-          const { region } = await client.clusterStatus();
+          const { region = "" } = await client.clusterStatus();
+          reached.push(region);
           if (region === flags.to) return await failOver(client, flags);
         } catch (error) {
           if (!isCallError(error) || error.code !== "unreachable") throw error;
@@ -90,7 +94,8 @@ export const failoverCommands = [
         }
       }
       const cause = "neither HOLDFAST_ENDPOINT nor HOLDFAST_OTHER_REGIONS names it";
-      throw unreachable ?? new UsageError(`Cannot fail over to ${flags.to}: ${cause}`);
+      const advice = `Use --endpoint or --profile for that region, or --to ${reached.join(" or ")}`;
+      throw unreachable ?? new UsageError(`Cannot fail over to ${flags.to}: ${cause}. ${advice}`);
     }),
 
   command(
@@ -107,7 +112,9 @@ export const failoverCommands = [
       if (to.length > 0) await confirm(flags, back, `Secrets will fail back to ${back}.`);
       const moved = await move(flags, (scope) => client.failBack({ ...scope, keepNew, takeNew }));
       const isBack = moved.complete === true && flags.dryRun !== true && to.length > 0;
-      const next = isBack ? `Run "holdfast doctor" in ${back}: it lists what is left to do.\n` : "";
+      const next = isBack
+        ? `Run ${quotedCommand("doctor")} in ${back}: it lists what is left to do.\n`
+        : "";
       const hint = to.length === 0 && moved.problems.length === 0 ? failbackHint : "";
       const text = movedText(flags, moved, back) + problemsText(moved) + next + hint;
       return moveOutput("FailBackResponse", flags, { ...moved, to }, text);
@@ -193,7 +200,7 @@ async function move<Response extends Moved>(
 function movedText({ dryRun }: MoveFlags, response: Moved, to: string): string {
   const { secrets = 0, complete } = response;
   if (secrets === 0 && complete === true) {
-    return "Nothing to do: the secrets have already moved, or none matches.\n";
+    return "Nothing to do: no secret is left to move.\n";
   }
   if (dryRun === true) return `Secrets that would move to ${to}: ${secrets}\n`;
   const waiting = "waiting" in response ? response.waiting : [];
@@ -229,14 +236,14 @@ function lossText({ announced, tornBatches, from = "" }: FailOverResponse): stri
 }
 
 function orphansText({ from = "" }: FailOverResponse): string {
-  return `When ${from} is back, \`holdfast region orphans list\` there lists the writes that were not replicated.\n`;
+  return `When ${from} is back, ${quotedCommand("region orphans list")} there lists the writes that were not replicated.\n`;
 }
 
 function standInText({ region = "", from = "", standsIn }: FailOverResponse): string {
   if (standsIn !== false) return "";
   return (
     `${region} rejects requests that are signed for ${from} or use its ARNs. To serve unchanged ` +
-    `applications, run \`holdfast region stand-in enable ${from}\` in ${region}.\n`
+    `applications, run ${quotedCommand("region stand-in enable", from)} in ${region}.\n`
   );
 }
 

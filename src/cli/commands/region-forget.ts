@@ -11,6 +11,7 @@ import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { failOverFromStolen, regionTimeout } from "./region-failover.ts";
 import { unlinkedFollowers } from "../../contract/region-moves.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export const forgetCommand = command(
   "region forget",
@@ -78,7 +79,7 @@ async function forgetStolen(
   const output = outputOf(region, message, { stolen: true });
   const problems = untold.map(
     (each) =>
-      `Problem: ${each} is not linked to this region, so it still trusts ${region} and the disabled credentials. Link the two now: run "holdfast region invite" here, and "holdfast region join" there.\n`,
+      `Problem: ${each} is not linked to this region, so it still trusts ${region} and the disabled credentials. Link the two now: run ${quotedCommand("region invite")} here, and ${quotedCommand("region join")} there.\n`,
   );
   return {
     json: { ...output.json, Token: token, NotTold: untold },
@@ -105,11 +106,11 @@ function outputOf(
           `Forgetting ${region} also ends the protection rules for it.`,
         ]),
     standsIn &&
-      `This region goes on standing in for it. If it will never return, run "holdfast region stand-in disable ${region}", and forget it again.`,
+      `This region goes on standing in for it. If it will never return, run ${quotedCommand("region stand-in disable", region)}, and forget it again.`,
     disabled.length > 0 &&
       `Credentials from admin.env files that ${dryRun ? "would be" : "are"} disabled: ${disabled.join(", ")}`,
     stolen &&
-      `"holdfast cluster exposed" lists the access keys and values that ${region} had. Replace the keys first: they still work.`,
+      `${quotedCommand("cluster exposed")} lists the access keys and values that ${region} had. Replace the keys first: they still work.`,
   ];
   return reply("ForgetRegionResponse", message, lines.filter(Boolean).join("\n"));
 }

@@ -6,10 +6,11 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { readinessVerdict } from "../../contract/health/readiness-checks.ts";
 import type { CheckReadinessResponse, ReadinessFinding } from "../../generated/public-contract.ts";
 import { collectTag, command, group, type KeyValue } from "../core/command.ts";
-import { isCallError } from "../core/errors.ts";
+import { CommandFailure, isCallError, unlessDenied } from "../core/errors.ts";
 import { confirm, yesOption, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface RuleFlags {
   readonly to: string;
@@ -23,7 +24,7 @@ const scanTimeout = { deadlineMs: 30_000 };
 const ruleExample = "--to eu-west-1 --prefix prod/";
 const ruleOptions = [
   new Option("--to <region>", "the region that holds the replicas").makeOptionMandatory(),
-  new Option("--prefix <text>", "only secrets whose names start with this"),
+  new Option("--prefix <prefix>", "only secrets whose names start with this"),
   new Option("--tag <key=value>", "only secrets with this tag; repeatable").argParser(collectTag),
 ];
 
@@ -34,7 +35,7 @@ export const protectionCommands = [
     ruleExample,
   )
     .addOptions(ruleOptions)
-    .option("--wait <seconds>", "how long to wait for replicas; 0 to not wait", seconds, 300)
+    .option("--wait <duration>", "how long to wait for replicas; 0 to not wait", seconds, 300)
     .call(protect, scanTimeout),
 
   command("region unprotect", "remove a rule, and the replicas that only it requires", ruleExample)
@@ -45,19 +46,23 @@ export const protectionCommands = [
       const message = await client.unprotectRegion({ to, prefix, tags });
       const isFailure = message.removed !== true;
       const text = isFailure
-        ? "There is no such rule. `holdfast region rules` lists them."
+        ? `There is no such rule. ${quotedCommand("region rules")} lists them.`
         : `Removed the rule. Its replicas in ${to} are deleted in the background.`;
-      return reply("UnprotectRegionResponse", message, { text, isFailure });
+      return reply("UnprotectRegionResponse", message, { text, isFailure, isUnmatched: true });
     }),
 
-  command("region rules", "list this region's protection rules", "").call(async (client) => {
-    const message = await client.listProtection({});
-    const lines = message.rules.map(({ to = "", prefix = "", tags }) => {
-      const flags = tags.map(({ key = "", value = "" }) => ` --tag ${quoted(`${key}=${value}`)}`);
-      return `--to ${to}${prefix === "" ? "" : ` --prefix ${quoted(prefix)}`}${flags.join("")}`;
-    });
-    return reply("ListProtectionResponse", message, lines.join("\n") || "There are no rules.");
-  }),
+  command("region rules", "list this region's protection rules and stand-ins", "").call(
+    async (client) => {
+      const message = await client.listProtection({});
+      const lines = message.rules.map(({ to = "", prefix = "", tags }) => {
+        const flags = tags.map(({ key = "", value = "" }) => ` --tag ${quoted(`${key}=${value}`)}`);
+        return `--to ${to}${prefix === "" ? "" : ` --prefix ${quoted(prefix)}`}${flags.join("")}`;
+      });
+      const others = message.standsInFor.map((each) => `\nThis region stands in for ${each}.`);
+      const text = (lines.join("\n") || "There are no rules.") + others.join("");
+      return reply("ListProtectionResponse", message, text);
+    },
+  ),
 
   command(
     "region readiness",
@@ -65,7 +70,7 @@ export const protectionCommands = [
     "--to eu-west-1",
   )
     .requiredOption("--to <region>", "the region that would take over")
-    .option("--max-lag <seconds>", "replication lag to tolerate; 5 by default", seconds)
+    .option("--max-lag <duration>", "replication lag to tolerate; 5s by default", seconds)
     .call(async (client, { to, maxLag }: { to: string; maxLag?: number }) => {
       const message = await client.checkReadiness({ to, maxLagSeconds: maxLag });
       const { region: from = "", ready = false, secrets = 0, inSync = 0, findings } = message;
@@ -88,19 +93,33 @@ export const protectionCommands = [
       .argument("<region>", "the region that applications are configured for")
       .call(async (client, region: string) => {
         const enabled = verb === "enable";
+        const before = enabled ? undefined : await unlessDenied(client.listProtection({}));
+        if (before?.standsInFor.includes(region) === false) await requireLinked(client, [region]);
         const text = `This region ${enabled ? "accepts" : "rejects"} requests addressed to ${region}.`;
         return reply("SetStandInResponse", await client.setStandIn({ region, enabled }), text);
       }),
   ),
 
-  command("region stand-in list", "list the regions that this one stands in for", "").call(
-    async (client) => {
+  command("region stand-in list", "list the regions that this one stands in for", "")
+    .replacedBy(commandLine("region rules"))
+    .call(async (client) => {
       const message = await client.listProtection({});
       const text = `This region stands in for: ${message.standsInFor.join(", ") || "none"}`;
       return reply("ListProtectionResponse", message, text);
-    },
-  ),
+    }),
 ];
+
+/** For a call that accepts any region, and would do nothing. */
+export async function requireLinked(
+  client: HoldfastClient,
+  names: readonly string[],
+): Promise<void> {
+  const links = names.length === 0 ? undefined : await unlessDenied(client.listRegions({}));
+  const unknown = names.find((name) => links?.regions.every(({ region }) => region !== name));
+  if (unknown === undefined) return;
+  const hint = `Run ${quotedCommand("region status")} to see the linked regions.`;
+  throw new CommandFailure("region_unknown", `This region is not linked with ${unknown}`, hint);
+}
 
 async function protect(
   client: HoldfastClient,
@@ -117,7 +136,7 @@ async function protect(
   const text = isFailure
     ? `${progressText(message)}${findingsText(problems)}The rule stays in force, and replication ` +
       "continues in the background as soon as it can.\n"
-    : `${progressText(message)}Next: holdfast region readiness --to ${to}\n`;
+    : `${progressText(message)}Next: ${commandLine("region readiness", { to })}\n`;
   return reply("CheckReadinessResponse", message, { text, isFailure });
 }
 

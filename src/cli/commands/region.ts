@@ -1,11 +1,12 @@
 // `holdfast region`: links between regions, shared identities, and orphans (writes that were not
 // replicated before a failover).
+import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import { oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { command, group } from "../core/command.ts";
+import { command, formerOption, group, lifetimeOptions } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
-import { isCallError } from "../core/errors.ts";
+import { CommandFailure, isCallError } from "../core/errors.ts";
 import {
   confirm,
   confirmPlan,
@@ -14,10 +15,10 @@ import {
   type PlanOptions,
 } from "../core/input.ts";
 import { isStructured, printWarning, reply } from "../core/output.ts";
-import { seconds } from "../core/time.ts";
 import { failoverCommands, regionTimeout } from "./region-failover.ts";
 import { forgetCommand } from "./region-forget.ts";
 import { protectionCommands } from "./region-protection.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 const orphanArgument = ["<id>", 'the ID from "region orphans list", quoted'] as const;
 
@@ -32,19 +33,19 @@ export const commands = [
   ),
 
   command("region invite", "create a peering token with which one region can link to this one", "")
-    .option("--valid <seconds>", "how long the token is valid; 3600 by default", seconds)
-    .call(async (client, { valid }: { valid?: number }) => {
-      const message = await client.inviteRegion({ lifetimeSeconds: valid });
+    .addOptions(lifetimeOptions("how long the token is valid; 1h by default"))
+    .call(async (client, options: { for?: number }) => {
+      const message = await client.inviteRegion({ lifetimeSeconds: options.for });
       return reply("InviteRegionResponse", message, message.ticket ?? "");
     }),
 
   command("region join", "link this region to the one that issued a peering token", "hfr_…")
-    .argument("<token>", 'the output of "holdfast region invite" in the other region')
+    .argument("<token>", `the output of ${quotedCommand("region invite")} in the other region`)
     .option("--follow", "also replace this region's identities with that region's")
     .call(async (client, ticket: string, { follow }: { follow?: true }) => {
       const message = await client.joinRegion({ ticket });
       const { region = "" } = message;
-      if (follow) await client.followIdentities({ region });
+      if (follow) await followIdentities(client, { region });
       const text = `This region and ${region} are linked.${follow ? ` ${followedText(region)}` : ""}`;
       return reply("JoinRegionResponse", message, text);
     }, regionTimeout),
@@ -64,7 +65,7 @@ export const commands = [
       const lines = [
         `Replicas that differed: ${message.repaired ?? 0}`,
         ...(message.repaired
-          ? ['They are being repaired. "holdfast region status" shows whether that fails.']
+          ? [`They are being repaired. ${quotedCommand("region status")} shows whether that fails.`]
           : []),
         ...message.stranded.map((each) => `Replica that receives no updates: ${each}`),
         ...message.undecided.map((each) => `No region can change it (see --decide): ${each}`),
@@ -112,7 +113,7 @@ export const commands = [
     .call(async (client, region: string) => {
       const response = await client.shareIdentities({ region });
       const { region: own } = await client.clusterStatus();
-      const text = `${region} may follow. Run there: holdfast region identities follow ${own ?? "REGION"}`;
+      const text = `${region} may follow. Run there: ${commandLine("region identities follow", own ?? "REGION")}`;
       return reply("ShareIdentitiesResponse", response, text);
     }),
 
@@ -134,7 +135,7 @@ export const commands = [
         if (isInteractive(self)) {
           await confirmPlan((await followPlan(client, region)).join("\n"), options);
         }
-        const message = await client.followIdentities({ region, force: options.force });
+        const message = await followIdentities(client, { region, force: options.force });
         return reply("FollowIdentitiesResponse", message, followedText(region));
       },
     ),
@@ -142,10 +143,11 @@ export const commands = [
   group("region orphans", "recover writes that were not replicated before a failover"),
 
   command("region orphans list", "list the orphans (unreplicated writes) in this region", "")
-    .option("--prefix <text>", "only secrets whose names start with this")
-    .option("--after <id>", "only orphans after this ID")
-    .call(async (client, request: { prefix?: string; after?: string }) => {
-      const page = (after = request.after) => client.listOrphans({ ...request, after });
+    .option("--prefix <prefix>", "only secrets whose names start with this")
+    .option("--next-token <token>", "only orphans after this ID")
+    .addOption(formerOption("--after <token>", "nextToken"))
+    .call(async (client, { prefix, nextToken }: { prefix?: string; nextToken?: string }) => {
+      const page = (after = nextToken) => client.listOrphans({ prefix, after });
       return reply("ListOrphansResponse", await allPages("orphans", page, "next"), {
         columns: ["Orphans", "Id", "Name", "VersionId", "WrittenIn", "WrittenAt", "Labels"],
       });
@@ -176,7 +178,8 @@ export const commands = [
       return reply("AdoptOrphanResponse", message, text);
     }),
 
-  command("region orphans discard", "delete an orphan permanently", "'ORPHAN-ID'")
+  command("region orphans delete", "delete an orphan permanently", "'ORPHAN-ID'")
+    .alias("discard")
     .argument(...orphanArgument)
     .addOption(dryRunOption)
     .call(async (client, id: string, { dryRun }: PlanOptions) => {
@@ -188,6 +191,33 @@ export const commands = [
 /** Scripts written for earlier releases do not expect a prompt. */
 function isInteractive(self: Command): boolean {
   return process.stdin.isTTY && process.stdout.isTTY && !isStructured(self);
+}
+
+/** Throws if the other region does not share its identities, so that none will arrive. */
+async function followIdentities(
+  client: HoldfastClient,
+  request: { readonly region: string; readonly force?: true | undefined },
+): Promise<object> {
+  const { region: own = "" } = await client.clusterStatus();
+  const response = await client.followIdentities(request);
+  for (let attempt = 0; ; attempt++) {
+    // The caller's credential ends as soon as the identities arrive.
+    const links = await client.listRegions({}).catch((error: unknown) => {
+      if (!isCallError(error)) throw error;
+    });
+    const link = links?.regions.find(({ region }) => region === request.region);
+    if (link === undefined || link.sharesIdentities === true) return response;
+    const isLate = attempt === 25;
+    if (link.sharesIdentities === undefined && (isLate || (link.heardAt ?? link.trouble)))
+      {return response;}
+    if (isLate) break;
+    await pause(200);
+  }
+  throw new CommandFailure(
+    "identities_not_shared",
+    `${request.region} does not share its identities with ${own} yet`,
+    `Run ${quotedCommand("region identities share", own)} there. This region then takes them over.`,
+  );
 }
 
 function followedText(region: string): string {

@@ -1,5 +1,6 @@
 // `holdfast rotation`: the state of rotations, recovery of failed ones, and rotation functions.
 import type { Command } from "commander";
+import { functionNameIn } from "../../base/arn.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { DescribeRotationResponse, RotationMoment } from "../../generated/public-contract.ts";
 import { command, group, secretArgument, wholeNumber, type CliCommand } from "../core/command.ts";
@@ -8,6 +9,7 @@ import { UsageError } from "../core/errors.ts";
 import { readText } from "../core/input.ts";
 import { reply } from "../core/output.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface ListOptions {
   readonly failed?: true;
@@ -30,9 +32,12 @@ export const commands = [
       const page = (token = nextToken) =>
         client.listRotations({ failed, overdue, maxResults: limit, nextToken: token });
       const message = await (limit === undefined ? allPages("rotations", page) : page());
-      await warnIfPartial(client, "", self);
+      const isFailure = await warnIfPartial(client, "", self);
       const fields = ["Name", "Enabled", "State", "Step", "DueDate", "NextRotationDate", "Problem"];
-      return reply("ListRotationsResponse", message, { columns: ["Rotations", ...fields] });
+      return reply("ListRotationsResponse", message, {
+        columns: ["Rotations", ...fields],
+        isFailure,
+      });
     }),
 
   command("rotation show", "show a secret's rotation settings and recent attempts", "prod/db")
@@ -64,6 +69,7 @@ export const commands = [
     }),
 
   command("rotation run", "rotate a secret now, with its current settings", "prod/db")
+    .replacedBy(commandLine("secret rotate", "SECRET"))
     .argument(...secretArgument)
     .call(async (client, secretId: string) =>
       reply("RotateSecretResponse", await client.rotateSecret({ secretId })),
@@ -71,7 +77,7 @@ export const commands = [
 
   command("rotation check", "test a rotation's prerequisites without changing anything", "prod/db")
     .argument(...secretArgument)
-    .option("--function <name>", "the function to test; the secret's own by default")
+    .option("--function <function>", "the function to test; the secret's own by default")
     .option("--strict", "also exit with 1 if a step could not be tried")
     .call(
       async (client, secretId: string, options: { function?: string; strict?: true }) => {
@@ -107,8 +113,8 @@ export const commands = [
   command("rotation abandon", "abandon an unfinished rotation and keep the schedule", "prod/db")
     .details(
       `${risk}
-Prefer "holdfast rotation retry". The abandoned version keeps its value (see
-"holdfast secret versions ID --all"), and a built-in function tries it at the next rotation.`,
+Prefer ${quotedCommand("rotation retry")}. The abandoned version keeps its value (see
+${quotedCommand("secret versions", "SECRET", { all: true })}), and a built-in function tries it at the next rotation.`,
     )
     .argument(...secretArgument)
     .call(async (client, secretId: string) =>
@@ -118,14 +124,15 @@ Prefer "holdfast rotation retry". The abandoned version keeps its value (see
   group("rotation function", "manage rotation functions"),
 
   command(
-    "rotation function register",
+    "rotation function create",
     "register a rotation function and print its ARN",
     "rotate-db --url https://rotate.example.com/",
   )
+    .alias("register")
     .argument("<name>", "1 to 64 letters, digits, hyphens and underscores")
     .option("--url <url>", "the endpoint of a function that takes AWS Lambda rotation events")
     .option("--grpc <host:port>", "the address of a RotationFunction gRPC service")
-    .option("--builtin <function>", "a built-in function to register under this name")
+    .option("--builtin <text>", "a built-in function to register under this name")
     .option("--trust <file>", "the CA certificates for the endpoint, in PEM")
     .call(async (client, name: string, { trust, ...target }: RegisterOptions) => {
       const authorities = trust === undefined ? undefined : await certificatesIn(trust);
@@ -140,19 +147,23 @@ Prefer "holdfast rotation retry". The abandoned version keeps its value (see
   ),
 
   command(
-    "rotation function remove",
+    "rotation function delete",
     "unregister a function; its secrets stop rotating",
     "rotate-db",
   )
-    .argument("<name>", "the function's name")
-    .call(async (client, name: string) =>
-      reply("RemoveRotationFunctionResponse", await client.removeRotationFunction({ name })),
-    ),
+    .alias("remove")
+    .argument("<function>", "the function's name or ARN")
+    .call(async (client, id: string) => {
+      const name = functionNameIn(id);
+      return reply("RemoveRotationFunctionResponse", await client.removeRotationFunction({ name }));
+    }),
 ];
 
 export function cancelRotationCommand(path: string): CliCommand {
   return command(path, "turn rotation off and cancel a rotation in progress", "prod/db")
-    .details(`${risk}\n"holdfast rotation retry ID" turns rotation on again and completes it.`)
+    .details(
+      `${risk}\n${quotedCommand("rotation retry", "SECRET")} turns rotation on again and completes it.`,
+    )
     .argument(...secretArgument)
     .call(async (client, secretId: string) =>
       reply("CancelRotateSecretResponse", await client.cancelRotateSecret({ secretId })),

@@ -17,6 +17,7 @@ import type { ModeAndOwner } from "../../base/file-settings.ts";
 import { dialects } from "../../base/dotenv-dialects.ts";
 import { seconds } from "../core/time.ts";
 import type { SourceOptions } from "../run/sources.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface RunOptions extends SourceOptions {
   readonly mask: boolean;
@@ -44,7 +45,7 @@ export const commands = [
     .addOption(environmentOption)
     .option("--project <file>", "use this file instead of the nearest holdfast.yaml")
     .option("--no-project", "do not look for holdfast.yaml")
-    .option("--from <id>", "set a variable for each key of a JSON secret; repeatable", collect)
+    .option("--from <secret>", "set a variable for each key of a JSON secret; repeatable", collect)
     .option("--from-prefix <prefix>", "the same for each secret with a prefix; repeatable", collect)
     .option("--env <variable=reference>", "set one variable; repeatable", collectVariable)
     .option("--env-file <file>", "a .env file, whose values may be references; repeatable", collect)
@@ -58,15 +59,15 @@ export const commands = [
     .option("--overrides-if-exists <file>", "the same, for a file that may be absent", collect)
     .addOption(
       new Option(
-        "--dialect <name>",
+        "--dialect <dialect>",
         "how to read lines of a .env file on which readers differ",
       ).choices(dialects),
     )
     .option("--upcase", "convert the names from --from and --from-prefix to upper case")
     .option("--no-mask", "do not mask values in output that goes to a pipe or a file")
     .option("--watch", "restart the program when one of its values changes")
-    .option("--poll-interval <seconds>", "with --watch: also check this often", interval, 10)
-    .option("--stop-timeout <seconds>", "with --watch: from SIGTERM to SIGKILL", interval, 10)
+    .option("--poll-interval <duration>", "with --watch: also check this often", interval, 10)
+    .option("--stop-timeout <duration>", "with --watch: from SIGTERM to SIGKILL", interval, 10)
     .details(
       `The variables come from the holdfast.yaml in this folder or above it, unless --from or\n--from-prefix names the secrets.\n\n` +
         `${references}\n\nYour shell expands $VARIABLE before the program starts. To use a secret in an ` +
@@ -124,7 +125,7 @@ async function inject(
   const resolver = new Resolver(client);
   const content = await resolver.render(template);
   for (const notice of resolver.expiryNotices) {
-    printWarning(`${notice} A template of holdfast agent stays current.`, self);
+    printWarning(`${notice} A template of ${quotedCommand("agent")} stays current.`, self);
   }
   if (destination === undefined) return { raw: content };
   using file = stageRendered(content, { source, destination, settings });

@@ -18,13 +18,13 @@ export const commands = [
     "-",
     "--reuse",
   )
-    .argument("[paths...]", "files, folders, or - for standard input; default: the current folder")
+    .argument("[path...]", "files, folders, or - for standard input; default: the current folder")
     .option("--staged", "scan the files that are staged in Git")
     .option("--commit <revision>", "scan a commit, or a range such as main..HEAD")
     .option("--history", "scan every commit of every branch and tag")
     .option("--exclude <pattern>", "skip paths such as vendor or '*.jar'; repeatable", collect)
     .option("--prefix <prefix>", "look for the secrets with this prefix; repeatable", collectPrefix)
-    .option("--secret <id>", "look for this secret, without listing; repeatable", collect)
+    .option("--secret <secret>", "look for this secret, without listing; repeatable", collect)
     .option("--ignore-field <key>", "do not look for this JSON field; repeatable", collect)
     .option("--include-plain", "also look for hosts, users and what the tag holdfast:plain marks")
     .option("--readable-only", "do not fail because of secrets that you may not read")

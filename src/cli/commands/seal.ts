@@ -1,5 +1,5 @@
-// `holdfast init`, `unseal`, `seal`, `rekey` and `status`. They use one node's operator socket, so
-// keys never cross the network.
+// `holdfast cluster init`, `unseal`, `seal`, `rekey` and `status`. They use one node's operator
+// socket, so keys never cross the network.
 import { resolve } from "node:path";
 import { Option, type Command } from "commander";
 import { HiddenPrompt } from "../../base/hidden-prompt.ts";
@@ -29,6 +29,7 @@ import {
   type NodeOptions,
 } from "../local/operator-socket.ts";
 import { checkRegion, findingLines, findingsJson } from "./doctor-region.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface NextOptions extends NodeOptions {
   readonly file?: string;
@@ -57,14 +58,7 @@ const nextOptions = [
 export const commands = [
   statusCommand("status"),
 
-  command("init", "generate a new region's root key and seal it", `${example} --shares 5`)
-    .addOptions(nextOptions)
-    .run(async (options: NextOptions, self: Command) => {
-      const node = requireNode(options);
-      const { seal } = await callNode(node, { kind: "status" });
-      if (seal.kind === undefined) return changeSeal(node, [], options, self);
-      throw new UsageError('The region is already initialized: "holdfast rekey" changes its seal');
-    }),
+  initCommand("init").replacedBy(commandLine("cluster init")),
 
   command("unseal", "unseal a node with a passphrase, shares or its configured key", example)
     .addOptions(nodeOptions)
@@ -94,7 +88,9 @@ export const commands = [
       const node = requireNode(options);
       const { seal } = await callNode(node, { kind: "status" });
       if (seal.kind === undefined) {
-        throw new UsageError('The region is not initialized: run "holdfast init" first');
+        throw new UsageError(
+          `The region is not initialized: run ${quotedCommand("cluster init")} first`,
+        );
       }
       const proofs: KeyProof[] = [];
       // Shares that were supplied to unseal the node do not count here.
@@ -106,6 +102,26 @@ export const commands = [
       return changeSeal(node, proofs, options, self);
     }),
 ];
+
+export function initCommand(path: string): CliCommand {
+  const description =
+    "generate and seal the root key of a region with a hand-written configuration";
+  return command(path, description, `${example} --shares 5`)
+    .addOptions(nextOptions)
+    .run(async (options: NextOptions, self: Command) => {
+      if (path === "init" && Object.keys(options).length === 0) {
+        throw new UsageError(
+          `To set up a project, run ${quotedCommand("setup", "APPLICATION")}. To create a region, run ${quotedCommand("server init")}`,
+        );
+      }
+      const node = requireNode(options);
+      const { seal } = await callNode(node, { kind: "status" });
+      if (seal.kind === undefined) return changeSeal(node, [], options, self);
+      throw new UsageError(
+        `The region is already initialized: ${quotedCommand("rekey")} changes its seal`,
+      );
+    });
+}
 
 export function statusCommand(path: string): CliCommand {
   return command(path, "show the cluster's members and findings, or one node's seal", "", example)
@@ -131,7 +147,7 @@ async function regionStatus(self: Command): Promise<Output> {
   if (isStructured(self)) return { json: { ...output.json, Findings: findingsJson(relevant) } };
   await print(output, self);
   const skipped = new Set(relevant.filter((each) => !isProblem(each)).map(({ check }) => check));
-  const note = `Not checked: ${[...skipped].join(", ")}. "holdfast doctor" says why.`;
+  const note = `Not checked: ${[...skipped].join(", ")}. ${quotedCommand("doctor")} says why.`;
   const text = findingLines(relevant.filter(isProblem)) + (skipped.size > 0 ? note : "");
   // Scripts split the lines of the text format.
   await print({ text }, self, formatOf(self) === "text" ? "stderr" : "stdout");

@@ -22,6 +22,7 @@ import {
   splitAssignment,
 } from "../core/typed-values.ts";
 import { printWarning, type Output } from "../core/output.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface SetOptions {
   readonly fromFile?: readonly string[];
@@ -77,7 +78,7 @@ async function setKeys(
   // If the name was forgotten, a value would become the name of a new secret.
   if (secretId.includes("=") && !secretId.startsWith("arn:")) {
     throw new UsageError(
-      'Expected the secret before the keys; if its name has a "=", use its ARN. For a variable, use "holdfast set"',
+      `Expected the secret before the keys; if its name has a "=", use its ARN. For a variable, use ${quotedCommand("set")}`,
     );
   }
   if (assignments.some((each) => /=./s.test(each))) {
@@ -87,7 +88,7 @@ async function setKeys(
   await rejectLeased(client, secretId);
   const values = await readValues(assignments, options);
   const base = await readOrAbsent(client, secretId, values.size);
-  const instead = `To set a variable in it, run "holdfast set -e ${folderNamed(secretId)} NAME=VALUE".`;
+  const instead = `To set a variable in it, run ${quotedCommand("set", "NAME=VALUE", { environment: folderNamed(secretId) })}.`;
   if (base.versionId === undefined && secretId.endsWith("/")) {
     throw new CommandFailure("secret_not_found", `${secretId} names a folder`, instead);
   }
@@ -363,7 +364,7 @@ async function readOrAbsent(client: HoldfastClient, id: string, keys: number): P
   }
 }
 
-const usePut = 'Run "holdfast secret put" to replace the whole value.';
+const usePut = `Run ${quotedCommand("secret put")} to replace the whole value.`;
 
 function requireFields({ name, text }: Current): ReadonlyMap<string, string> {
   const fields = jsonFields(text || "{}");

@@ -20,7 +20,7 @@ import {
   type KeyValue,
 } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
-import { isoDate, printLine, reply, showProgress } from "../core/output.ts";
+import { isoDate, printLine, printWarning, reply, showProgress } from "../core/output.ts";
 import { pagesOf } from "../../contract/pages.ts";
 
 interface ListOptions {
@@ -59,9 +59,13 @@ export const searchCommands = [
     .option("--page-size <count>", "secrets per request, 1 to 100; 100 by default", wholeNumber)
     .option("--one-page", "print one page and its NextToken")
     .option("--next-token <token>", "continue from a NextToken, with the same filters and order")
-    .call(async (client, prefix: string | undefined, options: ListOptions) => {
+    .call(async (client, prefix: string | undefined, options: ListOptions, self: Command) => {
       checkPaging(options);
       const secrets = await listed(client, withPrefix(options, prefix));
+      if (prefix !== undefined && secrets.secretList.length === 0) {
+        const near = await (await import("../core/names.ts")).nearName(client, "prefix", prefix);
+        if (near !== undefined) printWarning(`Nothing matches. Did you mean ${near}?`, self);
+      }
       return reply("ListSecretsResponse", secrets, {
         columns: ["SecretList", "Name", "Description", "LastChangedDate", "DeletedDate", "Tags"],
       });
@@ -72,7 +76,8 @@ export const searchCommands = [
     "read many values; exits with 1 if any cannot be read",
     "prod/db prod/api-key",
   )
-    .argument("[id...]", "any number of names or ARNs; or use --filter")
+    .replacedBy("aws secretsmanager batch-get-secret-value")
+    .argument("[secret...]", "any number of names or ARNs; or use --filter")
     .addOption(filterOption)
     .option("--page-size <count>", "with --filter: secrets per request, 1 to 20", wholeNumber)
     .call(async (client, ids: string[], options: ListOptions) => {
@@ -89,7 +94,7 @@ export const searchCommands = [
     "print changes to secrets as they happen, without values",
     "--prefix prod/",
   )
-    .option("--prefix <name>", "only names that start with this; repeatable", collect)
+    .option("--prefix <prefix>", "only names that start with this; repeatable", collect)
     .option("--tag <key=value>", "only secrets with this tag; repeatable", collectTag)
     .option("--from <position>", "resume after a position printed earlier; now by default")
     .call(

@@ -3,7 +3,7 @@ import { Option, type Command } from "commander";
 import { textOf } from "../../base/bytes.ts";
 import { closestWord } from "../../base/closest-word.ts";
 import { compactJson, jsonFields, plainValue } from "../../base/json-object.ts";
-import { printErr } from "../../base/terminal.ts";
+import { oneLine, printErr } from "../../base/terminal.ts";
 import { lastLoginNotice } from "../../client/leased-login.ts";
 import type { GetSecretValueResponse, ReplicaRegion } from "../../generated/public-contract.ts";
 import {
@@ -11,11 +11,12 @@ import {
   collectTag,
   command,
   secretArgument,
+  untagOption,
   wholeNumber,
   type KeyValue,
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
-import { CommandFailure, UsageError } from "../core/errors.ts";
+import { CommandFailure, unlessDenied, UsageError } from "../core/errors.ts";
 import { readBytes } from "../core/input.ts";
 import { isStructured, printWarning, reply, type Output } from "../core/output.ts";
 import { newlineWarning } from "../core/typed-values.ts";
@@ -26,6 +27,7 @@ import { searchCommands } from "./secret-search.ts";
 import { collectReplica, settingsCommands, tokenOption } from "./secret-settings.ts";
 import { valueInJson } from "../../base/json-value.ts";
 import { readersCommand } from "./incidents.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface WriteOptions {
   readonly valueFile?: string;
@@ -38,16 +40,17 @@ interface WriteOptions {
   readonly token?: string;
   readonly stage?: readonly string[];
   readonly tag?: readonly KeyValue[];
+  readonly untag?: readonly string[];
   readonly replica?: readonly ReplicaRegion[];
   readonly overwriteReplica?: true;
 }
 
-const valueOptions = [
+const valueOptions = (): Option[] => [
   new Option("--value-file <file>", "read the value from a file, byte for byte"),
   new Option("--value-stdin", "read the value from standard input, including a final newline"),
   new Option("--binary", "store the value as SecretBinary"),
   new Option("--value [text]").hideHelp(),
-  tokenOption,
+  tokenOption(),
 ];
 
 export const commands = [
@@ -58,9 +61,9 @@ export const commands = [
     "printf s3cret | holdfast secret create prod/api-key --value-stdin",
   )
     .argument("<name>", "1 to 512 characters of A-Z a-z 0-9 / _ + = . @ - !")
-    .addOptions(valueOptions)
+    .addOptions(valueOptions())
     .option("--description <text>", "a description")
-    .option("--kms-key <id>", "the key that encrypts the value")
+    .option("--kms-key <kms-key>", "the key that encrypts the value")
     .option("--tag <key=value>", "a tag; repeatable", collectTag)
     .option("--type <type>", "the type of a partner-managed secret")
     .option("--replica <region>", "a replica region, or region=key; repeatable", collectReplica)
@@ -74,7 +77,9 @@ export const commands = [
       const created = await client.createSecret({ ...request, ...replicas });
       if (value === undefined) {
         const cause = "Standard input is read only with --value-stdin";
-        printErr(`The secret has no value yet: add one with "holdfast secret put". ${cause}.\n`);
+        printErr(
+          `The secret has no value yet: add one with ${quotedCommand("secret put")}. ${cause}.\n`,
+        );
       }
       return reply("CreateSecretResponse", created);
     }),
@@ -124,7 +129,7 @@ export const commands = [
 
   command("secret put", "store a value as a new version", "prod/db --value-file db.json")
     .argument(...secretArgument)
-    .addOptions(valueOptions)
+    .addOptions(valueOptions())
     .option("--stage <label>", "a staging label; AWSCURRENT by default; repeatable", collect)
     .call(async (client, secretId: string, options: WriteOptions, self: Command) => {
       const value = await readValue(options, self);
@@ -138,22 +143,37 @@ export const commands = [
 
   command(
     "secret update",
-    "change a secret's description, key or value",
+    "change a secret's description, tags or key",
+    "prod/db --tag team=payments --untag owner",
     "prod/db --kms-key alias/payments",
   )
     .argument(...secretArgument)
-    .addOptions(valueOptions)
+    .addOptions(valueOptions().map((option) => option.hideHelp()))
+    .option("--tag <key=value>", "a tag to add or replace; repeatable", collectTag)
+    .option(...untagOption)
     .option("--description <text>", "the new description; an empty string removes it")
-    .option("--kms-key <id>", "the key that encrypts the value; an empty string means the default")
+    .option(
+      "--kms-key <kms-key>",
+      "the key that encrypts the value; an empty string means the default",
+    )
     .option("--type <type>", "the type of a partner-managed secret")
     .call(async (client, secretId: string, options: WriteOptions, self: Command) => {
       const value = await readValue(options, self);
       const { description, kmsKey: kmsKeyId, type, token: clientRequestToken } = options;
+      const { tag: tags, untag: tagKeys } = options;
       const request = { secretId, description, kmsKeyId, type, clientRequestToken, ...value };
-      return reply("UpdateSecretResponse", await client.updateSecret(request));
+      const hasSettings = (value ?? description ?? kmsKeyId ?? type) !== undefined;
+      if (!hasSettings && (tags ?? tagKeys) === undefined) {
+        throw new UsageError("Nothing to change: use --description, --tag, --untag or --kms-key");
+      }
+      const updated = hasSettings ? await client.updateSecret(request) : {};
+      if (tagKeys !== undefined) await client.untagResource({ secretId, tagKeys });
+      if (tags !== undefined) await client.tagResource({ secretId, tags });
+      return reply("UpdateSecretResponse", updated);
     }),
 
-  command("secret describe", "show a secret's metadata, without its value", "prod/db")
+  command("secret show", "show a secret's metadata, without its value", "prod/db")
+    .alias("describe")
     .argument(...secretArgument)
     .call(async (client, secretId: string) =>
       reply("DescribeSecretResponse", await client.describeSecret({ secretId })),
@@ -223,6 +243,12 @@ export const commands = [
           recoveryWindowInDays: window,
           forceDeleteWithoutRecovery: force,
         };
+        // As on AWS, a forced deletion succeeds if there is no such secret.
+        if (force === true && !(await unlessDenied(client.describeSecret({ secretId })))) {
+          printErr(
+            `You may not check that ${oneLine(secretId)} exists. It is deleted if it does.\n`,
+          );
+        }
         return reply("DeleteSecretResponse", await client.deleteSecret(request));
       },
     ),

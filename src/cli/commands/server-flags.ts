@@ -11,6 +11,7 @@ import {
 } from "../../contract/local/launch-order.ts";
 import { wholeNumber } from "../core/command.ts";
 import { fixedTime, seconds } from "../core/time.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 export function flag(flags: string, description: string): Option {
   const option = new Option(flags, description);
@@ -119,7 +120,7 @@ export function autoFlags(): Option[] {
     flag("--restore-from <backup>", "if every member is empty, restore this backup").argParser(
       location,
     ),
-    flag("--stop-wait <seconds>", "how long SIGTERM may wait while the quorum needs this node")
+    flag("--stop-wait <duration>", "how long SIGTERM may wait while the quorum needs this node")
       .argParser(seconds)
       .default(0),
   ];
@@ -159,6 +160,6 @@ export function words(text: string): readonly [string, ...string[]] {
 
 /** The command for another machine. The shell there fills in that machine's own host name. */
 export function joinCommand(token: string, dataDir: string, flags: readonly string[] = []): string {
-  const words = [token, "--data-dir", dataDir, ...flags].map(shellWord);
-  return `holdfast server join ${words.join(" ")} --advertise "$(hostname -f)"`;
+  const words = [commandLine("server join", token, { dataDir }), ...flags.map(shellWord)];
+  return `${words.join(" ")} --advertise "$(hostname -f)"`;
 }

@@ -35,6 +35,7 @@ import {
   pathFlag,
   words,
 } from "./server-flags.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 type SealFlags = Pick<NextOptions, "shares" | "threshold" | "passphrase" | "passphraseFile"> & {
   readonly unsealFile?: string;
@@ -278,7 +279,10 @@ async function readyText(
   return `\n${paragraphs.join("\n\n")}\n\n`;
 }
 
-const credentialsCommand = "holdfast cluster credentials HOST --cluster-secret-file FILE --to DIR";
+const credentialsCommand = commandLine("cluster credentials", "HOST", {
+  clusterSecretFile: "FILE",
+  to: "DIR",
+});
 
 /** The console link message. Empty on failure, as when admin.env is gone or its token revoked. */
 async function invitation(dataDir: string): Promise<readonly string[]> {
@@ -296,8 +300,8 @@ function thingsToTry(source: string): string {
   ${source}
 
 Then try:
-  1. printf s3cret | holdfast secret create demo/password --value-stdin
-  2. holdfast secret get demo/password
+  1. printf s3cret | ${commandLine("secret create", "demo/password", { valueStdin: true })}
+  2. ${commandLine("secret get", "demo/password")}
   3. aws secretsmanager get-secret-value --secret-id demo/password
 
 Ctrl-C stops the node. Its data is kept.`;
@@ -311,7 +315,7 @@ function joinInstructions(
   const file = join(order.dataDir, "join-tokens");
   if (output === "log") {
     return `Two single-use join tokens, valid for 24 hours, are in ${file}. On each further machine:
-  holdfast server join TOKEN --data-dir DIR --advertise HOST`;
+  ${commandLine("server join", "TOKEN", { dataDir: "DIR", advertise: "HOST" })}`;
   }
   const program = order.keyProgram?.map((word) => (/\s/.test(word) ? shellQuoted(word) : word));
   const flags = program === undefined ? [] : ["--key-program", program.join(" ")];
@@ -326,22 +330,22 @@ function keyWarning(file: string): string {
   return `The unseal key is ${file}. Copy it to a safe place: no backup can be
 restored without it. A key beside the data protects backups and copies of the data/ directory. It
 does not protect against anyone who can read this whole directory, its disk or a snapshot of it.
-For that, use --passphrase, --shares or --key-program ("holdfast rekey" changes the seal).`;
+For that, use --passphrase, --shares or --key-program (${quotedCommand("rekey")} changes the seal).`;
 }
 
 const restoreNote = `The region is as it was when the backup was taken, and it is on hold: it rotates and purges
-nothing and contacts no other region until you run "holdfast cluster resume".`;
+nothing and contacts no other region until you run ${quotedCommand("cluster resume")}.`;
 
 function newKeysNote(dataDir: string): string {
   const file = sharesFile(dataDir);
   const shares = `\nThe new shares are in ${file}.\nHand them out and delete that file: until then it unseals the region.`;
   return `Every key was replaced. Sessions have ended, access keys are disabled, and other regions are
 unlinked. Clients need the new CA, ${join(dataDir, "tls", "ca.pem")}.
-The old keys still open old copies: "holdfast cluster exposed" lists what you must change.${existsSync(file) ? shares : ""}`;
+The old keys still open old copies: ${quotedCommand("cluster exposed")} lists what you must change.${existsSync(file) ? shares : ""}`;
 }
 
 function sealedText(dataDir: string): string {
-  return `The node is sealed. Unseal it with: holdfast unseal --data-dir ${shellWord(dataDir)}\n`;
+  return `The node is sealed. Unseal it with: ${commandLine("unseal", { dataDir })}\n`;
 }
 
 function sharesText(

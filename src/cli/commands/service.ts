@@ -1,13 +1,13 @@
 // `holdfast service`: the services that manage secrets.
 import { command, secretArgument } from "../core/command.ts";
+import { functionNameIn } from "../../base/arn.ts";
 import { allPages } from "../core/connection.ts";
 import { reply } from "../core/output.ts";
-
-const nameArgument = ["<name>", "the service's name"] as const;
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export const commands = [
   command(
-    "service register",
+    "service create",
     "register a principal as a service that owns the secrets named NAME!…",
     "postgres role/provisioner --function postgres-alternating-users",
   )
@@ -15,11 +15,16 @@ export const commands = [
       "Only the service can create, change or delete its secrets, and it needs policies for that.\n" +
         "Registering a name again hands its secrets to the new principal.",
     )
-    .argument(...nameArgument)
+    .alias("register")
+    .argument("<name>", "the service's name")
     .argument("<principal>", "user/NAME or role/NAME")
-    .option("--function <name>", "the rotation function of its secrets")
+    .option("--function <function>", "the rotation function of its secrets")
     .call(async (client, name: string, principal: string, options: { function?: string }) => {
-      const request = { name, principal, rotationFunction: options.function };
+      const request = {
+        name,
+        principal,
+        rotationFunction: options.function && functionNameIn(options.function),
+      };
       const message = await client.registerManagingService(request);
       const text = `${principal} manages the secrets that it creates as ${name}!NAME.`;
       return reply("RegisterManagingServiceResponse", message, text);
@@ -32,11 +37,12 @@ export const commands = [
     });
   }),
 
-  command("service deregister", "remove a service; its secrets can then be released", "postgres")
-    .argument(...nameArgument)
+  command("service delete", "remove a service; its secrets can then be released", "postgres")
+    .alias("deregister")
+    .argument("<service>", "the service's name")
     .call(async (client, name: string) => {
       const message = await client.deregisterManagingService({ name });
-      const text = `Deregistered ${name}. Its secrets stay read-only until "holdfast service release".`;
+      const text = `Deregistered ${name}. Its secrets stay read-only until ${quotedCommand("service release")}.`;
       return reply("DeregisterManagingServiceResponse", message, text);
     }),
 

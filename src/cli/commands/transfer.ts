@@ -26,6 +26,7 @@ import { type End, endText, regionEnd } from "../core/ends.ts";
 import type { Environment } from "../run/project.ts";
 import { referencesIn } from "../../contract/environment/links.ts";
 import { siblingWarning, warnIfPartial } from "../core/partial-list.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface Options extends TransferOptions {
   readonly environment?: string;
@@ -88,7 +89,7 @@ export const commands = [
     .option("--plain <key...>", "mark these keys as settings, which scans and masking leave out")
     .option("--current-only", "leave out earlier versions, version IDs, dates and ARNs")
     .option("--no-policies", "leave out the resource policies of AWS")
-    .option("--kms-key <key>", "the key that encrypts the new secrets")
+    .option("--kms-key <kms-key>", "the key that encrypts the new secrets")
     .addOptions(sharedOptions)
     .details(
       `${locations}\nIn an environment, the plan replaces values that differ unless --existing says otherwise.\nTo resume an import, run it again.`,
@@ -105,7 +106,7 @@ export const commands = [
   )
     .argument("<destination>", "FILE, -, vault:MOUNT/PATH, or aws:")
     .addOption(
-      new Option("--from <id>", "export one secret; to a file, its keys").conflicts("prefix"),
+      new Option("--from <secret>", "export one secret; to a file, its keys").conflicts("prefix"),
     )
     .option("--prefix <prefix>", "export the secrets under this prefix; outside a project: all")
     .addOptions([...modeAndOwner, ...sharedOptions])
@@ -210,7 +211,7 @@ async function readFile(file: string, options: ImportOptions): Promise<Contents>
   const own = await fileOptions(file, options);
   if (own.format === "env" && (options.into ?? options.prefix) === undefined) {
     throw new UsageError(
-      'Run "holdfast setup APPLICATION" first, or name a folder, as in -e shop/dev/. Use --into NAME for one JSON secret',
+      `Run ${quotedCommand("setup", "APPLICATION")} first, or name a folder, as in -e shop/dev/. Use --into NAME for one JSON secret`,
     );
   }
   requireConfirmable(file, options);
@@ -292,30 +293,32 @@ async function exportSecrets(
   const { readRegion } = await import("../transfer/region.ts");
   const { end: Source, id } = await regionEnd(client, access);
   const contents = await readRegion(client, options);
-  if (options.from === undefined) await warnIfPartial(client, options.prefix, self);
+  const isPartial =
+    options.from === undefined && (await warnIfPartial(client, options.prefix, self));
+  const ended = (output: Output): Output => (isPartial ? { ...output, isFailure: true } : output);
   for (const warning of surprisesIn(contents, options.prefix, own?.format)) {
     printWarning(warning, self);
   }
   if (contents.secrets.length + contents.entries.length === 0) {
     throw new TransferError(
       "There is no secret to export",
-      'Run "holdfast secret list" to see the secrets.',
+      `Run ${quotedCommand("secret list")} to see the secrets.`,
     );
   }
   if (store === "aws") {
     const { Aws } = await import("../transfer/aws.ts");
     using to = new Aws(options.rate);
-    return await transfer(contents, to, { Source, Destination: await to.end(id) }, options);
+    return ended(await transfer(contents, to, { Source, Destination: await to.end(id) }, options));
   }
   const relative = withoutPrefix(contents, options);
   if (own !== undefined) {
     const { exportFile } = await import("../transfer/export-file.ts");
     const ends = { Source, Destination: fileEnd(destination) };
-    return exportFile(relative, destination, ends, { ...options, ...own, settings });
+    return ended(exportFile(relative, destination, ends, { ...options, ...own, settings }));
   }
   const { Vault } = await import("../transfer/vault.ts");
   using to = await Vault.open(path, options.rate);
-  return await transfer(relative, to, { Source, Destination: to.end }, options);
+  return ended(await transfer(relative, to, { Source, Destination: to.end }, options));
 }
 
 function withoutPrefix({ secrets, entries }: Contents, { prefix = "" }: Options): Contents {

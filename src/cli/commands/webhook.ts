@@ -15,7 +15,7 @@ interface CreateOptions {
   readonly trust?: string;
 }
 
-const nameArgument = ["<name>", "the webhook's name"] as const;
+const nameArgument = ["<webhook>", "the webhook's name"] as const;
 
 export const commands = [
   command(

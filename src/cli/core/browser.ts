@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { shellWord } from "../../base/env-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** Longer than an opener takes to fail. One that is the browser itself keeps running. */
 const openingMs = 1_500;
@@ -35,7 +36,7 @@ export async function consoleInvitation(
   caFile: string | undefined,
 ): Promise<string> {
   const { url = "", validSeconds = 0 } = await client.createConsoleLink();
-  const link = `The web console (works once, for ${validSeconds / 60} minutes; "holdfast console" opens another link):
+  const link = `The web console (works once, for ${validSeconds / 60} minutes; ${quotedCommand("console")} opens another link):
   ${url}`;
   if (caFile === undefined) return link;
   const trust =

@@ -1,21 +1,27 @@
 // How a command is declared, and the parsers of values that several commands take.
 //
-//   command("secret describe", "show a secret's metadata", "prod/db")
-//     .argument("<id>", "the secret's name or ARN")
+//   command("secret show", "show a secret's metadata", "prod/db")
+//     .argument("<secret>", "the secret's name or ARN")
 //     .call(async (client, secretId: string) =>
 //       reply("DescribeSecretResponse", await client.describeSecret({ secretId })))
-import { Command, InvalidArgumentError, type Option } from "commander";
+//
+// A placeholder such as <secret> says what a parameter names: see names.ts.
+import { Command, InvalidArgumentError, Option } from "commander";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { clientOptionsOf, connect } from "./connection.ts";
+import { hasBareName } from "./parameters.ts";
 import { print, type Output } from "./output.ts";
+import { seconds } from "./time.ts";
 
 type Result = Promise<Output | undefined> | Promise<void>;
 
 export class CliCommand extends Command {
-  /** The words after `holdfast`, such as `secret policy get`. */
+  /** The words after `holdfast`, such as `secret policy show`. */
   readonly path: string;
   /** Complete shell command lines. */
   readonly examples: readonly string[];
+  /** What to use in place of a command that still runs, but is in no list of commands. */
+  replacement: string | undefined;
   #details = "";
 
   constructor(path: string, examples: readonly string[]) {
@@ -31,6 +37,12 @@ export class CliCommand extends Command {
   details(text: string): this {
     this.#details = `\n${text}\n`;
     return this;
+  }
+
+  /** Takes it out of the lists of commands. `replacement` is a whole command line. */
+  replacedBy(replacement: string): this {
+    this.replacement = replacement;
+    return this.addHelpText("before", `The current spelling is: ${replacement}\n`);
   }
 
   /** Adds options that several commands share. */
@@ -54,7 +66,10 @@ export class CliCommand extends Command {
   ): this {
     return this.run(async (...args: never[]) => {
       using client = await connect({ ...clientOptionsOf(this), ...overrides });
-      return (await action(client, ...args)) ?? undefined;
+      const named = hasBareName(this)
+        ? await (await import("./bare-names.ts")).withFullNames(client, this)
+        : args;
+      return (await action(client, ...(named as never[]))) ?? undefined;
     });
   }
 }
@@ -76,7 +91,39 @@ export function group(path: string, description: string): CliCommand {
   return new CliCommand(path, []).description(description);
 }
 
-export const secretArgument = ["<id>", "the secret's name or ARN"] as const;
+export function subcommand(parent: Command, word: string): Command | undefined {
+  return parent.commands.find((each) => [each.name(), ...each.aliases()].includes(word));
+}
+
+/** Whether help and completion show it. A group is listed if one of its commands is. */
+export function isListed(command: Command): boolean {
+  if (command.commands.length > 0) return command.commands.some(isListed);
+  return !(command instanceof CliCommand) || command.replacement === undefined;
+}
+
+/** The commands that help shows, without the groups. */
+export function listedCommands(parent: Command): CliCommand[] {
+  return parent.commands
+    .filter(isListed)
+    .flatMap((each) => (each.commands.length > 0 ? listedCommands(each) : (each as CliCommand)));
+}
+
+/** An earlier spelling of the option `name`. It works, and no help shows it. */
+export function formerOption(flags: string, name: string): Option {
+  return Object.assign(new Option(flags).hideHelp(), { attributeName: () => name });
+}
+
+/** `--for`, whose earlier spelling was `former`. */
+export function lifetimeOptions(description: string, former = "--valid"): Option[] {
+  return [
+    new Option("--for <duration>", description).argParser(seconds),
+    formerOption(`${former} <duration>`, "for").argParser(seconds),
+  ];
+}
+
+export const secretArgument = ["<secret>", "the secret's name or ARN"] as const;
+
+export const untagOption = ["--untag <key...>", "the keys of tags to remove"] as const;
 
 export interface KeyValue {
   readonly key: string;

@@ -9,6 +9,7 @@ import { isSettingsError } from "./errors.ts";
 import { holdNotices, printWarning, showProgress } from "./output.ts";
 import { namedProfile, noProfile, readProfiles, requireProfile, type Profile } from "./profiles.ts";
 import { pagesOf } from "../../contract/pages.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** Connection settings by the names of their variables. */
 export type Settings = Readonly<Record<string, string | undefined>>;
@@ -50,7 +51,7 @@ function holdWarning(command: Command): (response: AnswerNote) => void {
       );
     }
     if (onHold !== true || holdNotices.has(command) || unaffectedByHold.includes(method)) return;
-    const notice = `The region at ${endpoint} is on hold after a recovery, or has not caught up with its other regions since. What it returns may be out of date. "holdfast doctor" names the next step.`;
+    const notice = `The region at ${endpoint} is on hold after a recovery, or has not caught up with its other regions since. What it returns may be out of date. ${quotedCommand("doctor")} names the next step.`;
     holdNotices.set(command, notice);
     printWarning(notice, command);
   };
@@ -62,7 +63,7 @@ function accessOf(command: Command, environment: NodeJS.ProcessEnv): ClientOptio
   // Complete settings never depend on a file that the caller did not name.
   if (named === undefined && isComplete(given)) return optionsFromEnvironment(given);
   if (named === undefined && isWithoutProfile(command, environment)) {
-    const why = 'a program under "holdfast run" or the agent does not inherit the credentials';
+    const why = `a program under ${quotedCommand("run")} or the agent does not inherit the credentials`;
     return explained(given, `${why}, so set them or add --profile`);
   }
   return fromProfile(command, environment, { given, named });
@@ -111,7 +112,7 @@ function fromProfile(
   const endpoint = given["HOLDFAST_ENDPOINT"];
   const profiles = readProfiles();
   const name = named ?? profiles.current;
-  if (name === undefined) return explained(given, 'or run "holdfast login"');
+  if (name === undefined) return explained(given, `or run ${quotedCommand("login")}`);
   const profile = requireProfile(profiles, name);
   if (endpoint === undefined || hasEndpoints(profile, endpoint)) {
     warnOfOtherToken(command, environment, { name, profile });
@@ -154,7 +155,7 @@ function withProfile(given: Settings, name: string, profile: Profile): ClientOpt
     return explained(settings, `check the profile "${name}" too`);
   }
   throw new SettingsError(
-    `The profile "${name}" is logged out: run "holdfast login --profile ${name}"`,
+    `The profile "${name}" is logged out: run ${quotedCommand("login", { profile: name })}`,
   );
 }
 

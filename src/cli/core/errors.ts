@@ -10,6 +10,7 @@ import {
 } from "../../base/terminal.ts";
 import type { CallErrorCode, HoldfastError } from "../../client/call-errors.ts";
 import { splitDenial } from "../../contract/errors/denial-remedy.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export const exitCodes = { success: 0, failure: 1, usage: 2, unreachable: 3 } as const;
 
@@ -44,10 +45,13 @@ export class CommandFailure extends CommandError {
 export class SilentExit extends Error {
   override readonly name = "SilentExit";
   readonly exitCode: number;
+  /** The result may be short because a name matches nothing. */
+  readonly isUnmatched: boolean;
 
-  constructor(exitCode: number) {
+  constructor(exitCode: number, { isUnmatched = false } = {}) {
     super(`Exit code ${exitCode}`);
     this.exitCode = exitCode;
+    this.isUnmatched = isUnmatched;
   }
 }
 
@@ -56,27 +60,35 @@ export function isCallError(error: unknown): error is HoldfastError {
   return error instanceof Error && error.name === "HoldfastError";
 }
 
+/** For a check that the caller need not be allowed to make. Undefined if it is denied. */
+export function unlessDenied<Result>(call: Promise<Result>): Promise<Result | undefined> {
+  return call.catch((error: unknown) => {
+    if (isCallError(error) && error.code === "access_denied") return undefined;
+    throw error;
+  });
+}
+
 /** A HOLDFAST_… variable, or the flag that overrides it, is missing or invalid. */
 export function isSettingsError(error: unknown): error is Error {
   return error instanceof Error && error.name === "SettingsError";
 }
 
-const members = 'Run "holdfast cluster members" to see';
-const validate = 'Run "holdfast secret policy validate" for details.';
+const members = `Run ${quotedCommand("cluster members")} to see`;
+const validate = `Run ${quotedCommand("access policy lint", "FILE")} for details.`;
 
 const hints: Partial<Record<CallErrorCode, string>> = {
-  secret_not_found: 'Run "holdfast secret list" to see the secrets.',
-  version_not_found: 'Run "holdfast secret versions ID --all" to see the versions.',
-  label_not_found: 'Run "holdfast secret versions ID" to see the labels.',
-  label_holder_required: 'Run "holdfast secret versions ID" to see which version has the label.',
-  secret_exists: 'Run "holdfast secret put" to add a version to it.',
-  secret_deleted: 'Run "holdfast secret restore" to cancel the deletion.',
-  secret_has_orphans: 'Run "holdfast region orphans list" to see them.',
+  secret_not_found: `Run ${quotedCommand("secret list")} to see the secrets.`,
+  version_not_found: `Run ${quotedCommand("secret versions", "SECRET", { all: true })} to see the versions.`,
+  label_not_found: `Run ${quotedCommand("secret versions", "SECRET")} to see the labels.`,
+  label_holder_required: `Run ${quotedCommand("secret versions", "SECRET")} to see which version has the label.`,
+  secret_exists: `Run ${quotedCommand("secret put")} to add a version to it.`,
+  secret_deleted: `Run ${quotedCommand("secret restore")} to cancel the deletion.`,
+  secret_has_orphans: `Run ${quotedCommand("region orphans list")} to see them.`,
   policy_malformed: validate,
   policy_too_broad: validate,
-  rotation_not_configured: 'Run "holdfast secret rotate ID --function ARN" to configure it.',
-  rotation_unfinished: 'Run "holdfast secret versions ID" to see which version is AWSPENDING.',
-  region_unknown: 'Run "holdfast region invite" and "holdfast region join" to link two regions.',
+  rotation_not_configured: `Run ${quotedCommand("secret rotate", "SECRET", { function: "FUNCTION" })} to configure it.`,
+  rotation_unfinished: `Run ${quotedCommand("secret versions", "SECRET")} to see which version is AWSPENDING.`,
+  region_unknown: `Run ${quotedCommand("region status")} to see the linked regions.`,
   unknown_node: `${members} the members.`,
   node_id_used: `${members} the IDs in use. The ID of a removed node cannot be reused.`,
   not_a_learner: `${members} the voters and learners.`,
@@ -86,9 +98,8 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   quorum_at_risk: `${members} which members are active, or use --force to remove it anyway.`,
   transfer_failed: `${members} the leader and the active members.`,
   missing_authentication: "Provide an access token in HOLDFAST_TOKEN or --token-file.",
-  unrecognized_client:
-    'Sign in again with "holdfast login", or provide a valid token in HOLDFAST_TOKEN or --token-file.',
-  credentials_expired: 'Sign in again with "holdfast login", or get a new token.',
+  unrecognized_client: `Sign in again with ${quotedCommand("login")}, or provide a valid token in HOLDFAST_TOKEN or --token-file.`,
+  credentials_expired: `Sign in again with ${quotedCommand("login")}, or get a new token.`,
   unreachable: "Check HOLDFAST_ENDPOINT or --endpoint, and HOLDFAST_CA_FILE.",
 };
 
@@ -104,10 +115,29 @@ interface Failure {
   readonly DecisionId?: string | undefined;
 }
 
+/** Whether the cause may be a name that matches nothing. */
+export function mayBeMistyped(error: unknown): boolean {
+  if (error instanceof SilentExit) return error.isUnmatched;
+  if (isCallError(error)) {
+    // As on AWS, a role that does not exist is one that the caller may not assume.
+    if (error.code === "access_denied") return error.message.includes("sts:AssumeRole ");
+    return /NotFound|NoSuchEntity|InvalidParameter|MalformedPolicy/.test(error.awsType);
+  }
+  if (error instanceof CommandError) return error.exitCode === exitCodes.failure;
+  return error instanceof Error && error.name === "ResolveError";
+}
+
 /** Prints the error and returns the exit code. A bug is rethrown, so that its stack is shown. */
-export function reportFailure(error: unknown, command: Command): number {
-  if (error instanceof SilentExit) return error.exitCode;
-  const failure = failureOf(error, command);
+export function reportFailure(error: unknown, command: Command, advice = ""): number {
+  if (error instanceof SilentExit) {
+    const isJson = command.optsWithGlobals()["output"] === "json";
+    if (advice !== "") {
+      printErr(`${isJson ? JSON.stringify({ Warning: advice }) : oneLine(advice)}\n`);
+    }
+    return error.exitCode;
+  }
+  const plain = failureOf(error, command);
+  const failure = { ...plain, Hint: `${advice} ${plain.Hint}`.trim() };
   const message = withoutCredentials(failure.Message.replaceAll("\n", " ")).replace(
     /(?<![.?])$/,
     ".",
@@ -162,11 +192,8 @@ function failureOf(error: unknown, command: Command): Failure {
 
 function hintFor({ code, decisionId }: HoldfastError, command: Command): string {
   if (decisionId !== undefined) {
-    const why = `Run "holdfast access explain ${decisionId}" as an administrator to see why.`;
+    const why = `Run ${quotedCommand("access explain", decisionId)} as an administrator to see why.`;
     return [hints[code], why].filter(Boolean).join(" ");
-  }
-  if (code === "policy_malformed" && command.parent?.parent?.name() === "access") {
-    return 'Run "holdfast access policy lint FILE" for details.';
   }
   return code === "outcome_unknown" ? outcomeHint(command) : (hints[code] ?? helpHint(command));
 }
@@ -177,23 +204,23 @@ function outcomeHint(command: Command): string {
   return ["webhook", "key", "access", "lease"].includes(group) ||
     command.parent?.parent?.name() === "access"
     ? "Check whether it took effect before you repeat it."
-    : 'Run "holdfast secret describe ID" to see the outcome.';
+    : `Run ${quotedCommand("secret show", "SECRET")} to see the outcome.`;
 }
 
 /** What follows the "=" may be a secret. */
 const unknownWithValue = /^(unknown (?:option|command) '[^=]*)=.*'/s;
 
 /** Prints Commander's error text in our format. */
-export function reportUsage(text: string, command: Command): void {
+export function reportUsage(text: string, command: Command, advice?: string): void {
   const plain = text
     .replace(/^error: /, "")
     .replace(unknownWithValue, "$1'")
     .trim();
-  reportFailure(new UsageError(plain.charAt(0).toUpperCase() + plain.slice(1)), command);
+  reportFailure(new UsageError(plain.charAt(0).toUpperCase() + plain.slice(1)), command, advice);
 }
 
 function helpHint(command: Command): string {
   const names: string[] = [];
   for (let at: Command | null = command; at !== null; at = at.parent) names.unshift(at.name());
-  return `See "${names.join(" ")} --help".`;
+  return `See "${names.join(" ")} ${names.length === 1 ? "help all" : "--help"}".`;
 }

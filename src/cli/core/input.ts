@@ -6,6 +6,7 @@ import { oneLine, printErr } from "../../base/terminal.ts";
 import { decodeText, TextError } from "../../base/text-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type { PolicyFinding } from "../../generated/public-contract.ts";
+import { formerOption } from "./command.ts";
 import { isCallError, UsageError } from "./errors.ts";
 import { fileSettings, type ModeAndOwner, type FileSettings } from "../../base/file-settings.ts";
 import { requirePlainFile } from "../../base/ciphertext.ts";
@@ -62,24 +63,22 @@ export function inFile<Content>(file: string, { what }: Input, parse: () => Cont
 }
 
 export interface PolicyOptions {
-  readonly policyFile?: string;
+  readonly file?: string;
   readonly policyStdin?: true;
 }
 
 export const policyOptions = [
-  new Option("--policy-file <file>", "read the JSON policy from a file"),
-  new Option("--policy-stdin", "read the JSON policy from standard input"),
+  new Option("--file <file>", "the policy, in AWS's JSON policy language; - is standard input"),
+  formerOption("--policy-file <file>", "file"),
+  new Option("--policy-stdin").hideHelp(),
 ];
 
-export async function readPolicy({ policyFile, policyStdin }: PolicyOptions): Promise<string> {
-  if (policyFile !== undefined && policyStdin !== undefined) {
-    throw new UsageError("Cannot read a policy twice: use one of --policy-file and --policy-stdin");
-  }
-  if (policyFile === undefined && policyStdin === undefined) {
-    throw new UsageError("No policy was given: use --policy-file or --policy-stdin");
+export async function readPolicy({ file, policyStdin }: PolicyOptions): Promise<string> {
+  if ((file === undefined) === (policyStdin === undefined)) {
+    throw new UsageError("Expected one policy: use --file FILE, or --file - for standard input");
   }
   // The server allows 20,480 characters, of up to four bytes each.
-  return await readText(policyFile ?? "-", { what: "the policy", limitBytes: 4 * 20_480 });
+  return await readText(file ?? "-", { what: "the policy", limitBytes: 4 * 20_480 });
 }
 
 /** After a put. The policy is in force either way, so a node that cannot lint is no failure. */
@@ -123,7 +122,7 @@ export function exposureWarning(file: string): string {
 }
 
 export const environmentOption = new Option(
-  "-e, --environment <name>",
+  "-e, --environment <environment>",
   "an environment of holdfast.yaml, or a folder such as shop/dev/",
 );
 
@@ -133,7 +132,7 @@ export interface PlanOptions {
 }
 
 export const dryRunOption = new Option("--dry-run", "show the plan and change nothing");
-export const yesOption = new Option("--yes", "do not prompt for confirmation");
+export const yesOption = new Option("-y, --yes", "do not prompt for confirmation");
 export const planOptions = [dryRunOption, yesOption];
 
 /** Shows the plan on standard error. Throws `UsageError` unless the operator agrees. */

@@ -1,6 +1,6 @@
 // The one place where a command's result is formatted: as a table, text, JSON or YAML.
-import Table from "cli-table3";
 import type { Command } from "commander";
+import stringWidth from "string-width";
 import type { FieldShape, Message } from "../../base/message-shape.ts";
 import {
   oneLine,
@@ -41,6 +41,10 @@ export interface Output {
   readonly verdict?: Verdict | undefined;
   /** The result is printed, and the exit code is 1. */
   readonly isFailure?: boolean;
+  /** The failure may be due to a mistyped name, so near matches follow. */
+  readonly isUnmatched?: boolean;
+  /** In place of that 1. */
+  readonly exitCode?: number;
 }
 
 /** The contract's message `name`. A string as `view` is the `text`. */
@@ -70,7 +74,9 @@ export async function print(
       await printEscaped(stream, await render(each, formatOf(command), stream));
     }
   }
-  if (output.isFailure === true) throw new SilentExit(exitCodes.failure);
+  if (output.isFailure !== true) return;
+  const isUnmatched = result.isUnmatched ?? (result.verdict?.gaps.length ?? 0) > 0;
+  throw new SilentExit(result.exitCode ?? exitCodes.failure, { isUnmatched });
 }
 
 /** A person reads the verdict last. A program gets it as fields, and each gap also as a warning. */
@@ -166,46 +172,38 @@ export function tableOf(
   const { [name]: list = [], ...others } = json;
   const rows = (list as readonly Json[]).map((row) => fields.map((field) => cell(row[field])));
   const rest = Object.keys(others).length > 0 ? fieldTable(others, headingOf) : "";
-  return `${rest}${grid([fields.map(headingOf), ...rows])}\n`;
+  return `${rest}${grid([fields.map(headingOf), ...rows])}`;
 }
 
-/** The library's layout takes quadratic time, so it draws only this many rows per call. */
-const rowsPerChunk = 20;
-
-/** One table of all rows: chunks with the same column widths, joined at their borders. */
+/** Cells may have several lines. */
 function grid(rows: readonly (readonly string[])[]): string {
-  const colWidths = (rows[0] ?? []).map((_, column) =>
-    rows.reduce((widest, row) => Math.max(widest, paddedWidth(row[column] ?? "")), 0),
+  const cells = rows.map((row) => row.map((text) => text.split("\n")));
+  const widths = (cells[0] ?? []).map((_, column) =>
+    cells.reduce((widest, row) => Math.max(widest, ...(row[column] ?? []).map(widthOf)), 0),
   );
-  const chunks: string[] = [];
-  for (let at = 0; at < rows.length; at += rowsPerChunk) {
-    const chars = at === 0 ? {} : { "top-left": "├", "top-mid": "┼", "top-right": "┤" };
-    const table = new Table({ colWidths, chars, style: plain });
-    table.push(...rows.slice(at, at + rowsPerChunk).map((row) => [...row]));
-    const table2 = table.toString();
-    const isLast = at + rowsPerChunk >= rows.length;
-    chunks.push(isLast ? table2 : table2.slice(0, table2.lastIndexOf("\n")));
-  }
-  return chunks.join("\n");
+  const rule = (left: string, middle: string, right: string): string =>
+    `${left}${widths.map((width) => "─".repeat(width + 2)).join(middle)}${right}\n`;
+  const drawn = cells.map((row) => {
+    const lines = Array.from({ length: Math.max(...row.map(({ length }) => length)) }, (_, at) => {
+      const padded = widths.map((width, column) => {
+        const text = row[column]?.[at] ?? "";
+        return text + " ".repeat(width - widthOf(text));
+      });
+      return `│ ${padded.join(" │ ")} │\n`;
+    });
+    return lines.join("");
+  });
+  return rule("┌", "┬", "┐") + drawn.join(rule("├", "┼", "┤")) + rule("└", "┴", "┘");
 }
 
-/** In terminal columns, with a space on either side. Beyond ASCII the library measures it. */
-function paddedWidth(text: string): number {
-  if (/^[ -~]*$/.test(text)) return text.length + 2;
-  const table = new Table({ style: plain });
-  table.push([text]);
-  return table.width - 2;
+/** In terminal columns. */
+function widthOf(text: string): number {
+  return /^[ -~]*$/.test(text) ? text.length : stringWidth(text);
 }
-
-/** The library's own colours would ignore where the output goes. */
-const plain = { head: [], border: [] };
 
 function fieldTable(json: Json, headingOf: (field: string) => string): string {
-  const table = new Table({ style: plain });
-  for (const [field, value] of Object.entries(json)) {
-    table.push([headingOf(field), cell(value)]);
-  }
-  return Object.keys(json).length === 0 ? "Done.\n" : `${table.toString()}\n`;
+  const rows = Object.entries(json).map(([field, value]) => [headingOf(field), cell(value)]);
+  return rows.length === 0 ? "Done.\n" : grid(rows);
 }
 
 function cell(value: unknown): string {

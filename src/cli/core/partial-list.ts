@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import { isCallError } from "./errors.ts";
 import { printWarning } from "./output.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 /** Undefined if the caller sees every secret with the prefix. Call it after listing them. */
 export async function partialListWarning(
@@ -11,13 +12,15 @@ export async function partialListWarning(
 ): Promise<string | undefined> {
   const where = prefix || "the region";
   try {
-    const { isPartial, requestablePrefix } = await client.listFolder({ prefix, maxResults: 0 });
+    const { isPartial, requestablePrefix: folder } = await client.listFolder({
+      prefix,
+      maxResults: 0,
+    });
     if (isPartial !== true) return undefined;
-    const folder = requestablePrefix === "*" ? "'*'" : requestablePrefix;
     const advice =
       folder === undefined
         ? "Ask an administrator for access."
-        : `You may request access: holdfast access request read ${folder} --for 1h --reason TEXT`;
+        : `You may request access: ${commandLine("access request", "read", folder, { for: "1h", reason: "TEXT" })}`;
     return `You may not see all secrets in ${where}. ${advice}`;
   } catch (error) {
     if (!isCallError(error)) throw error;

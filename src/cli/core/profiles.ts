@@ -9,6 +9,7 @@ import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { SettingsError } from "../../client/environment.ts";
 import { isObject } from "../../base/json-object.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface Profile {
   readonly endpoint: string;
@@ -66,7 +67,7 @@ export function requireProfile({ byName }: Profiles, name: string): Profile {
   if (profile !== undefined) return profile;
   const known = byName.size === 0 ? "" : `use one of ${[...byName.keys()].join(", ")}, or `;
   throw new SettingsError(
-    `There is no profile "${name}": ${known}create it with "holdfast login --profile ${name}"`,
+    `There is no profile "${name}": ${known}create it with ${quotedCommand("login", { profile: name })}`,
   );
 }
 
@@ -144,5 +145,7 @@ function fileText({ current, byName }: Profiles): string {
   const file = { version: formatVersion, current, profiles: Object.fromEntries(byName) };
   const text = `${JSON.stringify(file satisfies ProfilesFile, undefined, 2)}\n`;
   if (Buffer.byteLength(text) <= maxFileBytes.settings) return text;
-  throw new SettingsError('The profiles would exceed 1 MiB: run "holdfast profile delete" first');
+  throw new SettingsError(
+    `The profiles would exceed 1 MiB: run ${quotedCommand("profile delete")} first`,
+  );
 }

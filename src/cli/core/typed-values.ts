@@ -2,6 +2,7 @@
 import { textOf } from "../../base/bytes.ts";
 import { UsageError } from "./errors.ts";
 import { readBytes } from "./input.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export function splitAssignment(text: string): readonly [key: string, value: string | undefined] {
   const at = text.indexOf("=");
@@ -35,5 +36,5 @@ export async function readValue(file: string): Promise<string> {
 /** For a single word that ends with a line break, as `echo` leaves it. */
 export function newlineWarning(value: string): string | undefined {
   if (!/^[^\s{[][^\n]*\n$/.test(value)) return undefined;
-  return 'The value ends with a newline, which is stored with it. Use printf in place of echo, or "holdfast set".';
+  return `The value ends with a newline, which is stored with it. Use printf in place of echo, or ${quotedCommand("set")}.`;
 }

@@ -14,6 +14,7 @@ import { planFor, planOfPossible, requirePossible, save } from "./save.ts";
 import { openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
 import { aligned } from "./show.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 type Pair = readonly [string, string];
 
@@ -60,14 +61,14 @@ export async function promote(
   const left = [...refused, ...skipped];
   const output = await save(target, plan, { ...options, skipped: left }, self);
   if (missing.length === 0) {
-    const advice = `To replace a value, name its variable; "holdfast diff ${from} ${to}" shows those that differ.`;
+    const advice = `To replace a value, name its variable; ${quotedCommand("diff", from, to)} shows those that differ.`;
     printWarning(`${destination.name} has every variable of ${origin.name}. ${advice}`, self);
   }
   return { ...output, isFailure: left.length > 0 };
 }
 
 function empty(label: string): CommandFailure {
-  const hint = 'Add some with "holdfast import" or "holdfast set".';
+  const hint = `Add some with ${quotedCommand("import")} or ${quotedCommand("set")}.`;
   return new CommandFailure("variable_not_found", `There is no variable in ${label}`, hint);
 }
 

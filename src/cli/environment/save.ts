@@ -1,7 +1,6 @@
 // What `set`, `unset`, `edit`, `import` and `promote` share: plan the changes, show them, and apply
 // them as one batch.
 import type { Command } from "commander";
-import { shellWord } from "../../base/env-file.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import {
   changesFor,
@@ -24,6 +23,7 @@ import { projectOverrides } from "../run/env-files.ts";
 import { attempt } from "../run/processes.ts";
 import { labelOf } from "../run/project.ts";
 import type { Session } from "./session.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type Wishes = ReadonlyMap<string, Wanted>;
 
@@ -154,14 +154,14 @@ function remedyFor(session: Session, { name, obstacle, source }: Step): string {
   if (obstacle === "reference") return "Set what it refers to, or change it in the same command.";
   if (source === undefined) return "Correct it, or leave it out.";
   if (obstacle === "shared") {
-    return `To remove it for every environment, run "holdfast unset -e ${source.prefix} ${name}".`;
+    return `To remove it for every environment, run ${quotedCommand("unset", name, { environment: source.prefix })}.`;
   }
   const { secret, key } = source;
   const change =
     key === undefined || key === "password"
-      ? `holdfast secret rotate ${secret.name}`
-      : `holdfast secret set ${secret.name} ${shellWord(key)}`;
-  return `Change ${originOf(source)} with "${change}", or override it for yourself with "holdfast run --set".`;
+      ? commandLine("secret rotate", secret.name)
+      : commandLine("secret set", secret.name, key);
+  return `Change ${originOf(source)} with "${change}", or override it for yourself with ${quotedCommand("run", { set: "NAME=VALUE" })}.`;
 }
 
 function warnOfOverrides({ environment }: Session, steps: readonly Step[], self: Command): void {

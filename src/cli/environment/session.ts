@@ -20,6 +20,7 @@ import { partialListWarning } from "../core/partial-list.ts";
 import { emptyShared, referenceTo } from "../run/listed-variables.ts";
 import { Listing } from "../run/listing.ts";
 import type { Environment } from "../run/project.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface EnvironmentOptions extends PlanOptions {
   readonly environment?: string | undefined;
@@ -177,9 +178,12 @@ export class Session implements Disposable {
   adviceFor(name: string): string {
     const [gap] = this.gaps();
     const near = closestWord(name, this.variables.keys());
-    if (name.includes("/")) return `For a secret, use "holdfast secret get ${name}".`;
+    if (name.includes("/")) return `For a secret, use ${quotedCommand("secret get", name)}.`;
     if (near !== undefined && name.length > 3) return `Did you mean ${near}?`;
-    return gap ?? `Run "holdfast list -e ${this.environment.name}" to see the variables.`;
+    return (
+      gap ??
+      `Run ${quotedCommand("list", { environment: this.environment.name })} to see the variables.`
+    );
   }
 }
 

@@ -11,6 +11,7 @@ import { environmentOf } from "../run/project.ts";
 import { isConflict, planFor, requirePossible, save } from "./save.ts";
 import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface SetOptions extends EnvironmentOptions {
   readonly plain?: true;
@@ -54,7 +55,7 @@ function requireWellFormed(
 ): void {
   const names = given.map(([name]) => name);
   const problems = {
-    'Expected NAME=VALUE. For a secret\'s keys, use "holdfast secret set"; for another folder, -e':
+    [`Expected NAME=VALUE. For a secret's keys, use ${quotedCommand("secret set")}; for another folder, -e`]:
       names[0]?.includes("/") === true,
     "Expected NAME=VALUE, without spaces around the =; quote a value that has spaces":
       !names.every(isVariableName) ||

@@ -11,6 +11,7 @@ import { CommandFailure, UsageError } from "../core/errors.ts";
 import type { Output } from "../core/output.ts";
 import { folderProjectText, isEnvironmentName, parseProject } from "../run/project-file.ts";
 import { findProject, projectFileName } from "../run/project.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export async function setup(
   client: HoldfastClient,
@@ -40,7 +41,9 @@ export async function setup(
         : `Commands use ${Default ?? names.join()} unless -e names another.`,
       ...(found.length > 0
         ? []
-        : ['Next, run "holdfast import .env" or "holdfast set NAME=VALUE".']),
+        : [
+            `Next, run ${quotedCommand("import", ".env")} or ${quotedCommand("set", "NAME=VALUE")}.`,
+          ]),
     ];
     const Environments = Object.keys(parseProject(text).environments);
     return { json: { File: file, Default, Environments }, text: lines.join("\n") };
@@ -61,7 +64,7 @@ async function environmentsIn(client: HoldfastClient, prefix: string): Promise<s
   if (folders.size === 0 && secrets.length > 0 && /\/./.test(prefix)) {
     const parent = prefix.replace(/\/[^/]*\/$/, "");
     throw new UsageError(
-      `${prefix} is an environment: name its application, "holdfast setup ${parent}"`,
+      `${prefix} is an environment: name its application, ${quotedCommand("setup", parent)}`,
     );
   }
   return Array.from(folders, (folder) => folder.slice(prefix.length, -1))

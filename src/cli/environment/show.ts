@@ -76,10 +76,13 @@ export async function list(options: EnvironmentOptions, self: Command): Promise<
     Value === undefined ? "*****" : shortened(Value),
     Note === undefined ? Origin : `${Origin} (${Note})`,
   ]);
+  // An environment of the project exists even while it is empty. A folder does not.
+  const isUnmatched = lines.length === 0 && environment.name.includes("/");
   return {
     json: { Environment: environment.name, Variables },
     text: lines.length === 0 ? `${labelOf(environment)} has no variables.` : aligned(lines),
-    isFailure,
+    isFailure: isFailure || isUnmatched,
+    isUnmatched,
   };
 }
 

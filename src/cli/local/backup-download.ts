@@ -18,6 +18,7 @@ import { CommandError, UsageError } from "../core/errors.ts";
 import { showProgress } from "../core/output.ts";
 import { errorCode } from "../../base/errors.ts";
 import { syncFolder } from "../../base/whole-file.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 /** The download is incomplete or corrupt, or a write failed. */
 class DownloadError extends CommandError {
@@ -39,7 +40,7 @@ export async function saveBackup(
   const refuse = (reason: string): UsageError =>
     new UsageError(`Cannot write a backup to "${file}": ${reason}`);
   if (file.startsWith("s3://")) {
-    throw refuse(`pipe it, as in "holdfast backup create - | aws s3 cp - ${file}"`);
+    throw refuse(`pipe it, as in "${commandLine("backup create", "-")} | aws s3 cp - ${file}"`);
   }
   try {
     if (isStandardOutput(file)) {

@@ -11,6 +11,7 @@ import { textOf } from "../../base/bytes.ts";
 import { readFailure } from "../../base/text-file.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { readBytes } from "../core/input.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const signals = ["SIGINT", "SIGQUIT", "SIGTERM", "SIGHUP"] as const;
 const unchanged = "Nothing was changed.";
@@ -74,7 +75,11 @@ async function startCleaner(folder: string): Promise<ChildProcess> {
   });
   await once(cleaner, "spawn").catch((error: unknown) => {
     const message = `Cannot run an editor without /bin/sh: ${readFailure(error)}`;
-    throw new CommandFailure("editor_failed", message, 'Use "holdfast secret set" instead.');
+    throw new CommandFailure(
+      "editor_failed",
+      message,
+      `Use ${quotedCommand("secret set")} instead.`,
+    );
   });
   return cleaner;
 }

@@ -13,6 +13,7 @@ import {
 import { parseJson } from "../../base/json-text.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
 import { CommandError, exitCodes, UsageError } from "../core/errors.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface NodeOptions {
   readonly socket?: string;
@@ -28,7 +29,7 @@ export interface FoundNode {
 }
 
 export const nodeOptions = [
-  new Option("--data-dir <dir>", 'the node\'s directory, as given to "holdfast server"'),
+  new Option("--data-dir <dir>", "the directory with which the node was started"),
   new Option("--config <file>", "or the node's configuration file"),
   new Option("--socket <path>", "or the node's operator socket").env("HOLDFAST_SOCKET"),
   new Option("--node <id>", "or the node's ID in the local cluster (HOLDFAST_HOME or ./.holdfast)"),
@@ -93,7 +94,7 @@ function readJson(file: string): unknown {
 
 /** The node rejected the request. */
 export class NodeRefused extends CommandError {
-  readonly hint = 'Run "holdfast status" for the same node to see its state.';
+  readonly hint = `Run ${quotedCommand("status")} for the same node to see its state.`;
   override readonly name = "NodeRefused";
 }
 

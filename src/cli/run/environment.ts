@@ -29,6 +29,7 @@ import {
   type Reader,
 } from "./listed-variables.ts";
 import type { Listing } from "./listing.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -129,7 +130,7 @@ function harmless(name: string, reference: Reference): Variable {
   if (!isGuardedInEnvironment(name)) return { name, template: [reference], origin };
   throw new ResolveError(
     `${origin} would set ${name}, which controls ${powerOf(name)}. ` +
-      `To allow that, add --env '${name}=${origin}'; or remove it with "holdfast unset ${name}"`,
+      `To allow that, add --env '${name}=${origin}'; or remove it with ${quotedCommand("unset", name)}`,
   );
 }
 
@@ -209,7 +210,7 @@ function choose(chosen: Map<string, Variable>, variable: Variable): void {
   if (other.origin !== origin) {
     const remedy =
       prefix !== "" && prefix === other.prefix
-        ? `In an environment, a key gets its secret's name in front: use -e ${prefix} or "holdfast setup"`
+        ? `In an environment, a key gets its secret's name in front: use -e ${prefix} or ${quotedCommand("setup")}`
         : "Take only the keys that you need, each under its own name with --env";
     throw new ResolveError(`Both ${other.origin} and ${origin} would set ${name}. ${remedy}`);
   }

@@ -13,6 +13,7 @@ import {
 import { ResolveError, type Reference, type Template } from "../../contract/references.ts";
 import { partialListWarning, siblingWarning } from "../core/partial-list.ts";
 import type { Listing } from "./listing.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface Reader {
   readonly listing: Listing;
@@ -45,7 +46,9 @@ export async function environmentVariables(
   const empty = folders.filter(({ secrets }) => secrets.length === 0).map(({ prefix }) => prefix);
   const message = `There is no variable in ${empty.join(" or ")}`;
   if (empty.length > 0 && empty.length === prefixes.length) {
-    throw new ResolveError(`${message} yet. Add some with "holdfast import", "set" or "promote"`);
+    throw new ResolveError(
+      `${message} yet. Add some with ${quotedCommand("import")}, "set" or "promote"`,
+    );
   }
   const shared = empty.find((prefix) => prefix !== prefixes.at(-1));
   if (shared !== undefined) throw new ResolveError(emptyShared(shared));
@@ -64,7 +67,7 @@ export function referenceTo(variable: Variable): Reference {
   const origins = [...rivals, variable].map(originOf).join(" and ");
   const choice = `${name}={{holdfast:./${originOf(variable).slice(prefix.length)}}}`;
   throw new ResolveError(
-    `${origins} would each set ${name}. Choose one, for example with: holdfast set -e ${prefix} '${choice}'`,
+    `${origins} would each set ${name}. Choose one, for example with: ${commandLine("set", choice, { environment: prefix })}`,
   );
 }
 
@@ -132,7 +135,7 @@ function surpriseIn(prefix: string, secret: FolderSecret, key?: string): string 
   }
   const word = name.slice(prefix.length);
   if (prefix === "" || !/^[A-Z][A-Z\d_]*$/.test(word) || key === word) return undefined;
-  return `${name} is split into its keys, so ${word} is not set. To keep it whole, use -e ${prefix} or "holdfast setup".`;
+  return `${name} is split into its keys, so ${word} is not set. To keep it whole, use -e ${prefix} or ${quotedCommand("setup")}.`;
 }
 
 /** Throws `ResolveError` if the caller sees none of the secrets that there may be. */

@@ -9,6 +9,7 @@ import { isReservedInProject } from "../../contract/environment/guarded-names.ts
 import { folderNamed } from "../../contract/environment/variables.ts";
 import { soleReference } from "./environment.ts";
 import { maxEntries, type FolderProject } from "./plain-project.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const tooMany = `must have at most ${maxEntries} entries`;
 const aName = "must have up to 64 letters, digits and _ . - and start with a letter or digit";
@@ -150,7 +151,7 @@ export function projectText(sources: readonly string[], upcase: true | undefined
   if (environments.size > maxEntries) throw new TextError(`the environments ${tooMany}`);
   const [first] = environments.keys();
   const content = { version: 1, default: first, environments: Object.fromEntries(environments) };
-  return `# The secrets that "holdfast run" gives to this project's programs. Commit this file.\n${yamlText(content)}`;
+  return `# The secrets that ${quotedCommand("run")} gives to this project's programs. Commit this file.\n${yamlText(content)}`;
 }
 
 /** The file of version 2 that names each environment after its folder. Throws `TextError`. */

@@ -8,6 +8,7 @@ import { inFile, readText, type Input } from "../core/input.ts";
 import { plainProject } from "./plain-project.ts";
 import { attempt } from "./processes.ts";
 import type { Project, ProjectEnvironment } from "./project-file.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export const projectFileName = "holdfast.yaml";
 const input = { what: "the project file", limitBytes: 64 * 1024 };
@@ -116,7 +117,7 @@ export function folderEnvironment(requested: string | undefined): Environment | 
 export function noProject(requested: string | undefined): UsageError {
   const what = requested === undefined ? "This command" : `The environment "${requested}"`;
   return new UsageError(
-    `${what} needs a ${projectFileName} in this folder or above it: run "holdfast setup APPLICATION", or name a folder, as in -e shop/dev/`,
+    `${what} needs a ${projectFileName} in this folder or above it: run ${quotedCommand("setup", "APPLICATION")}, or name a folder, as in -e shop/dev/`,
   );
 }
 
@@ -129,7 +130,7 @@ export async function environmentOf(requested: string | undefined): Promise<Envi
   const chosen = chosenIn(found, requested);
   if ("folders" in chosen) return chosen;
   throw new UsageError(
-    `"${found.file}" has version 1, which names variables by an older rule: replace it with "holdfast setup APPLICATION --force", or name a folder, as in -e shop/dev/`,
+    `"${found.file}" has version 1, which names variables by an older rule: replace it with ${quotedCommand("setup", "APPLICATION", { force: true })}, or name a folder, as in -e shop/dev/`,
   );
 }
 

@@ -18,6 +18,7 @@ import {
   type Environment,
   type FoundProject,
 } from "./project.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface SourceOptions {
   readonly environment?: string | undefined;
@@ -127,7 +128,7 @@ async function projectFor(
   if (file === undefined) {
     if ((reason ?? options.overrides ?? options.overridesIfExists) !== undefined) return undefined;
     warn(
-      'The program gets no secret, because there is no holdfast.yaml here or above. Run "holdfast setup APPLICATION", or name a folder, as in -e shop/dev/.',
+      `The program gets no secret, because there is no holdfast.yaml here or above. Run ${quotedCommand("setup", "APPLICATION")}, or name a folder, as in -e shop/dev/.`,
     );
     return undefined;
   }

@@ -18,12 +18,15 @@ import { soleReference } from "../run/environment.ts";
 import { attempt } from "../run/processes.ts";
 import { findProject, projectFileName } from "../run/project.ts";
 import { git } from "./git.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** The hook reads the project file each time, so it follows the project's environments. */
 export async function installHook(): Promise<Output> {
   const found = await findProject();
   if (found === undefined) {
-    throw new UsageError(`The hook needs a ${projectFileName}: run "holdfast setup APPLICATION"`);
+    throw new UsageError(
+      `The hook needs a ${projectFileName}: run ${quotedCommand("setup", "APPLICATION")}`,
+    );
   }
   const pathOf = (...words: string[]): string =>
     resolve(

@@ -1,5 +1,6 @@
 // What a scan reads: files, folders and standard input.
 import { createReadStream, readdirSync, statSync } from "node:fs";
+import { basename, isAbsolute, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { printErr } from "../../base/terminal.ts";
 import { readFailure, TextError } from "../../base/text-file.ts";
@@ -29,8 +30,14 @@ export function* pathInputs(
 ): Generator<Input | Gap> {
   for (const path of paths) {
     if (path === "-") yield { name: "(standard input)", chunks: standardInput() };
-    else yield* walk(Buffer.from(path), isExcluded);
+    else yield* walk(Buffer.from(path), below(path, isExcluded));
   }
+}
+
+/** The folders in an absolute path, or in one that leads up, are not what a pattern means. */
+function below(path: string, isExcluded: Exclusion): Exclusion {
+  if (!isAbsolute(path) && !path.startsWith("../")) return isExcluded;
+  return (name) => isExcluded(statSync(path).isDirectory() ? relative(path, name) : basename(name));
 }
 
 /** Paths are bytes, because a file's name need not be UTF-8. */

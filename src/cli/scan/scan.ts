@@ -19,6 +19,7 @@ import { showProgress, type Output } from "../core/output.ts";
 import { readContent } from "./containers.ts";
 import { committedObjects, gitInputs, stagedObjects } from "./git.ts";
 import { exclusionOf, pathInputs, type Exclusion, type Input } from "./inputs.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 export interface ScanOptions {
   readonly staged?: true;
@@ -60,6 +61,10 @@ export async function scan(
   const missing = describeGaps(gaps, missed);
   const isScoped = Boolean(options.prefix) || Boolean(options.secret);
   if (!isScoped && coverage.gaps.some(({ kind }) => missed.includes(kind))) missing.push(scopeHint);
+  const isAllExcluded = files === 0 && unread.some(({ reason }) => reason === "excluded");
+  if (isAllExcluded && paths.length > 0) {
+    missing.push("No file was read: --exclude matches them all.");
+  }
   const count = findings.length + reused.length;
   const lines = [
     ...findings.map(findingLine),
@@ -110,7 +115,9 @@ export async function scanCommit(client: HoldfastClient, project: string): Promi
     .map((folder) => `The shared folder ${folder} has no secret in this region to look for.`);
   const isBlind = coverage.secrets === 0 && gaps.some(({ kind }) => kind === "denied");
   const marks = findings.flatMap(({ secret, field = "true" }) =>
-    secret === undefined ? [] : `  holdfast secret tag ${secret} ${plainTag}=${field}`,
+    secret === undefined
+      ? []
+      : `  ${commandLine("secret update", secret, { tag: `${plainTag}=${field}` })}`,
   );
   const lines = [
     ...findings.map(findingLine),

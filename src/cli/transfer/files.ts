@@ -30,6 +30,7 @@ import { type Note, matchCount } from "../../base/text.ts";
 import { controlsLoading } from "../../contract/environment/guarded-names.ts";
 import { requireNoEnvelope } from "./envelopes.ts";
 import { jsonTokens } from "../../base/json-tokens.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type FileFormat = "env" | "json" | "yaml" | "kubernetes";
 
@@ -150,7 +151,7 @@ function onlyMapping([fields, ...others]: readonly (Fields | undefined)[]): Fiel
 function addFields(fields: Fields, { into, prefix = "" }: FileOptions, contents: Contents): void {
   if (fields.size === 0) throw new TextError("it has no keys");
   for (const key of [...fields.keys()].filter(controlsLoading)) {
-    const detail = `"holdfast run" will not start with it, because it controls the code that a program loads`;
+    const detail = `${quotedCommand("run")} will not start with it, because it controls the code that a program loads`;
     contents.report("note", key, detail);
   }
   if (into !== undefined) {

@@ -14,6 +14,7 @@ import { ApiError, call } from "../api.ts";
 import { allowedAmong, can, type Check } from "../ui/can.ts";
 import { readValue } from "../values/reveal.ts";
 import { listingOf, type Batch } from "./batches.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface Undo extends RestoreTarget {
   readonly folder: string;
@@ -60,7 +61,7 @@ async function secretsOf({ folder, batch, at }: Undo): Promise<SecretListEntry[]
     secrets.push(...page.secretList.filter(isCandidate));
     if (secrets.length > maxSecrets) {
       throw new Error(
-        `This concerns over ${maxSecrets} secrets. Choose a folder further down, or use "holdfast restore".`,
+        `This concerns over ${maxSecrets} secrets. Choose a folder further down, or use ${quotedCommand("restore")}.`,
       );
     }
     if (!page.secretList.every(isCandidate)) break;

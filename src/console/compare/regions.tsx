@@ -16,6 +16,7 @@ import { href, secretPath, withQuery } from "../ui/links.ts";
 import { PagedTable } from "../ui/paged-table.tsx";
 import { useTypedParameter } from "../ui/search.ts";
 import { Empty } from "../ui/states.tsx";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 type Described = UseQueryResult<ResponseOf<"DescribeSecret">>;
 
@@ -60,7 +61,7 @@ export function Regions(): ReactNode {
       <Alert>
         You are signed in to {here}, which knows whether each replica has its latest change. Secrets
         that exist only in another region are not listed. To compare values across regions, use{" "}
-        <code>holdfast diff</code>.
+        <code>{commandLine("diff")}</code>.
       </Alert>
       <PagedTable
         label="secrets"

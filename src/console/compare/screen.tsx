@@ -11,6 +11,7 @@ import { secretPath } from "../ui/links.ts";
 import { Page, PermittedPage } from "../ui/page.tsx";
 import { PageLink } from "../ui/text.tsx";
 import { Regions } from "./regions.tsx";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export function Screen(): ReactNode {
   const [parameters] = useSearchParams();
@@ -44,7 +45,7 @@ function SecretNotice({ name }: { readonly name: string }): ReactNode {
   return (
     <Alert type="warning">
       The secret <PageLink to={secretPath(name)}>{name}</PageLink> is not shown, because a column is
-      a folder. "holdfast diff" compares two secrets.
+      a folder. {quotedCommand("diff")} compares two secrets.
     </Alert>
   );
 }

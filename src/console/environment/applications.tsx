@@ -10,6 +10,7 @@ import { PageLink } from "../ui/text.tsx";
 import { Empty } from "../ui/states.tsx";
 import { insideOf, lastPart, maxColumns, type Inside } from "./inside.ts";
 import { folderProblem, NameButton } from "./name-button.tsx";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 const RequestButton = lazy(async () => ({
   default: (await import("../grants/request-button.tsx")).RequestButton,
@@ -72,7 +73,7 @@ export function FirstApplication(): ReactNode {
   return (
     <Empty title="Create your first application" action={<CreateApplication variant="primary" />}>
       Then import its .env file. For AWS Secrets Manager, Vault or Kubernetes, run{" "}
-      <code>holdfast import --help</code>.
+      <code>{commandLine("import", { help: true })}</code>.
     </Empty>
   );
 }

@@ -22,6 +22,7 @@ import { describeIfFound } from "../values/reveal.ts";
 import { useRisks } from "./risks.tsx";
 import { isOpen } from "./rows.ts";
 import type { Edit, Sheet, Side } from "./sheet.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 async function presenceOf(secretId: string): Promise<Presence> {
   if (!(await can("DescribeSecret", secretId))) return "hidden";
@@ -108,7 +109,7 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
       {!fits && (
         <Alert type="error">
           One batch changes at most {batchLimits.changes} secrets. Import a part of the file, or use
-          "holdfast import".
+          {quotedCommand("import")}.
         </Alert>
       )}
       {plans.map((plan) => (

@@ -3,6 +3,7 @@ import type { FlashbarProps } from "@cloudscape-design/components/flashbar";
 import { useEffect, useRef } from "react";
 import { queryClient, useCall } from "../ui/calls.ts";
 import { errorTitle } from "../ui/states.tsx";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const pollMs = 5000;
 
@@ -19,7 +20,7 @@ function useTrouble(): { header: string; content: string } | undefined {
   if (status.locked === true) {
     return {
       header: `Node ${nodeId} is sealed`,
-      content: 'It cannot read or change secrets. Run "holdfast unseal" on its host.',
+      content: `It cannot read or change secrets. Run ${quotedCommand("unseal")} on its host.`,
     };
   }
   if (status.leader === undefined) {
@@ -31,7 +32,7 @@ function useTrouble(): { header: string; content: string } | undefined {
   return (
     status.hold && {
       header: `${region} is on hold after a recovery`,
-      content: 'Review what it will do, and lift the hold, with "holdfast cluster resume".',
+      content: `Review what it will do, and lift the hold, with ${quotedCommand("cluster resume")}.`,
     }
   );
 }

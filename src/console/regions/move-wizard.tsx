@@ -22,6 +22,7 @@ import { Missing, Problems, Progress, useMoveRun } from "./move-progress.tsx";
 import type { Move, Moved } from "./moves.ts";
 import { Findings, Readiness } from "./readiness.tsx";
 import { Links } from "./replication.tsx";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 const scopes = [
   {
@@ -208,7 +209,7 @@ function LostRegion({
       {standsIn === false && (
         <Alert type="warning" header={`This region rejects requests addressed to ${from}`}>
           To serve unchanged applications, run{" "}
-          <code className="mono">holdfast region stand-in enable {from}</code>.
+          <code className="mono">{commandLine("region stand-in enable", from)}</code>.
         </Alert>
       )}
       <Missing {...report} />

@@ -8,6 +8,7 @@ import { Secondary } from "../ui/text.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { NodeState } from "./picture.tsx";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export function Nodes(): ReactNode {
   return (
@@ -18,7 +19,7 @@ export function Nodes(): ReactNode {
           items={members}
           textOf={({ nodeId = "" }) => nodeId}
           empty="This node has not joined its region yet."
-          description={`As ${own} sees them. To add a node, run "holdfast cluster add".`}
+          description={`As ${own} sees them. To add a node, run ${quotedCommand("cluster add")}.`}
           columns={{
             Node: ({ nodeId, grpcAddress }) => (
               <>

@@ -14,6 +14,7 @@ import { Loaded } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import { linkState } from "./link-state.ts";
 import { Readiness } from "./readiness.tsx";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export function Replication(): ReactNode {
   const canCheck = useCan("CheckReadiness") === true;
@@ -117,7 +118,8 @@ function LinkActions({ region }: { readonly region: string }): ReactNode {
             )}
             {undecided.length > 0 && (
               <Alert type="warning" header="Secrets that no region can change">
-                {undecided.join(", ")}. Run "holdfast region compare {region} --decide".
+                {undecided.join(", ")}. Run{" "}
+                {quotedCommand("region compare", region, { decide: true })}.
               </Alert>
             )}
           </SpaceBetween>

@@ -15,6 +15,7 @@ import { PageLink } from "../ui/text.tsx";
 import { ErrorAlert } from "../ui/states.tsx";
 import { VerdictAlert } from "../ui/verdict.tsx";
 import { scanText, type Result } from "./scan-text.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const maxCharacters = 1_000_000;
 
@@ -113,7 +114,7 @@ function PastedText(props: {
     <FormField
       label="Text"
       description="It is cleared after the scan."
-      errorText={isTooLong && 'For over a million characters, use "holdfast scan".'}
+      errorText={isTooLong && `For over a million characters, use ${quotedCommand("scan")}.`}
     >
       <Textarea
         value={props.value}

@@ -15,6 +15,7 @@ import { Empty, Loaded } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
 import type { SecretProps } from "./secret.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** Watch does not report a new holder. */
 const refetchMs = 10_000;
@@ -46,7 +47,7 @@ function exactDuration(seconds = 0): string {
 
 function Settings(settings: LeaseSettings): ReactNode {
   return (
-    <Panel title="Settings" description='Change them with "holdfast lease update".'>
+    <Panel title="Settings" description={`Change them with ${quotedCommand("lease update")}.`}>
       <Properties
         of={{
           "Database role": settings.databaseRole,

@@ -7,14 +7,15 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState, type ReactNode } from "react";
 import { Code } from "../values/view.tsx";
 import type { Secret, SecretProps } from "./secret.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 function samplesOf({ name, region }: Secret): Readonly<Record<string, string>> {
   const endpoint = location.origin;
   return {
-    Shell: `holdfast secret get --value-only -- '${name}'
+    Shell: `${commandLine("secret get", name, { valueOnly: true })}
 
 # Or start a program with it in its environment:
-holdfast run --from='${name}' -- your-program`,
+${commandLine("run", "your-program", { from: name })}`,
     "Node.js": `import { HoldfastClient, optionsFromEnvironment } from "holdfast/client";
 
 const client = new HoldfastClient(optionsFromEnvironment(process.env));

@@ -13,12 +13,16 @@ import { ApiError } from "../api.ts";
 import icon from "./icon.svg";
 import { signIn, startSignOn, type Arrival, type Session } from "./session.ts";
 import "./sign-in.css";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 type Notice = readonly [type: AlertProps.Type, text: string];
 
 const notices = new Map<string | undefined, Notice>(
   Object.entries<Notice>({
-    sealed: ["warning", "This node is sealed. Run “holdfast unseal” on it, or use another node."],
+    sealed: [
+      "warning",
+      `This node is sealed. Run ${quotedCommand("unseal")} on it, or use another node.`,
+    ],
     unreachable: ["error", "The server cannot be reached. This page keeps trying."],
     no_leader: [
       "warning",
@@ -33,7 +37,7 @@ const notices = new Map<string | undefined, Notice>(
     moved: ["info", "Single sign-on works at this address. Select your provider again."],
     link_invalid: [
       "error",
-      "This link has expired or was already used. Run “holdfast console” for a new one.",
+      `This link has expired or was already used. Run ${quotedCommand("console")} for a new one.`,
     ],
     link_failed: ["error", "The region could not check the link. Open it again in a moment."],
     sso_expired: ["error", "The sign-in took too long or was started elsewhere. Try again."],
@@ -112,7 +116,7 @@ function Methods({ session, arrival, onSignedIn }: Props): ReactNode {
     <SpaceBetween size="l">
       {arrival.cli !== undefined && (
         <Box>
-          Continue only if you have just run <code>holdfast login --sso</code>{" "}
+          Continue only if you have just run <code>{commandLine("login", { sso: true })}</code>{" "}
           {arrival.cli.startsWith("0.") ? "yourself" : "on this computer"}.
         </Box>
       )}
@@ -248,7 +252,7 @@ function TokenForm(
           errorText={error}
           constraintText={
             <>
-              Or run <code>holdfast console</code> in a terminal.
+              Or run <code>{commandLine("console")}</code> in a terminal.
             </>
           }
         >

@@ -18,6 +18,7 @@ import { useWholeList } from "../ui/whole-list.ts";
 import { lifetimeField, lifetimeOf } from "../access/credentials.tsx";
 import { holderPath } from "../access/paths.ts";
 import { SignOnPanel } from "./sign-on.tsx";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 export function Screen(): ReactNode {
   return (
@@ -161,7 +162,7 @@ function CiToken(): ReactNode {
         <ShownOnce
           values={{
             HOLDFAST_TOKEN: token,
-            "First step of the pipeline": `printenv HOLDFAST_TOKEN | holdfast login ${location.origin} --token-stdin`,
+            "First step of the pipeline": `printenv HOLDFAST_TOKEN | ${commandLine("login", location.origin, { tokenStdin: true })}`,
           }}
         />
       )}

@@ -24,6 +24,7 @@ import {
   type Source,
   type Variable,
 } from "./variables.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 
 export interface Wanted {
   /** Its references are live, and `./` is the last folder. Undefined removes the variable. */
@@ -239,7 +240,7 @@ class Planner {
         (each) => this.#variables.has(each) || this.#after.has(this.#prefix + each),
       ),
       isGuardedInEnvironment(name) &&
-        `"holdfast run" will not start with it unless --env names it, because it controls ${powerOf(name)}`,
+        `${quotedCommand("run")} will not start with it unless --env names it, because it controls ${powerOf(name)}`,
     ].filter((note) => typeof note === "string");
     const isNew = current === undefined;
     const action = secret.isDeleted === true ? "restore" : isNew ? "create" : "update";

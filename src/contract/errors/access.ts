@@ -1,5 +1,6 @@
 // Errors of authentication, authorization, policies and principals.
 import { accessDenied, error, invalidState, limitExceeded, type ErrorStatus } from "./error-row.ts";
+import { commandLine, quotedCommand } from "../commands/remedy.ts";
 
 /** The quotas of a principal, a role, an identity provider or a session. */
 export const accessLimitWords = {
@@ -64,10 +65,8 @@ export const ssoCauses = {
   denied: "the identity provider denied it",
   provider: "the identity provider did not respond correctly; see the node's log",
   unbound: "the identity is not bound to an enabled principal",
-  address_unverified:
-    'the identity provider does not say that the address is verified. If it never does, and its users cannot edit their addresses, set "holdfast access provider update --trust-addresses"',
-  address_taken:
-    'the address belongs to another account of this provider. An administrator can pass it on with "holdfast access reassign"',
+  address_unverified: `the identity provider does not say that the address is verified. If it never does, and its users cannot edit their addresses, set ${quotedCommand("access provider update", "PROVIDER", { trustAddresses: true })}`,
+  address_taken: `the address belongs to another account of this provider. An administrator can pass it on with ${quotedCommand("access reassign")}`,
   offboarded: "this person has been offboarded",
   ambiguous: "the identity is bound to several principals",
 };
@@ -136,7 +135,7 @@ export const accessErrors = {
   ),
   console_link_nested: error(
     ["FAILED_PRECONDITION", "InvalidRequestException"],
-    'A console session cannot create a sign-in link. Run "holdfast console" instead.',
+    `A console session cannot create a sign-in link. Run ${quotedCommand("console")} instead.`,
   ),
 
   access_denied: error<Denial>(
@@ -148,7 +147,7 @@ export const accessErrors = {
       decisionNote(decision) +
       (requestable === undefined
         ? ""
-        : `. You may request access: holdfast access request ${requestable} --for 1h --reason TEXT`),
+        : `. You may request access: ${commandLine("access request", ...(requestable.split(" ") as [string, string]), { for: "1h", reason: "TEXT" })}`),
   ),
   beyond_boundary: error<Decided & { target: string; boundary: string }>(
     accessDenied,
@@ -166,7 +165,7 @@ export const accessErrors = {
   ),
   not_signed_on: error(
     invalidState,
-    'These credentials are not from single sign-on to a role. Run "holdfast login --sso", or use an access key.',
+    `These credentials are not from single sign-on to a role. Run ${quotedCommand("login", { sso: true })}, or use an access key.`,
   ),
   policy_ready_made: error<{ name: string }>(
     invalidState,
@@ -194,6 +193,11 @@ export const accessErrors = {
   entity_exists: error<Entity>(
     ["ALREADY_EXISTS", "EntityAlreadyExistsException"],
     ({ kind, name }) => `The ${kind} ${name} already exists.`,
+  ),
+  binding_exists: error<{ provider: string; principal: string; id: string }>(
+    ["ALREADY_EXISTS", "EntityAlreadyExistsException"],
+    ({ provider, principal, id }) =>
+      `These claims are bound to ${principal}, and a second binding would lock the workload out. First run ${quotedCommand("access provider unbind", provider, principal, { id })}.`,
   ),
   entity_not_found: error<Entity>(noSuchEntity, ({ kind, name }) => `There is no ${kind} ${name}.`),
   entity_in_use: error<Entity & { uses: number }>(
@@ -230,7 +234,7 @@ export const accessErrors = {
   list_without_pages: error<{ limit: number }>(
     invalidState,
     ({ limit }) =>
-      `This call has no pages, and there are ${limit} or more identity providers. Use "holdfast access provider list".`,
+      `This call has no pages, and there are ${limit} or more identity providers. Use ${quotedCommand("access provider list")}.`,
   ),
   access_limit: error<{ what: keyof typeof accessLimitWords; limit: number }>(
     limitExceeded,

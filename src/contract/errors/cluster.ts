@@ -7,6 +7,7 @@ import {
   limitExceeded,
   notFound,
 } from "./error-row.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 
 const joinTokenProblems = {
   unknown: "The join token is not known, or was used already. Create a new one.",
@@ -72,7 +73,7 @@ export const clusterErrors = {
   ),
   join_token_not_found: error<{ id: string }>(
     notFound,
-    ({ id }) => `There is no unused token ${id}. "holdfast cluster tokens" lists them.`,
+    ({ id }) => `There is no unused token ${id}. ${quotedCommand("cluster tokens")} lists them.`,
   ),
   join_token_refused: error<{ reason: keyof typeof joinTokenProblems }>(
     accessDenied,
@@ -91,7 +92,7 @@ export const clusterErrors = {
   ca_rotation_out_of_order: error<{ step: string; phase: string; next: string }>(
     invalidState,
     ({ step, phase, next }) =>
-      `Cannot ${step} a CA rotation in the phase "${phase}". The next step is "holdfast cluster rotate-ca ${next}".`,
+      `Cannot ${step} a CA rotation in the phase "${phase}". The next step is ${quotedCommand("cluster rotate-ca", next)}.`,
   ),
   ca_rotation_unconfirmed: error<{ step: string; behind: string }>(
     invalidState,
@@ -101,7 +102,7 @@ export const clusterErrors = {
   cluster_on_hold: error(
     invalidState,
     "This cluster was restored or forced, and is on hold: it rotates nothing and contacts no other " +
-      'region until an operator runs "holdfast cluster resume".',
+      `region until an operator runs ${quotedCommand("cluster resume")}.`,
   ),
   backup_under_way: error(
     limitExceeded,

@@ -2,13 +2,13 @@
 import { decisionNote, type Decided } from "./access.ts";
 import { accessDenied, error, invalidState, notFound } from "./error-row.ts";
 import { durationOf } from "../../base/time-text.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 
 const requestDenials = {
   no_person:
     "Only a person can request or decide access, and a role's own credential does not identify one",
   in_role: "The grant would not apply to this role session. Request it with your own sign-in",
-  no_rule:
-    'No approval rule lets you request this level on this folder. Ask its manager for one: "holdfast access approval set"',
+  no_rule: `No approval rule lets you request this level on this folder. Ask its manager for one: ${quotedCommand("access approval set")}`,
   no_break_glass: "No approval rule lets you break the glass for this level on this folder",
   unknown: "There is no such access request in this region, or you may not do this to it",
   own: "You made this request, so another person must decide it",
@@ -39,7 +39,7 @@ export const grantErrors = {
   grant_not_found: error<{ holder: string; prefix: string; hint?: string }>(
     notFound,
     ({ holder, prefix, hint }) =>
-      `${holder} has no grant on ${prefix} itself. ${hint ?? '"holdfast access grants" lists the grants; break-glass is listed only in its own region.'}`,
+      `${holder} has no grant on ${prefix} itself. ${hint ?? `${quotedCommand("access grants")} lists the grants; break-glass is listed only in its own region.`}`,
   ),
   approval_rule_not_found: error<{ level: string; prefix: string }>(
     notFound,

@@ -8,6 +8,7 @@ import {
   unavailable,
   type ErrorStatus,
 } from "./error-row.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 
 const peeringTokenProblems = {
   malformed: "The peering token is malformed: it must be one line that starts with hfr_.",
@@ -50,9 +51,15 @@ export const regionErrors = {
       "changed; retry when it has.",
   ),
 
-  region_unknown: error<{ region: string }>(
+  region_unknown: error<{ region: string; isOwn?: boolean }>(notFound, ({ region, isOwn }) =>
+    isOwn === true
+      ? `${region} is the region that got this request. Send it to the other region, or name that one.`
+      : `This region is not peered with ${region}.`,
+  ),
+  selection_empty: error<{ selection: string; region: string | undefined }>(
     notFound,
-    ({ region }) => `This region is not peered with ${region}.`,
+    ({ selection, region }) =>
+      `Nothing was moved: ${selection} matches no secret${region === undefined ? "" : ` that ${region} has a replica of`}.`,
   ),
   region_ambiguous: error<{ regions: readonly string[] }>(invalidParameter, ({ regions }) =>
     regions.length === 0
@@ -92,8 +99,8 @@ export const regionErrors = {
   identities_not_shared: error<{ region: string }>(
     invalidState,
     ({ region }) =>
-      `This region does not share identities with ${region}. Run "holdfast region identities ` +
-      'share" in the region that manages them, and "holdfast region identities follow" in the other.',
+      `This region does not share identities with ${region}. Run ${quotedCommand("region identities share", "REGION")} ` +
+      `in the region that manages them, and ${quotedCommand("region identities follow", "REGION")} in the other.`,
   ),
   identities_elsewhere: error<{ region: string }>(
     invalidState,
@@ -104,29 +111,29 @@ export const regionErrors = {
     invalidState,
     ({ region }) =>
       `${region} manages the shared identities; run this command in the region that is to follow. ` +
-      "To move them, use `holdfast region switchover`. To do it here anyway, add --force.",
+      `To move them, use ${quotedCommand("region switchover")}. To do it here anyway, add --force.`,
   ),
 
   region_keys_replaced: error<{ region: string }>(
     invalidState,
     ({ region }) =>
       `The other region has new keys, so sharing identities disables the older access keys and admin.env tokens of ${region}. ` +
-      `First give an administrator a new token in ${region}: "holdfast access token create user/NAME".`,
+      `First give an administrator a new token in ${region}: ${quotedCommand("access token create", "user/NAME")}.`,
   ),
   credential_stolen: error<{ region: string }>(
     invalidState,
     ({ region }) =>
       `Your credential is from an admin.env file, which the nodes of ${region} may have, so it is about to be disabled. ` +
-      'Run "holdfast access token create user/NAME", and repeat the request with that token.',
+      `Run ${quotedCommand("access token create", "user/NAME")}, and repeat the request with that token.`,
   ),
   region_rebuilt: error<{ region: string; here: string; source: string }>(
     invalidState,
     ({ region, here, source }) =>
       `${region} was rebuilt empty and lacks the shared identities, so it receives no secrets. ` +
       (source === region
-        ? `Run "holdfast region failover --to ${here} --from ${region}" here, then ` +
-          `"holdfast region identities follow ${here}" in ${region}.`
-        : `Run "holdfast region identities follow ${source}" in ${region}.`),
+        ? `Run ${quotedCommand("region failover", { to: here, from: region })} here, then ` +
+          `${quotedCommand("region identities follow", here)} in ${region}.`
+        : `Run ${quotedCommand("region identities follow", source)} in ${region}.`),
   ),
 
   secret_has_orphans: error(
@@ -140,7 +147,7 @@ export const regionErrors = {
   ),
   orphan_not_found: error(
     notFound,
-    "There is no such orphan in this region. `holdfast region orphans list` shows them, in the " +
+    `There is no such orphan in this region. ${quotedCommand("region orphans list")} shows them, in the ` +
       "region that retains them.",
   ),
   orphan_without_secret: error(

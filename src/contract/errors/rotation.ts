@@ -1,5 +1,6 @@
 // Errors of the rotation API.
 import { accessDenied, error, invalidParameter, invalidState, notFound } from "./error-row.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 
 /** AWS's messages, spelling included (AWS: RotateSecret, RotationRules). */
 const scheduleProblems = {
@@ -63,7 +64,7 @@ export const rotationErrors = {
   rotation_function_unknown: error<{ name: string }>(
     notFound,
     ({ name }) =>
-      `No rotation function is registered as ${name}. "holdfast rotation function list" shows ` +
+      `No rotation function is registered as ${name}. ${quotedCommand("rotation function list")} shows ` +
       "the registered functions, and the built-in ones, which cannot be removed.",
   ),
   rotation_idle: error(

@@ -9,6 +9,7 @@ import {
   unavailable,
   type ErrorStatus,
 } from "./error-row.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 
 const invalidRequest: ErrorStatus = ["INVALID_ARGUMENT", "InvalidRequestException"];
 const labelConflict: ErrorStatus = ["FAILED_PRECONDITION", "InvalidParameterException"];
@@ -90,7 +91,7 @@ export const secretErrors = {
     ({ service, isGone }) =>
       `This secret is managed by ${service}, and you must use that service to update it.` +
       (isGone
-        ? ' The service is not active in this region: register it again, or run "holdfast service release".'
+        ? ` The service is not active in this region: register it again, or run ${quotedCommand("service release")}.`
         : ""),
   ),
   secret_name_reserved: error<{ service: string }>(

@@ -1,5 +1,6 @@
 // Errors of the webhook API.
 import { alreadyExists, error, invalidParameter, limitExceeded, notFound } from "./error-row.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 
 export const webhookErrors = {
   webhook_invalid: error<{ problem: string }>(invalidParameter, ({ problem }) => problem),
@@ -9,7 +10,8 @@ export const webhookErrors = {
   ),
   webhook_not_found: error<{ name: string }>(
     notFound,
-    ({ name }) => `There is no webhook named ${name}. "holdfast webhook list" shows the webhooks.`,
+    ({ name }) =>
+      `There is no webhook named ${name}. ${quotedCommand("webhook list")} shows the webhooks.`,
   ),
   too_many_webhooks: error<{ limit: number }>(
     limitExceeded,

@@ -3,6 +3,7 @@
 // a row without a test of its cause and remedy fails test/core/health. The names are public: JSON
 // output and metric labels.
 import { readiness, type ReadinessCheck } from "./readiness-checks.ts";
+import { commandLine } from "../commands/remedy.ts";
 
 interface Check {
   readonly finds: string;
@@ -89,7 +90,7 @@ const status = {
       severity: "critical",
       after: "5m",
       summary: "MEMBER is sealed.",
-      runbook: "Run `holdfast unseal` on the node, or repair the key source that its log names.",
+      runbook: `Run \`${commandLine("unseal")}\` on the node, or repair the key source that its log names.`,
     },
   },
   clocks: {
@@ -100,7 +101,7 @@ const status = {
       severity: "warning",
       after: "5m",
       summary: "A member's clock, or the region's stored time, is more than 10 s off.",
-      runbook: "Repair the time synchronization of the machine that `holdfast doctor` names.",
+      runbook: `Repair the time synchronization of the machine that \`${commandLine("doctor")}\` names.`,
     },
   },
   disk: {
@@ -149,7 +150,7 @@ const status = {
       after: "30m",
       on: "error",
       summary: "Scheduled backups fail.",
-      runbook: "`holdfast status` has the cause. Check the destination's space and credentials.",
+      runbook: `\`${commandLine("status")}\` has the cause. Check the destination's space and credentials.`,
     },
   },
   hold: {
@@ -160,8 +161,7 @@ const status = {
       severity: "warning",
       after: "1h",
       summary: "A recovered cluster is on hold, so it runs no rotations, backups or webhooks.",
-      runbook:
-        "Make sure that the original cluster is stopped, then run `holdfast cluster resume`.",
+      runbook: `Make sure that the original cluster is stopped, then run \`${commandLine("cluster resume")}\`.`,
     },
   },
 } as const satisfies Readonly<Record<string, RegionCheck>>;
@@ -177,7 +177,7 @@ const leader = {
       severity: "warning",
       after: "15m",
       summary: "MEMBER would stay sealed after a restart.",
-      runbook: "Give the node the current unseal key, as `holdfast doctor` says.",
+      runbook: `Give the node the current unseal key, as \`${commandLine("doctor")}\` says.`,
     },
   },
   audit: {
@@ -214,7 +214,7 @@ const leader = {
       severity: "warning",
       after: "7d",
       summary: "A rotation of the region's CA is unfinished, so two CAs are trusted.",
-      runbook: "`holdfast cluster rotate-ca status` shows who is behind, and the next step.",
+      runbook: `\`${commandLine("cluster rotate-ca", "status")}\` shows who is behind, and the next step.`,
     },
   },
   rotations: {
@@ -227,8 +227,7 @@ const leader = {
       after: "15m",
       on: "error",
       summary: "The latest rotation of a secret failed.",
-      runbook:
-        "Run `holdfast rotation list --failed`, fix the cause that `rotation show` names, then `rotation retry`.",
+      runbook: `Run \`${commandLine("rotation list", { failed: true })}\`, fix the cause that \`rotation show\` names, then \`rotation retry\`.`,
     },
   },
   deadlines: {
@@ -240,8 +239,7 @@ const leader = {
       severity: "warning",
       after: "1h",
       summary: "A rotation is overdue.",
-      runbook:
-        "Run `holdfast rotation list`, then `holdfast rotation check` on the overdue secrets.",
+      runbook: `Run \`${commandLine("rotation list")}\`, then \`${commandLine("rotation check")}\` on the overdue secrets.`,
     },
   },
   leases: {
@@ -254,8 +252,7 @@ const leader = {
       severity: "warning",
       after: "5m",
       summary: "A leased secret cannot create or revoke its logins.",
-      runbook:
-        "`holdfast lease list` has the database's message. Revocation resumes once its cause is fixed.",
+      runbook: `\`${commandLine("lease list")}\` has the database's message. Revocation resumes once its cause is fixed.`,
     },
   },
   webhooks: {
@@ -267,8 +264,7 @@ const leader = {
       severity: "warning",
       after: "30m",
       summary: "A webhook cannot deliver.",
-      runbook:
-        "Run `holdfast webhook list`, then `webhook show` and `webhook test` on the failing one.",
+      runbook: `Run \`${commandLine("webhook list")}\`, then \`webhook show\` and \`webhook test\` on the failing one.`,
     },
   },
   addresses: {
@@ -281,8 +277,7 @@ const leader = {
       severity: "warning",
       after: "7d",
       summary: "An address may give rights to the wrong person.",
-      runbook:
-        "Run `holdfast doctor`, which names the provider or the dispute, and the command that settles it.",
+      runbook: `Run \`${commandLine("doctor")}\`, which names the provider or the dispute, and the command that settles it.`,
     },
   },
   exposure: {
@@ -294,7 +289,7 @@ const leader = {
       severity: "warning",
       after: "1h",
       summary: "The region's former keys reveal values or credentials that it still has.",
-      runbook: "Change or delete each one that `holdfast cluster exposed` lists.",
+      runbook: `Change or delete each one that \`${commandLine("cluster exposed")}\` lists.`,
     },
   },
   "follow-ups": {
@@ -306,7 +301,7 @@ const leader = {
       severity: "warning",
       after: "15m",
       summary: "A restore, a failover or a theft has left something to do.",
-      runbook: "Run `holdfast doctor`, which names each follow-up with its remedy.",
+      runbook: `Run \`${commandLine("doctor")}\`, which names each follow-up with its remedy.`,
     },
   },
   replication: {
@@ -319,7 +314,7 @@ const leader = {
       after: "5m",
       on: "error",
       summary: "Replication to REGION fails.",
-      runbook: "`holdfast region status` has the cause and the fix.",
+      runbook: `\`${commandLine("region status")}\` has the cause and the fix.`,
     },
   },
   orphans: {
@@ -331,7 +326,7 @@ const leader = {
       severity: "warning",
       after: "1h",
       summary: "REGION retains writes that a failover or a restore replaced.",
-      runbook: "Run `holdfast region orphans list` there, then adopt or discard each.",
+      runbook: `Run \`${commandLine("region orphans list")}\` there, then adopt or discard each.`,
     },
   },
   failover: {
@@ -343,8 +338,7 @@ const leader = {
       severity: "warning",
       after: "15m",
       summary: "A failover to REGION would break something.",
-      runbook:
-        "Run `holdfast region readiness`. Silence this alert for a region that is not a failover target.",
+      runbook: `Run \`${commandLine("region readiness")}\`. Silence this alert for a region that is not a failover target.`,
     },
   },
   standby: {
@@ -356,7 +350,7 @@ const leader = {
       severity: "warning",
       after: "1d",
       summary: "REGION has warnings of its own, or lacks something that this region has.",
-      runbook: "Run `holdfast region readiness`, and follow its warnings.",
+      runbook: `Run \`${commandLine("region readiness")}\`, and follow its warnings.`,
     },
   },
 } as const satisfies Readonly<Record<string, RegionCheck>>;

@@ -2,6 +2,7 @@
 import type { ReadinessFinding } from "../../generated/public-contract.ts";
 import type { PublicOperationName } from "../operations.ts";
 import type { Verdict } from "../verdict.ts";
+import { commandLine } from "../commands/remedy.ts";
 
 export interface RegionPair {
   /** The region that might be lost. */
@@ -29,7 +30,7 @@ export const readiness = {
     isGap: true,
     summary: "Errors on the link to TO, which could not be checked",
     fixes: [
-      ["from", "holdfast region status"],
+      ["from", commandLine("region status")],
       ["to", "start and unseal its nodes, or repair the connection between the region ports"],
     ],
   },
@@ -37,14 +38,14 @@ export const readiness = {
     isGap: true,
     summary: "Replicas in FROM, which is the primary region of no secret and so had none to assess",
     fixes: [
-      ["to", "holdfast region readiness --to FROM"],
-      ["from", "holdfast region compare TO"],
+      ["to", commandLine("region readiness", { to: "FROM" })],
+      ["from", commandLine("region compare", "TO")],
     ],
   },
   upgrade_needed: {
     summary: "Regions that accept no replicas from rules until all of their nodes are upgraded",
     fixes: [
-      ["to", "holdfast cluster status"],
+      ["to", commandLine("status")],
       ["to", "upgrade every node"],
     ],
   },
@@ -56,75 +57,75 @@ export const readiness = {
   identities_not_shared: {
     summary: "Regions that lack the principals, policies and keys of FROM",
     fixes: [
-      ["from", "holdfast region identities share TO"],
-      ["to", "holdfast region identities follow FROM"],
+      ["from", commandLine("region identities share", "TO")],
+      ["to", commandLine("region identities follow", "FROM")],
     ],
   },
   link_missing: {
     summary:
       "Regions with replicas that TO is not linked with, and could neither ask nor update after a failover",
     fixes: [
-      ["to", "holdfast region invite"],
-      ["to", "give the token to holdfast region join in each of them"],
+      ["to", commandLine("region invite")],
+      ["to", `give the token to ${commandLine("region join")} in each of them`],
     ],
   },
   target_failing: {
     summary: "Errors in TO that stop applications now or after a restart",
-    fixes: [["to", "holdfast doctor"]],
+    fixes: [["to", commandLine("doctor")]],
   },
   no_replica: {
     names: secrets,
     summary: "Secrets with no replica in TO",
-    fixes: [["from", "holdfast region protect --to TO"]],
+    fixes: [["from", commandLine("region protect", { to: "TO" })]],
   },
   failed_replica: {
     names: secrets,
     summary: "Secrets whose replication to TO failed (remove the cause, then retry)",
-    fixes: [["from", "holdfast region compare TO"]],
+    fixes: [["from", commandLine("region compare", "TO")]],
   },
   lagging_replica: {
     names: secrets,
     summary: "Secrets whose replica in TO is behind",
     fixes: [
-      ["from", "holdfast region status"],
+      ["from", commandLine("region status")],
       ["from", "wait until nothing is pending, or else check the load and disks of both leaders"],
     ],
   },
   key_unusable: {
     names: ["ListKeys"],
     summary: "Keys of replicas that are disabled or missing in TO",
-    fixes: [["to", "holdfast key enable KEY"]],
+    fixes: [["to", commandLine("key enable", "KEY")]],
   },
   rotation_function_missing: {
     names: secrets,
     summary: "Rotations whose function is not registered, or not allowed, in TO",
-    fixes: [["to", "holdfast rotation function register NAME --url URL"]],
+    fixes: [["to", commandLine("rotation function create", "NAME", { url: "URL" })]],
   },
   rotation_superuser_missing: {
     names: secrets,
     summary: "Rotations and leases whose superuser secret (masterarn) has no replica in TO",
-    fixes: [["from", "holdfast region protect --to TO --prefix SUPERUSER"]],
+    fixes: [["from", commandLine("region protect", { to: "TO", prefix: "SUPERUSER" })]],
   },
   rotation_principal_missing: {
     names: secrets,
     summary:
       "Rotations and leases that read a superuser secret as the configuration file's administrator, who " +
       "does not exist in TO (configure them again as a user or role; for leases, with lease update)",
-    fixes: [["from", "holdfast secret rotate SECRET --function FUNCTION"]],
+    fixes: [["from", commandLine("secret rotate", "SECRET", { function: "FUNCTION" })]],
   },
   stand_in_missing: {
     summary: "Regions that reject requests which are signed for FROM or use its ARNs",
-    fixes: [["to", "holdfast region stand-in enable FROM"]],
+    fixes: [["to", commandLine("region stand-in enable", "FROM")]],
   },
   regional_policy: {
     names: ["ListSecrets", "ListPrincipals", "ListGroups", "ListPolicies", "ListKeys"],
     summary: "Policies that name FROM and not TO",
-    fixes: [["to", "holdfast region stand-in enable FROM"]],
+    fixes: [["to", commandLine("region stand-in enable", "FROM")]],
   },
   replica_key_differs: {
     names: secrets,
     summary: "Replicas under another key, to which policies that name only FROM grant nothing",
-    fixes: [["from", "holdfast secret replicate SECRET TO=KEY"]],
+    fixes: [["from", commandLine("secret replicate", "SECRET", "TO=KEY")]],
   },
   no_shared_host_name: {
     summary: "Host names of FROM, none of which TO accepts",
@@ -144,7 +145,7 @@ export const readiness = {
     isGap: true,
     summary: "Regions that report no health or settings until their leader is upgraded",
     fixes: [
-      ["to", "holdfast doctor"],
+      ["to", commandLine("doctor")],
       ["to", "upgrade every node"],
     ],
   },
@@ -157,7 +158,7 @@ export const readiness = {
     isWarning: true,
     names: ["ListWebhooks"],
     summary: "Webhooks that TO lacks",
-    fixes: [["to", "holdfast webhook create NAME --url URL"]],
+    fixes: [["to", commandLine("webhook create", "NAME", { url: "URL" })]],
   },
   backups_missing: {
     isWarning: true,
@@ -182,7 +183,7 @@ export const readiness = {
   target_at_risk: {
     isWarning: true,
     summary: "Other findings of TO",
-    fixes: [["to", "holdfast doctor"]],
+    fixes: [["to", commandLine("doctor")]],
   },
 } as const satisfies Readonly<Record<string, ReadinessCheck>>;
 

@@ -17,6 +17,7 @@ import {
   type Verdict,
 } from "./finding.ts";
 import { durationOf } from "../../base/time-text.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 
 export interface MemberSurvey {
   /** As the first node lists it. */
@@ -133,7 +134,7 @@ function ofEach(
 
 const onHold = warningOf(
   "The region is on hold after a recovery: it does not rotate, purge, back up or replicate.",
-  'If this is the copy that is to serve, run "holdfast cluster resume".',
+  `If this is the copy that is to serve, run ${quotedCommand("cluster resume")}.`,
 );
 
 function isUp({ member, status }: MemberSurvey): boolean {
@@ -168,7 +169,7 @@ function quorumProblem(
     `${count}: the region ${up > majority ? "tolerates fewer failures" : "stops if one fails"}.`,
     up < voters.length
       ? "Bring the others back before you restart any."
-      : 'For production, grow to three voters with "holdfast cluster add".',
+      : `For production, grow to three voters with ${quotedCommand("cluster add")}.`,
   );
 }
 
@@ -182,7 +183,7 @@ function memberProblem(each: MemberSurvey): Problem | undefined {
       )
     : errorOf(
         `${idOf(each)} does not respond. ${cause}.`,
-        'Start it, or replace it with "holdfast cluster add --learner" and "holdfast cluster replace".',
+        `Start it, or replace it with ${quotedCommand("cluster add", { learner: true })} and ${quotedCommand("cluster replace")}.`,
       );
 }
 
@@ -190,7 +191,7 @@ function sealProblem(each: MemberSurvey): Problem | undefined {
   if ((each.status?.locked ?? each.member.sealed) !== true) return undefined;
   return errorOf(
     `${idOf(each)} is sealed and serves no client.`,
-    'Run "holdfast unseal" on its machine. If it unseals itself, its log says why it could not.',
+    `Run ${quotedCommand("unseal")} on its machine. If it unseals itself, its log says why it could not.`,
   );
 }
 
@@ -238,7 +239,7 @@ function expiryProblem(each: MemberSurvey, now: number): Problem | undefined {
   const [problemOf, verb] = expiresAt > now ? [warningOf, "expires"] : [errorOf, "expired"];
   return problemOf(
     `A certificate of ${idOf(each)} ${verb} on ${new Date(expiresAt).toISOString()}.`,
-    'Replace its files. "holdfast doctor" with --data-dir or --config on its machine shows which.',
+    `Replace its files. ${quotedCommand("doctor")} with --data-dir or --config on its machine shows which.`,
   );
 }
 

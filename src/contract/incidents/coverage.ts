@@ -1,6 +1,7 @@
 // The period in which the audit records that an inquiry has read are complete.
 import type { MissingRecords, SummarizeAuditResponse } from "../../generated/public-contract.ts";
 import type { ArchivedLog } from "./activity.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 
 type Gap = Required<Omit<MissingRecords, "last">> & Pick<MissingRecords, "last">;
 
@@ -9,7 +10,7 @@ const causes: Readonly<Record<string, string>> = {
   restore: "was restored, and lacks its former nodes' audit records",
   unlinked: "is no longer linked, which leaves out its audit records at least",
   gone: "was removed or replaced, and the region lacks its audit records",
-  damage: 'lacks some audit records (see "holdfast audit verify")',
+  damage: `lacks some audit records (see ${quotedCommand("audit verify")})`,
 };
 
 export function isoTime(ms: number): string {

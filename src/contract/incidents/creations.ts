@@ -1,6 +1,7 @@
 // What a leaver created, from the audit log, as far as it still exists.
 import { valueReads, valueWrites } from "./activity.ts";
 import { codeOf, type Inquiry, type RegionActivity, type Row } from "./inquiry.ts";
+import { commandLine } from "../commands/remedy.ts";
 
 /** Resolves to the command that removes it, or to undefined if it is gone. */
 type Removal = (
@@ -19,15 +20,13 @@ async function exists<Found>(lookUp: Promise<Found>, test: (found: Found) => boo
   }
 }
 
-function credential(kind: "key" | "token"): Removal {
-  return async (inquiry, { target, id }) => {
-    const list = inquiry.call("", "ListCredentials", { principal: target });
-    const stays = await exists(list, (all) => all.credentials.some((each) => each.id === id));
-    // The role sessions that a credential has started outlive it.
-    const ending = `holdfast access ${target.replace("/", " end-sessions ")}`;
-    return stays ? `holdfast access ${kind} delete ${target} ${id} && ${ending}` : undefined;
-  };
-}
+const credential: Removal = async (inquiry, { target, id }) => {
+  const list = inquiry.call("", "ListCredentials", { principal: target });
+  const stays = await exists(list, (all) => all.credentials.some((each) => each.id === id));
+  // The role sessions that a credential has started outlive it.
+  const ending = commandLine("access end-sessions", target);
+  return stays ? `${commandLine("access token delete", target, id)} && ${ending}` : undefined;
+};
 
 const binding: Removal = async (inquiry, { target, id }) => {
   let name = "PROVIDER";
@@ -38,31 +37,31 @@ const binding: Removal = async (inquiry, { target, id }) => {
     name = found?.provider?.replace("provider/", "") ?? name;
     return found !== undefined || page.nextToken !== undefined;
   });
-  return stays ? `holdfast access provider unbind ${name} ${target} --id ${id}` : undefined;
+  return stays ? commandLine("access provider unbind", name, target, { id }) : undefined;
 };
 
 const rotation: Removal = async (inquiry, { target, region }) => {
   const secret = inquiry.call(region, "DescribeSecret", { secretId: target });
   const stays = await exists(secret, (found) => found.rotationEnabled === true);
-  return stays ? `holdfast rotation cancel ${target}` : undefined;
+  return stays ? commandLine("rotation cancel", target) : undefined;
 };
 
 const rotationFunction: Removal = async (inquiry, { target, region }) => {
   const list = inquiry.call(region, "ListRotationFunctions", {});
   const stays = await exists(list, (all) => all.functions.some(({ name }) => name === target));
-  return stays ? `holdfast rotation function remove ${target}` : undefined;
+  return stays ? commandLine("rotation function delete", target) : undefined;
 };
 
 const noCommand: Removal = () => Promise.resolve("");
 
 const leasedSecret = [
   "leased secret (take it over with lease update)",
-  (_inquiry, { target }) => Promise.resolve(`holdfast lease update ${target}`),
+  (_inquiry, { target }) => Promise.resolve(commandLine("lease update", target)),
 ] satisfies [string, Removal];
 
 const kinds: Readonly<Record<string, readonly [kind: string, Removal]>> = {
-  CreateAccessKey: ["access key", credential("key")],
-  CreateToken: ["token", credential("token")],
+  CreateAccessKey: ["access key", credential],
+  CreateToken: ["token", credential],
   BindIdentity: ["binding", binding],
   CreateBackup: ["backup", noCommand],
   RotateSecret: ["rotation", rotation],

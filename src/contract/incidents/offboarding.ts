@@ -14,6 +14,7 @@ import {
 } from "./inquiry.ts";
 import { isoTime } from "./coverage.ts";
 import { creations } from "./creations.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 
 export interface OffboardOptions {
   readonly dryRun?: boolean | undefined;
@@ -159,7 +160,9 @@ function noteRemaining(
 function noteProblems({ problems }: Inquiry, region: string, response: Response<"Offboard">): void {
   if (response.isPartial) problems.add("Their webhooks need holdfast:ListWebhooks.");
   if (!response.hasStuckLeases) return;
-  problems.add(`${region}: A database may still have their login. See "holdfast lease list".`);
+  problems.add(
+    `${region}: A database may still have their login. See ${quotedCommand("lease list")}.`,
+  );
 }
 
 /**

@@ -8,6 +8,7 @@ import type {
 import { isLeased, leasedReason } from "../skip-leased.ts";
 import { EarlierValues } from "./earlier-values.ts";
 import { isSameValue, labelsOf, type History, type UndoSource } from "./values.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 
 type Change = NonNullable<ChangeSecretsRequest["changes"]>[number];
 
@@ -59,7 +60,7 @@ export function planPurged(purged: readonly PurgedSecret[], at: number): readonl
     .map(({ name = "", deletedDate = 0 }) => ({
       name,
       action: "cannot",
-      detail: `deleted permanently (${new Date(deletedDate).toISOString()}); try "holdfast backup restore-secret"`,
+      detail: `deleted permanently (${new Date(deletedDate).toISOString()}); try ${quotedCommand("backup restore-secret")}`,
     }));
 }
 
@@ -93,7 +94,7 @@ async function planSecret(
   const past = await source.history(arn ?? name, options.at);
   const { existed, unknownReason } = past.stateAt ?? {};
   if (unknownReason !== undefined) {
-    const detail = `${unknown(unknownReason)}; use "holdfast secret rollback --to"`;
+    const detail = `${unknown(unknownReason)}; use ${quotedCommand("secret rollback", "SECRET", { to: "VERSION" })}`;
     return [{ name, action: "cannot", detail }];
   }
   if (existed !== true) return planNewer(secret, options);

@@ -3,6 +3,7 @@ import { errorOf, warningOf, type Problem } from "../../contract/health/finding.
 import type { QueryView } from "../machine/state-view.ts";
 import { dismissCommand } from "../services/follow-ups.ts";
 import { recordTables } from "../storage/codecs/record-tables.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const { followUp: table } = recordTables;
 /** Of each kind. The rest share one finding. */
@@ -37,7 +38,7 @@ function problemsOf(
     .map(({ id, content }) => ({ id, ...table.decode(content) }))
     .sort((one, other) => Number(other.isError) - Number(one.isError));
   if (kind === "undone") {
-    const remedy = `"holdfast region identities show" lists the commands that repeat them. Then run "${dismissCommand(kind)}".`;
+    const remedy = `${quotedCommand("region identities show")} lists the commands that repeat them. Then run "${dismissCommand(kind)}".`;
     return [
       warningOf(
         `Changes of identities that a failover or a restore has undone: ${all.length}.`,

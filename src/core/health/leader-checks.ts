@@ -10,6 +10,7 @@ import { followUpProblems } from "./follow-up-check.ts";
 import type { Checks, Evidence } from "../services/extensions.ts";
 import { isOnHold } from "../storage/recovery-hold.ts";
 import { dayMs } from "../secrets/limits.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export const coreChecks: Checks<"unsealing" | "audit" | "follow-ups"> = async ({
   deps,
@@ -46,7 +47,7 @@ const auditUnwritable = errorOf(
 
 const auditFileLost = warningOf(
   "Another process removed or changed its open audit file within the last day, so a search may miss records.",
-  'Keep log rotation and clean-up tools out of the audit directory. "holdfast audit verify" names the gap.',
+  `Keep log rotation and clean-up tools out of the audit directory. ${quotedCommand("audit verify")} names the gap.`,
 );
 
 export function ofMembers(

@@ -1,6 +1,5 @@
 // What a disaster has left to do. Each is a finding of `doctor` until the product sees that it is
 // done, or an operator dismisses it.
-import { shellWord } from "../../base/env-file.ts";
 import type { FollowUp } from "../../generated/record-types.ts";
 import type { StateView } from "../machine/state-view.ts";
 import { currentLabel, type SecretRecord } from "../secrets/secret.ts";
@@ -10,6 +9,7 @@ import { recordsOf } from "./all-records.ts";
 import { changeRecords, type PlannedRecords } from "./change-records.ts";
 import type { Handler, ProposingCall } from "./operation-call.ts";
 import { recordTables } from "../storage/codecs/record-tables.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 const { followUp: table } = recordTables;
 /** In one Raft entry. */
@@ -28,7 +28,7 @@ export function putFollowUp(
 }
 
 export function dismissCommand(id: string): string {
-  return `holdfast doctor --dismiss ${shellWord(id)}`;
+  return commandLine("doctor", { dismiss: id });
 }
 
 /** Has the leader try the login of each rotated secret, and repair it from `repairAt` on. */
@@ -65,7 +65,7 @@ export function awaitRegions(
   }
   putFollowUp(records, relinkId, {
     message: `Since its recovery, this region has not caught up with ${regions.join(", ")}. It may serve replaced or deleted secrets, and starts no scheduled rotation of those that it replicates there.`,
-    remedy: `Link them again: run "holdfast region invite" there, and "holdfast region join" here. If one is lost for good, run "holdfast region forget".`,
+    remedy: `Link them again: run ${quotedCommand("region invite")} there, and ${quotedCommand("region join")} here. If one is lost for good, run ${quotedCommand("region forget")}.`,
     regions,
     compared,
   });

@@ -42,6 +42,7 @@ import { messageOf } from "../../base/errors.ts";
 import { backupTables } from "./tables.ts";
 import type { BackupSettings } from "./settings.ts";
 import { type Scan, type Condition, isoTime } from "../../core/services/conditions.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface ScheduledBackupsDeps extends ServiceJobDeps {
   readonly settings: BackupSettings;
@@ -365,7 +366,7 @@ export function failedBackup({ view, now, clusterId }: Scan): readonly Condition
   const schedule = readRecord(view, backupTables.backupSchedule, scheduleId);
   if (schedule?.clusterId !== clusterId || (schedule.failure?.consecutive ?? 0) === 0) return [];
   const lastVerifiedAt = schedule.verified ? isoTime(schedule.verified.createdAt) : null;
-  const summary = `A scheduled backup failed. Last verified backup: ${lastVerifiedAt ?? "none"}. "holdfast status" has the cause.`;
+  const summary = `A scheduled backup failed. Last verified backup: ${lastVerifiedAt ?? "none"}. ${quotedCommand("status")} has the cause.`;
   const key = `${clusterId} ${lastVerifiedAt}`;
   return [{ type: "backup.failed", key, at: now, summary, detail: { lastVerifiedAt } }];
 }

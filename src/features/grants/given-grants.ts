@@ -1,7 +1,6 @@
 // The grants that one holder has made or approved. They outlast the holder's own access.
 import { overlaps, prefixText, withoutExceptions } from "../../core/access/grant-scope.ts";
 import { foldedAddress, personId, signOnName } from "../../core/access/principal.ts";
-import { shellWord } from "../../base/env-file.ts";
 import type { Grant } from "../../generated/record-types.ts";
 import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
@@ -14,6 +13,7 @@ import { personNamed } from "../../core/services/authorization/persons.ts";
 import type { CallerInState } from "../../core/services/requirements.ts";
 import { isDeniedSecret, isInForce, mayOnFolder } from "./folders.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 /** Tests `displayName`, under which a grant or an approval records its maker. */
 export function makerTest(records: RecordReader, holder: string): (name: string) => boolean {
@@ -35,8 +35,8 @@ export function maySeeGrant(call: CallerInState, grant: Grant, folder: string): 
 
 export function closingCommand(holder: string, { id, prefix, isRequested }: Grant): string {
   return isRequested
-    ? `holdfast access end ${id}`
-    : `holdfast access revoke ${shellWord(holder)} ${shellWord(prefixText(prefix))}`;
+    ? commandLine("access end", id)
+    : commandLine("access revoke", holder, prefixText(prefix));
 }
 
 export interface GivenGrant {

@@ -9,6 +9,7 @@ import { toDecrypt } from "../../core/services/keys/key-use.ts";
 import { nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { secretOf } from "../../core/access/grant-scope.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const maxChecked = 1_000;
 
@@ -34,7 +35,7 @@ export async function warningsFor(
       .slice(0, 1)
       .map(
         ({ name }) =>
-          `${blocked.length}${among} secret(s) in the folder, such as ${name}, have a KMS key whose policy does not let ${holder} decrypt. Change that with "holdfast key policy put".`,
+          `${blocked.length}${among} secret(s) in the folder, such as ${name}, have a KMS key whose policy does not let ${holder} decrypt. Change that with ${quotedCommand("key policy put")}.`,
       ),
     ...(namesake !== "" && view.secret(namesake, "once") && isVisible(namesake)
       ? [

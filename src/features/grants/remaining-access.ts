@@ -31,6 +31,7 @@ import { WorkSlices } from "../../core/services/work-slices.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import { closingCommand, givenBy, maySeeGrant } from "./given-grants.ts";
 import { remainingRules } from "./remaining-rules.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface Revoked {
   readonly holder: string;
@@ -83,11 +84,11 @@ function callersOf(deps: OperationCall["deps"], holder: string) {
 /** Removing a policy that also denies would open something else. */
 function policyRemedy(holder: string, from: PolicySource): string {
   const { policy, isManaged, hasDeny } = from;
-  const target = isManaged ? policy : `${policy} --of ${holder}`;
+  const of = isManaged ? undefined : holder;
   if (hasDeny) {
-    return `, remove that Allow and keep the policy's Deny: holdfast access policy put ${target} --file FILE`;
+    return `, remove that Allow and keep the policy's Deny: ${commandLine("access policy put", policy, { of, file: "FILE" })}`;
   }
-  return `: holdfast access policy ${isManaged ? `detach ${policy} ${holder}` : `delete ${target}`}`;
+  return `: ${isManaged ? commandLine("access policy detach", policy, holder) : commandLine("access policy delete", policy, { of })}`;
 }
 
 type Way = readonly [verb: string, source: AllowSource | undefined];
@@ -126,7 +127,7 @@ class UntriedSources {
 
 class Search {
   readonly messages = new Set<string>();
-  readonly whoCan = 'Check with "holdfast access who-can SECRET".';
+  readonly whoCan = `Check with ${quotedCommand("access who-can", "SECRET")}.`;
   readonly #call: OperationCall;
   readonly #revoked: Revoked;
   readonly #holder: string;
@@ -243,14 +244,13 @@ class Search {
 
   #role(role: string): string {
     if (!this.#maySee(role)) return this.#hidden("a role");
-    const name = role.slice("role/".length);
-    return `${role}. To close it, change who may assume that, and end its sessions: holdfast access role trust ${name} --file FILE && holdfast access role end-sessions ${name}`;
+    return `${role}. To close it, change who may assume that, and end its sessions: ${commandLine("access update", role, { trust: "FILE" })} && ${commandLine("access end-sessions", role)}`;
   }
 
   #source(way: AllowSource | undefined, secret: string): string {
     if (way === undefined) {
       if (!this.#isVisible(secret)) return this.#hidden("a resource policy");
-      return `its resource policy. To close it: holdfast secret policy put ${secret} --file FILE`;
+      return `its resource policy. To close it: ${commandLine("secret policy put", secret, { file: "FILE" })}`;
     }
     const { from, holder, name } = way;
     const whole = holder === this.#holder ? "" : ` for all of ${holder}`;

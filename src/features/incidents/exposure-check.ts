@@ -12,6 +12,7 @@ import {
 } from "./exposures.ts";
 import { pendingRecordId } from "./record-stolen-values.ts";
 import type { Checks } from "../../core/services/extensions.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** By last change: unchanged secrets come first, and a rollback moves one behind the cursor. */
 const secretsByChange: ExposureSource = async (deps, at, cursor) => {
@@ -45,12 +46,12 @@ export async function exposureProblem(deps: ServiceDeps): Promise<Problem | unde
       return notChecked("some stolen values are not recorded yet");
     }
     return hasMore
-      ? notChecked('the scan is incomplete; run "holdfast cluster exposed"')
+      ? notChecked(`the scan is incomplete; run ${quotedCommand("cluster exposed")}`)
       : undefined;
   }
   return warningOf(
     `Values and credentials that the region's former keys reveal: ${hasMore ? "at least " : ""}${count}.`,
-    'Change or delete each one that "holdfast cluster exposed" lists.',
+    `Change or delete each one that ${quotedCommand("cluster exposed")} lists.`,
   );
 }
 

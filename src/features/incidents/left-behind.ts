@@ -1,5 +1,4 @@
 // What an offboarding does not remove, each with the command that does.
-import { shellWord } from "../../base/env-file.ts";
 import type { Holding } from "../../generated/public-contract.ts";
 import type { IdentityProvider, Person } from "../../generated/record-types.ts";
 import { maySeePeople } from "../../core/services/access/unmatched-names.ts";
@@ -19,6 +18,7 @@ import { decodePrincipal } from "../../core/services/principal-codec.ts";
 import { isMet, own } from "../../core/services/requirements.ts";
 import { isBehind, type Who } from "../../core/services/prediction/who.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 export async function leftBehind(
   call: OperationCall,
@@ -31,7 +31,7 @@ export async function leftBehind(
     .map(([{ name, origin }]) => ({
       kind: "webhook",
       name: `${name} to ${origin}`,
-      command: `holdfast webhook delete ${name}`,
+      command: commandLine("webhook delete", name),
     }));
   const given = (await givenBy(call, who.holder, "")).map(({ name, command }) => ({
     kind: "grant to another",
@@ -67,7 +67,7 @@ async function otherIdentities(call: OperationCall, who: Who): Promise<readonly 
     return users.flatMap((name) => {
       const { disabled = true, accessKeys = [], tokens = [] } = known.principal(name)?.record ?? {};
       const givesAccess = isOwn(name) && accessKeys.length + tokens.length > 0;
-      const command = `holdfast access offboard ${name}`;
+      const command = commandLine("access offboard", name);
       return disabled ? [] : [{ kind: "user that they sign in as", name, command, givesAccess }];
     });
   }
@@ -97,7 +97,7 @@ async function otherAccounts(call: OperationCall, { person: named }: Who): Promi
         const person = ownerOf(known.records, issuer, address);
         const isKnown = person !== undefined || known.grantsOf(name).length > 0;
         if (!isKnown || known.isPersonDisabled(person ?? { issuer, subject: address })) return [];
-        const command = `holdfast access offboard ${shellWord(name)}`;
+        const command = commandLine("access offboard", name);
         return [{ kind: "account with the same address", name, command, givesAccess: true }];
       }),
     );
@@ -107,7 +107,7 @@ function personRow(call: OperationCall, provider: IdentityProvider, person: Pers
   const name = maySeePeople(call)
     ? shownPerson(call.deps.access.known.records, provider, person)
     : personHolder(provider, person.subject);
-  const command = `holdfast access offboard ${shellWord(name)}`;
+  const command = commandLine("access offboard", name);
   return { kind: "person who signs in as them", name, command };
 }
 

@@ -5,6 +5,7 @@ import { type Problem, warningOf, errorOf, withoutPeriod } from "../../contract/
 import { allOf } from "../../core/services/all-records.ts";
 import { leaseTables } from "./tables.ts";
 import { type Scan, type Condition, isoTime } from "../../core/services/conditions.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export const leaseChecks: Checks<"leases"> = async ({ deps }) => ({
   leases: [await failingLeases(deps), "No leased secret is failing."],
@@ -13,14 +14,19 @@ export const leaseChecks: Checks<"leases"> = async ({ deps }) => ({
 async function failingLeases({ group }: ServiceDeps): Promise<Problem[]> {
   const all = await allOf(group.view, leaseTables.leaseStatus);
   return all.flatMap(([{ name, problem, isStuck, warnings, withoutAccess }]) => {
-    const retry = group.view.secret(name)?.deletion ? "revoke --secret" : "update";
+    const retry = group.view.secret(name)?.deletion
+      ? quotedCommand("lease revoke", { secret: name })
+      : quotedCommand("lease update", name);
     const subject = isStuck ? `A revocation for ${name} is stuck` : `${name} cannot create logins`;
-    const remedy = `Fix the cause. "holdfast lease ${retry} ${name}" then retries; otherwise the leader does within minutes.`;
+    const remedy = `Fix the cause. ${retry} then retries; otherwise the leader does within minutes.`;
     const problems = warnings.map((each) => warningOf(`${name}: ${each}`));
     if (withoutAccess.length > 0) {
       const message = `These holders could no longer read ${name}, and their logins still work: ${withoutAccess.join(", ")}.`;
       problems.unshift(
-        warningOf(message, `"holdfast lease list ${name}" has the command that revokes each.`),
+        warningOf(
+          message,
+          `${quotedCommand("lease list", name)} has the command that revokes each.`,
+        ),
       );
     }
     if (problem !== undefined) {
@@ -39,7 +45,7 @@ export async function leaseConditions({ view, now }: Scan): Promise<readonly Con
       type: isStuck ? "lease.stuck" : "lease.failing",
       key: `${arn} ${since}`,
       at: now,
-      summary: `Secret ${name} cannot ${isStuck ? "revoke" : "create"} logins. "holdfast lease list" has the cause.`,
+      summary: `Secret ${name} cannot ${isStuck ? "revoke" : "create"} logins. ${quotedCommand("lease list")} has the cause.`,
       detail: { name, since: isoTime(since) },
       secret: { name, arn, tags },
     } as const;

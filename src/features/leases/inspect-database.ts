@@ -4,6 +4,7 @@ import { quoted } from "../rotation/functions/login.ts";
 import type { LeasedUsers, Survey } from "./engines/leased-users.ts";
 import { inBatches, type LeaseStore } from "./lease-store.ts";
 import { problemOf, type SuperuserSession } from "./superuser.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 export interface Inspection {
   readonly replicas: number;
@@ -54,7 +55,7 @@ async function alignMembers(
   return [
     ...others.map(
       (username) =>
-        `The login ${username} has lost the role ${quoted(role)}. To replace it: holdfast lease revoke ${username}`,
+        `The login ${username} has lost the role ${quoted(role)}. To replace it: ${commandLine("lease revoke", username)}`,
     ),
     ...(members.length === 0 ? [] : await users.align(role, members)),
   ];

@@ -31,6 +31,7 @@ import { inTime, Slots } from "./waiting.ts";
 import { leaseTables } from "./tables.ts";
 import { isLeased } from "./lease-definition.ts";
 import type { Who } from "../../core/services/prediction/who.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface Deps extends LeaseDeps {
   /** Calls IssueLease, which the dispatcher forwards to the leader. */
@@ -149,7 +150,9 @@ export class Leases {
     if (problem === "late") throw leaseUnavailable("the database has not responded yet");
     revoker.noteIssue(problem);
     if (problem !== undefined) {
-      throw leaseUnavailable('the secret\'s managers find the cause with "holdfast lease list"');
+      throw leaseUnavailable(
+        `the secret's managers find the cause with ${quotedCommand("lease list")}`,
+      );
     }
     return {};
   }
@@ -183,7 +186,7 @@ export class Leases {
     const unfinished = (problem: string) => ({ revoked, problem, pending: revoked.length });
     if (isOnHold(deps.group.view)) {
       return unfinished(
-        'Repeat this after "holdfast cluster resume", which finds the logins that are newer than the backup.',
+        `Repeat this after ${quotedCommand("cluster resume")}, which finds the logins that are newer than the backup.`,
       );
     }
     const finish = async (): Promise<Progress> => {

@@ -2,10 +2,10 @@
 import { Leases } from "./leases.ts";
 import type { Holdings } from "../../core/services/extensions.ts";
 import { nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
-import { shellWord } from "../../base/env-file.ts";
 import { allOf } from "../../core/services/all-records.ts";
 import { leaseTables } from "./tables.ts";
 import { includesSecret } from "../../core/access/grant-scope.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 const hidden = "a leased secret that you may not see";
 
@@ -15,7 +15,7 @@ export function loginsHeld(leases: Leases): Holdings {
       const all = await leases.offboard(call.caller, who, options);
       const isVisible = nameVisibleTo(call);
       const held = all.filter((each) => options.dryRun && each.leases.length > 0);
-      const command = `holdfast lease revoke --principal ${shellWord(who.holder)}`;
+      const command = commandLine("lease revoke", { principal: who.holder });
       return {
         revoked: all.flatMap((each) => each.leases.map((name) => ({ kind: "lease", name }))),
         hasStuckLeases: all.some(({ isStuck }) => isStuck),
@@ -37,7 +37,7 @@ export function loginsHeld(leases: Leases): Holdings {
         if (!includesSecret(prefix, name)) return [];
         const login = `A leased login from ${shown(name)}`;
         if (problem !== undefined) {
-          return `${login} may work until its database responds. See "holdfast lease list".`;
+          return `${login} may work until its database responds. See ${quotedCommand("lease list")}.`;
         }
         return replicas > 0
           ? `${login} ends, but not its open sessions on the database's replicas.`

@@ -18,6 +18,7 @@ import { hashOfSecret, holderOf, leaseRecordId, type Holder } from "./lease-name
 import { leaseTables } from "./tables.ts";
 import { isLeased } from "./lease-definition.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface WantedLogin extends Holder, Pick<Lease, "reader" | "isGranted"> {
   /** When the holder's access expires, if that is before the period's logins do. */
@@ -77,7 +78,7 @@ function choosePeriod({ deps }: OperationCall, secret: SecretRecord, choice: Ver
     return { versionId, version, labels, period };
   }
   throw labels.includes("AWSCURRENT")
-    ? leaseUnavailable('no new period has begun; see "holdfast doctor"')
+    ? leaseUnavailable(`no new period has begun; see ${quotedCommand("doctor")}`)
     : refuseCall("version_not_found", { versionId });
 }
 

@@ -26,6 +26,7 @@ import { readVersion } from "../../core/services/secrets/read-secret.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import { Serial, type Slots } from "./waiting.ts";
 import type { LeasingEngine, LeasingSession } from "./engines/leasing-engines.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface LeaseDeps extends ServiceJobDeps {
   /** By the `engine` field of the superuser's secret. Throws `RotationError`. */
@@ -48,7 +49,7 @@ export function requireCreator(deps: ServiceDeps, definition: LeaseDefinition): 
   const request = { secretId: definition.masterarn };
   if (isMet(call, required(secretRequirements, call, "GetSecretValue", request))) return;
   throw misconfigured(
-    `Its creator, ${call.caller.principal.arn}, may no longer read the superuser's secret. Run "holdfast lease update" as a principal that may.`,
+    `Its creator, ${call.caller.principal.arn}, may no longer read the superuser's secret. Run ${quotedCommand("lease update")} as a principal that may.`,
   );
 }
 

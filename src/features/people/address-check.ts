@@ -8,6 +8,7 @@ import { addressEntry, ownerOf } from "../../core/services/authorization/persons
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { Checks } from "../../core/services/extensions.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 async function addressProblems(deps: ServiceDeps): Promise<Problem[]> {
   if (!supports(deps.group.view, "people")) return [];
@@ -26,7 +27,7 @@ async function trustedByDefault({ group, access }: ServiceDeps): Promise<Problem
     .map(([{ name }]) =>
       warningOf(
         `The identity provider ${name} is from an earlier release, so an address that it does not mark as verified is believed.`,
-        `Run "holdfast access provider update ${name} --no-trust-addresses", after which its people sign in again. If it sends neither email_verified nor xms_edov, and its users cannot edit their addresses, use --trust-addresses instead.`,
+        `Run ${quotedCommand("access provider update", name, { noTrustAddresses: true })}, after which its people sign in again. If it sends neither email_verified nor xms_edov, and its users cannot edit their addresses, use --trust-addresses instead.`,
       ),
     );
 }
@@ -48,7 +49,7 @@ async function disputed({ group, access }: ServiceDeps): Promise<Problem[]> {
   return [
     warningOf(
       `${count} address(es) named two accounts while regions had no contact. The earlier account owns each, and the other keeps what it was granted meanwhile.`,
-      'Run "holdfast access people", which shows the address of the other as taken. Check its grants, and then name the owner with "holdfast access reassign".',
+      `Run ${quotedCommand("access people")}, which shows the address of the other as taken. Check its grants, and then name the owner with ${quotedCommand("access reassign")}.`,
     ),
   ];
 }

@@ -34,6 +34,7 @@ import type { Handler, OperationCall } from "../../core/services/operation-call.
 import { callersOfPerson } from "../../core/services/prediction/callers.ts";
 import { mergePerson } from "./merge-persons.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 type PersonView = NonNullable<ResponseOf<"ListPeople">["people"]>[number];
 
@@ -144,7 +145,7 @@ export const reassignAddress: Handler<"ReassignAddress"> = async (call, request)
       ),
       ...(from === undefined ? [] : grantsOf(call, records, from)).map(
         (grant) =>
-          `The grant ${terms(grant)} stays with ${from}. To repeat it: holdfast access grant ${shellWord(to)} ${exactTerms(call, grant)}`,
+          `The grant ${terms(grant)} stays with ${from}. To repeat it: ${grantCommand(call, to, grant)}`,
       ),
     ];
   }),
@@ -174,10 +175,16 @@ function terms({ level, prefix }: Grant): string {
 }
 
 /** The name of a secret may have become that of a folder, and its ARN has not. */
-function exactTerms(call: OperationCall, { level, prefix, expiresAt }: Grant): string {
+function grantCommand(
+  call: OperationCall,
+  to: string,
+  { level, prefix, expiresAt }: Grant,
+): string {
   const target = secretOf(prefix) ? folderResource(call, prefix).arn : prefixText(prefix);
   const seconds = expiresAt && Math.ceil((expiresAt - call.deps.clock.now()) / 1_000);
-  return `${level} ${shellWord(target)}${seconds ? ` --for ${seconds}s` : ""}`;
+  return commandLine("access grant", to, level, target, {
+    for: seconds ? `${seconds}s` : undefined,
+  });
 }
 
 /** Those that are stored under exactly this name, as far as the caller may see them. */

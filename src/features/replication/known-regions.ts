@@ -41,8 +41,11 @@ export async function ownAddresses(view: QueryView): Promise<readonly string[]> 
 /** Throws `region_unknown`. */
 export function requireKnown({ deps }: Pick<OperationCall, "deps">, region: string): KnownRegion {
   const known = readRecord(deps.group.view, recordTables.region, region);
-  if (known === undefined) throw refuseCall("region_unknown", { region });
-  return known;
+  if (known !== undefined) return known;
+  throw refuseCall("region_unknown", {
+    region,
+    ...(region === deps.identity.region && { isOwn: true }),
+  });
 }
 
 /**
@@ -54,7 +57,7 @@ export function requireEverLinked({ deps }: Pick<OperationCall, "deps">, region:
   const isKnown = [regions, cursors].some(
     ({ name }) => deps.group.view.record({ table: name, id: region }) !== undefined,
   );
-  if (!isKnown) throw refuseCall("region_unknown", { region });
+  if (!isKnown) requireKnown({ deps }, region);
 }
 
 export function publicKeysOf({ agreementKey, signingKey }: KnownRegion): LinkPublicKeys {

@@ -4,13 +4,18 @@ import { hasSameBytes } from "../../base/bytes.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
-import { identityHomeId, decidingRegion } from "../../core/services/regions/identity-home.ts";
+import {
+  identityHomeId,
+  decidesHere,
+  decidingRegion,
+} from "../../core/services/regions/identity-home.ts";
 import type { ProposingCall, OperationCall } from "../../core/services/operation-call.ts";
 import { counterOf, type Fields } from "../../core/storage/codecs/internal-codec.ts";
-import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import { readRecord, recordsIn } from "../../core/storage/codecs/record-table.ts";
 import { identityHome } from "./identity-source.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const { region: regions, identityHome: homes } = recordTables;
 
@@ -54,8 +59,24 @@ export function rebuiltDetails(
   return { region, here: deps.identity.region, source: decidingRegion(home) };
 }
 
-/** Throws `region_rebuilt`. */
+/** What to do about a region that was forgotten, and is still stood in for. */
+export function forgottenTrouble(
+  { deps }: Pick<OperationCall, "deps">,
+  { region, clusterId }: KnownRegion,
+): string | undefined {
+  if (clusterId !== "") return undefined;
+  const follow = decidesHere(recordsIn(deps.group.view), deps.identity.region);
+  return (
+    `${region} is no longer trusted. Once it runs as a new cluster, run ${quotedCommand("region invite")} here, and ${quotedCommand("region join", "TOKEN", { follow })} there. ` +
+    `If it will never return, end any stand-in with ${quotedCommand("region stand-in disable", region)}, and run ${quotedCommand("region forget", region)}.`
+  );
+}
+
+/** Throws `region_rebuilt`, or `region_unreachable` for a region that was forgotten. */
 export function requireNotRebuilt(call: Pick<OperationCall, "deps">, region: string): void {
+  const known = readRecord(call.deps.group.view, regions, region);
+  const reason = known && forgottenTrouble(call, known);
+  if (reason !== undefined) throw refuseCall("region_unreachable", { reason });
   const facts = rebuiltDetails(call, region);
   if (facts !== undefined) throw refuseCall("region_rebuilt", facts);
 }

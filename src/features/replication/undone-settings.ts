@@ -1,7 +1,6 @@
 // Orphaned settings show which changes of a deletion, a resource policy or tags a failover or a
 // restore has undone. Each is named until it is repeated or the orphan is discarded.
 import type { SecretRecord } from "../../core/secrets/secret.ts";
-import { shellWord } from "../../base/env-file.ts";
 import { warningOf, type Problem } from "../../contract/health/finding.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { homeRegionOf } from "../../core/secrets/placement.ts";
@@ -13,6 +12,7 @@ import { isByNode, type HistoryEntry } from "../../core/secrets/history-entry.ts
 import { without } from "../../base/objects.ts";
 import { isWithin } from "../../core/access/policy-overlap.ts";
 import type { FoundRecord } from "../../core/machine/record-place.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const { orphan: table } = recordTables;
 const maxNamed = 20;
@@ -54,10 +54,10 @@ function* undoneIn(view: QueryView, orphans: readonly FoundRecord[]): Generator<
     const { name, settings, policy } = table.decode(content);
     const secret = settings && view.secret(name, "once");
     if (!settings || !secret || isEmptied(secret)) continue;
-    const id = shellWord(stored.trimEnd());
-    const pair = { view, secret, kept: decodeSecret(settings), word: shellWord(name), id };
+    const id = stored.trimEnd();
+    const pair = { view, secret, kept: decodeSecret(settings), id };
     for (const [message, step, mayBeWider] of differences(pair, policy)) {
-      const remedy = `In ${homeRegionOf(secret)}, ${step}. Then, or to leave it as it is, run "holdfast region orphans discard ${id}" here.`;
+      const remedy = `In ${homeRegionOf(secret)}, ${step}. Then, or to leave it as it is, run ${quotedCommand("region orphans delete", id)} here.`;
       yield {
         secret: name,
         ...warningOf(`A failover or a restore ${message}.`, remedy),
@@ -72,21 +72,24 @@ interface Pair {
   readonly secret: SecretRecord;
   /** The orphaned settings. */
   readonly kept: SecretRecord;
-  /** The secret's name and the orphan's ID, quoted for a shell. */
-  readonly word: string;
+  /** The orphan's. */
   readonly id: string;
 }
 
 type Difference = readonly [message: string, step: string, mayBeWider: boolean];
 
 function* differences(pair: Pair, policy: string | undefined): Generator<Difference> {
-  const { secret, kept, word, id } = pair;
+  const { secret, kept, id } = pair;
   const { name } = secret;
-  const deletion = `run "holdfast secret delete ${word}"`;
+  const deletion = `run ${quotedCommand("secret delete", name)}`;
   if (secret.deletion !== undefined) {
     if (kept.deletion === undefined || !wasRepeated(pair, "deleted")) return;
     const message = `had undone the deletion of ${name}, so it was repeated with a recovery window`;
-    yield [message, `run "holdfast secret restore ${word}" if you want to keep the secret`, false];
+    yield [
+      message,
+      `run ${quotedCommand("secret restore", name)} if you want to keep the secret`,
+      false,
+    ];
     return;
   }
   // A secret that was created over the tombstone of another has its family.
@@ -101,7 +104,7 @@ function* differences(pair: Pair, policy: string | undefined): Generator<Differe
     const message = `has brought back ${name} as it was before it was deleted and created again`;
     yield [message, `adopt the later value, or ${deletion} and create the secret again`, false];
   }
-  const shown = `that "holdfast region orphans show ${id}" prints here`;
+  const shown = `that ${quotedCommand("region orphans show", id)} prints here`;
   yield* policyDifference(pair, policy, shown);
   const [lost, own] = [tagsOf(kept), tagsOf(secret)];
   const later = laterByClients(pair).flatMap(({ tagKeys = [] }) => tagKeys);
@@ -109,7 +112,7 @@ function* differences(pair: Pair, policy: string | undefined): Generator<Differe
     (key) => lost.get(key) !== own.get(key) && !later.includes(key),
   );
   if (keys.length === 0) return;
-  const step = `run "holdfast secret untag ${word}" or "holdfast secret tag ${word}" until ${keys.map(shellWord).join(", ")} match the tags ${shown}`;
+  const step = `run ${quotedCommand("secret update", name, { tag: "KEY=VALUE", untag: "KEY" })} until ${keys.join(", ")} match the tags ${shown}`;
   yield [`may have undone a change of the tags of ${name}`, step, true];
 }
 
@@ -125,11 +128,11 @@ function policyDifference(
   lost: string | undefined,
   shown: string,
 ): readonly Difference[] {
-  const { view, secret, word } = pair;
+  const { view, secret } = pair;
   const own = view.resourcePolicy(secret.name);
   if (lost === own) return [];
   const change = `a change of the resource policy of ${secret.name}`;
-  const put = `"holdfast secret policy put ${word}"`;
+  const put = quotedCommand("secret policy put", secret.name, { file: "FILE" });
   const compare = `compare it with the policy ${shown}, and put the policy that you want with ${put}`;
   if (wasRepeated(pair, "policy")) {
     const merged = "The policy now allows only what both versions allow, so a grant may be missing";
@@ -142,7 +145,7 @@ function policyDifference(
   }
   const command =
     lost === undefined
-      ? `"holdfast secret policy delete ${word}"`
+      ? quotedCommand("secret policy delete", secret.name)
       : `${put} with the policy ${shown}`;
   return [[`may have undone ${change}`, `run ${command}`, isWider]];
 }

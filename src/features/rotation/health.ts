@@ -14,6 +14,7 @@ import {
 } from "../../core/services/conditions.ts";
 import { hourMs } from "../../core/secrets/rotation-window.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export const rotationChecks: Checks<"rotations" | "deadlines"> = async ({ deps }) => ({
   rotations: [await failedRotations(deps), "No rotation has failed."],
@@ -41,7 +42,7 @@ async function failedRotations({ group: { view } }: ServiceDeps): Promise<Proble
   const describe = (problemOf: typeof errorOf, state: string) => (name: string) =>
     problemOf(
       `The rotation of ${name} ${state}. ${runOf(name)?.problem ?? ""}`.trim(),
-      `Fix the cause, then run "${nextAttempt(view, name)}".`,
+      `Fix the cause, then run ${nextAttempt(view, name)}.`,
     );
   return [
     ...firstOf(failed, describe(errorOf, "failed"), "have failed"),
@@ -56,16 +57,19 @@ async function overdueRotations({ group: { view }, clock }: ServiceDeps): Promis
     const dueBy = new Date(view.secret(name, "once")?.rotation?.dueBy ?? 0).toISOString();
     return warningOf(
       `The rotation of ${name} was due by ${dueBy}.`,
-      `Fix what "holdfast rotation show ${name}" reports, then run "${nextAttempt(view, name)}".`,
+      `Fix what ${quotedCommand("rotation show", name)} reports, then run "${nextAttempt(view, name)}".`,
     );
   };
   return firstOf(overdue, describe, "are overdue");
 }
 
-/** `retry` if a version is unfinished, otherwise `run`. Each command rejects the other case. */
+/** Each of the two commands rejects the other's case. */
 function nextAttempt(view: QueryView, name: string): string {
   const secret = view.secret(name, "once");
-  return `holdfast rotation ${secret && unfinishedVersion(secret) ? "retry" : "run"} ${name}`;
+  return quotedCommand(
+    secret && unfinishedVersion(secret) ? "rotation retry" : "secret rotate",
+    name,
+  );
 }
 
 function firstOf(
@@ -77,7 +81,10 @@ function firstOf(
   const [first] = named;
   if (first === undefined || secrets.length === named.length) return named;
   const message = `At least ${secrets.length - named.length} more rotations ${state}.`;
-  return [...named, { status: first.status, message, remedy: 'See "holdfast rotation list".' }];
+  return [
+    ...named,
+    { status: first.status, message, remedy: `See ${quotedCommand("rotation list")}.` },
+  ];
 }
 
 /** An overdue rotation has failed, or its next attempt is at most an hour away. */
@@ -96,7 +103,7 @@ export async function rotationConditions(scan: Scan): Promise<readonly Condition
         type: "rotation.overdue",
         key: `${arn} ${dueBy}`,
         at: now,
-        summary: `The rotation of secret ${name} was due by ${dueBy}. "holdfast rotation show" has the cause.`,
+        summary: `The rotation of secret ${name} was due by ${dueBy}. ${quotedCommand("rotation show")} has the cause.`,
         detail: { name, dueBy },
         secret: { name, arn, tags },
       });

@@ -32,6 +32,7 @@ import {
 import { afterSuccess, beforeTargetChange } from "./run-outcome.ts";
 import { enforce, perform } from "../../core/services/requirements.ts";
 import { secretRequirements as table, toRotate } from "../../core/services/secrets/requirements.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface HostedSecretsDeps {
   readonly target: SecretTarget;
@@ -179,7 +180,7 @@ export class HostedSecrets implements SecretsPort {
       throw misconfigured(
         "The value is encrypted under a key that is no longer the secret's, and the principal " +
           "who configured the rotation may not decrypt it. Re-encrypt it with " +
-          '"holdfast secret update NAME --kms-key KEY", then rotate again.',
+          `${quotedCommand("secret update", "NAME", { kmsKey: "KEY" })}, then rotate again.`,
       );
     }
   }
@@ -203,7 +204,7 @@ async function currentSecret(call: OperationCall, { arn }: SecretTarget): Promis
 /** For example, after a failover, if a principal of another region configured the rotation. */
 const isUnreachable =
   "The rotation reads another secret, but no principal of this region configured it. Abandon " +
-  'the rotation, then run "holdfast secret rotate NAME --function FUNCTION".';
+  `the rotation, then run ${quotedCommand("secret rotate", "NAME", { function: "FUNCTION" })}.`;
 
 /** Returns the call as the principal who configured the rotation. Throws `RotationError`. */
 export function inNameOf(

@@ -1,7 +1,6 @@
 // After a restore or a failover, a rotated secret may hold a password that its target has replaced.
 // The leader tries each login. It repairs a rejected one by a rotation through the superuser, and
 // leaves a follow-up for what it cannot try or repair.
-import { shellWord } from "../../base/env-file.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { FollowUp } from "../../generated/record-types.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
@@ -27,6 +26,7 @@ import { HostedSecrets, inNameOf } from "./hosted-secrets.ts";
 import { changeRotation } from "./operations/change-rotation.ts";
 import { authorizedCall, functionOf, ownCall, type RotationHost } from "./run-rotation.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const { followUp: table } = recordTables;
 /** Secrets in one Raft entry. */
@@ -224,7 +224,7 @@ function adviceFor(
   name: string,
   { verdict, reason = "", mayRepair }: LoginState & { readonly mayRepair: boolean },
 ): Pick<FollowUp, "message" | "remedy" | "isError"> {
-  const rotate = `"holdfast secret rotate ${shellWord(name)}"`;
+  const rotate = quotedCommand("secret rotate", name);
   if (verdict === "untried") {
     const message = `${name} may hold a value that its target has replaced. Its rotation function cannot try it.`;
     return { message, remedy: `Check the value, or run ${rotate}.`, isError: false };
@@ -239,6 +239,6 @@ function adviceFor(
   }
   const remedy = mayRepair
     ? `The leader repairs it through the superuser, after a failover within ten minutes. To do that now, run ${rotate}.`
-    : `Set a new password in the database, and store it with "holdfast secret edit ${shellWord(name)}".`;
+    : `Set a new password in the database, and store it with ${quotedCommand("secret edit", name)}.`;
   return { message: `${name} holds a password that its database rejects.`, remedy, isError: true };
 }

@@ -9,6 +9,7 @@ import type { SecretEvent, SecretEventKind } from "../../core/secrets/secret-eve
 import { currentLabel } from "../../core/secrets/secret.ts";
 import { type EventType, detailTypes } from "../../contract/webhook-events.ts";
 import { type WebhookEvent, isoTime } from "../../core/services/conditions.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** `pattern` is a type, or a group such as `rotation.*`. */
 export function isOfType(type: EventType, pattern: string): boolean {
@@ -32,10 +33,13 @@ const changes: Partial<Record<SecretEventKind, ChangeRow>> = {
   restored: ["secret.restored", "is no longer scheduled for deletion."],
   removed: ["secret.purged", "was permanently deleted."],
   rotation_succeeded: ["rotation.succeeded", "was rotated."],
-  rotation_failed: ["rotation.failed", 'failed to rotate. "holdfast rotation show" has the cause.'],
+  rotation_failed: [
+    "rotation.failed",
+    `failed to rotate. ${quotedCommand("rotation show")} has the cause.`,
+  ],
   test_rotation_failed: [
     "rotation.failed",
-    'failed the test of its rotation settings. "holdfast rotation show" has the cause.',
+    `failed the test of its rotation settings. ${quotedCommand("rotation show")} has the cause.`,
   ],
 };
 

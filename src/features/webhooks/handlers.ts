@@ -27,6 +27,7 @@ import { webhookArn } from "./requirements.ts";
 import type { Checks } from "../../core/services/extensions.ts";
 import { type Problem, warningOf, withoutPeriod } from "../../contract/health/finding.ts";
 import { namesId } from "../../core/services/cluster/webhook-names.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const { webhook: table, webhookNames } = recordTables;
 const { webhookProgress, webhookConditions } = webhookTables;
@@ -220,7 +221,7 @@ function failingWebhooks(deps: ServiceDeps): Problem[] {
     .map(({ name = "", lastFailure = "" }) =>
       warningOf(
         `The webhook ${name} cannot deliver. ${withoutPeriod(lastFailure)}.`,
-        `Fix the cause until "holdfast webhook test ${name}" succeeds. Delivery is retried within 5 minutes.`,
+        `Fix the cause until ${quotedCommand("webhook test", name)} succeeds. Delivery is retried within 5 minutes.`,
       ),
     );
 }

@@ -38,6 +38,7 @@ import type { OperationCall, HandlersFor } from "../../core/services/operation-c
 import { memberIds, queryMember } from "../../core/services/reports/member-queries.ts";
 import { isOnHold } from "../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface Deps extends ServiceJobDeps {
   readonly certificates: Pick<PeerCertificates, "ca">;
@@ -135,7 +136,7 @@ export class CaRotation {
     );
     const regions = (await this.#unconfirmed(record)).map(({ region: name }) => {
       const cause = isOnHold(call.deps.group.view)
-        ? 'this region is on hold until "holdfast cluster resume"'
+        ? `this region is on hold until ${quotedCommand("cluster resume")}`
         : (this.#failures.get(name) ?? "it is being sent");
       return {
         kind: "region",

@@ -13,6 +13,7 @@ import type { ServiceDeps } from "../../core/services/deps.ts";
 import { type Problem, warningOf } from "../../contract/health/finding.ts";
 import { readAuthority } from "../../core/services/cluster/region-authority.ts";
 import { caPhase, nextCaStep } from "../../contract/ca-phases.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const requirements: RequirementTable<"RotateCa" | "DescribeCa"> = {
   RotateCa: onRegion,
@@ -57,6 +58,6 @@ function unfinishedCaRotation({ group }: ServiceDeps): Problem | undefined {
   if (standby === undefined) return undefined;
   return warningOf(
     `The CA rotation has been ${caPhase(phase)} since ${new Date(changedAt).toISOString()}, and two CAs are trusted.`,
-    `Once clients trust both, run "holdfast cluster rotate-ca ${nextCaStep[caPhase(phase)]}". To keep the old CA, run "holdfast cluster rotate-ca abort".`,
+    `Once clients trust both, run ${quotedCommand("cluster rotate-ca", nextCaStep[caPhase(phase)])}. To keep the old CA, run ${quotedCommand("cluster rotate-ca", "abort")}.`,
   );
 }

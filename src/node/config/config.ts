@@ -18,6 +18,7 @@ import { auditSection, withSeenPaths } from "./audit-section.ts";
 import { backupSection, withBackupPaths } from "../../features/backups/settings.ts";
 import { parseAddress } from "../../base/host-and-port.ts";
 import { wholeNumber } from "../../core/feature/setting-fields.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 /** A node's validated configuration. Addresses are `host:port`, paths are absolute. */
 export type Configuration = Omit<z.infer<typeof configurationSchema>, "unseal"> & {
@@ -64,7 +65,7 @@ const start = z.discriminatedUnion("kind", [
     token: z
       .string()
       .min(1, { error: "must not be empty" })
-      .describe("The single-use join token from `holdfast cluster add`."),
+      .describe(`The single-use join token from \`${commandLine("cluster add")}\`.`),
     through: z
       .array(address)
       .min(1, { error: "must name at least one member" })
@@ -118,7 +119,7 @@ export const configurationSchema = z.strictObject({
   operatorSocket: filePath
     .optional()
     .describe(
-      "The Unix socket for `holdfast seal`, `unseal` and `rekey`; in the data directory if unset.",
+      `The Unix socket for \`${commandLine("seal")}\`, \`unseal\` and \`rekey\`; in the data directory if unset.`,
     ),
   administratorFile: filePath
     .optional()

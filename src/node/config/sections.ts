@@ -11,6 +11,7 @@ import { builtInFunctionNames } from "../../features/rotation/function-at.ts";
 import type { FunctionRules, HostRules } from "../../core/services/outbound-hosts.ts";
 import { usualWatchLimits } from "../../features/watch/watch-secrets.ts";
 import { wholeNumber, filePath } from "../../core/feature/setting-fields.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 function rate(group: RateGroup): z.ZodDefault<z.ZodNumber> {
   return wholeNumber({ from: 1, to: 1_000_000 }).default(defaultRequestRates[group]);
@@ -176,7 +177,7 @@ const managed = z
   .boolean()
   .optional()
   .describe(
-    "Whether the region's own CA issues and renews this certificate. `holdfast server init` and " +
+    `Whether the region's own CA issues and renews this certificate. \`${commandLine("server init")}\` and ` +
       "`join` set it; `cert` and `key` are then one file.",
   );
 
@@ -249,7 +250,7 @@ const source = z.discriminatedUnion(
       kind: z
         .literal("by_hand")
         .describe(
-          "Wait for `holdfast unseal` with a passphrase or Shamir shares after each start.",
+          `Wait for \`${commandLine("unseal")}\` with a passphrase or Shamir shares after each start.`,
         ),
     }),
   ],

@@ -6,6 +6,7 @@
 import type { MembersView } from "../../core/consensus/membership/region-membership.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { EmptyState, MemberState, RunningState } from "./protocol.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type FirstStep =
   | { readonly kind: "found" }
@@ -83,7 +84,7 @@ function joinStep(
   });
   return wait(
     `the region exists on ${holders}, but has no unsealed leader${others.join("")}. If a majority ` +
-      'of the volumes is permanently lost, run "holdfast cluster force-new-cluster" on a survivor',
+      `of the volumes is permanently lost, run ${quotedCommand("cluster force-new-cluster")} on a survivor`,
   );
 }
 

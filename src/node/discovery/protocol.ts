@@ -17,6 +17,7 @@ import { ClusterSecret, minClusterSecretLength } from "../../core/crypto/cluster
 import type { LinkCallReceived } from "../../features/replication/receiving/serve-link-call.ts";
 import { addressesAt } from "../config/node-directory.ts";
 import { post, RejectedCall, trustingNodesOf } from "./region-port.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** A member with an empty directory, which waits to bootstrap or join a region. */
 export interface EmptyState {
@@ -169,5 +170,5 @@ function problemOf(error: unknown): string {
   }
   return error.refusal?.code === "join_token_refused"
     ? "has a different cluster secret"
-    : `does not respond like "holdfast server auto" (${error.message})`;
+    : `does not respond like ${quotedCommand("server auto")} (${error.message})`;
 }

@@ -29,6 +29,7 @@ import {
   type MemberState,
 } from "../discovery/protocol.ts";
 import { isObject } from "../../base/json-object.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const roundMs = 500;
 const repeatNoticeMs = 60_000;
@@ -60,7 +61,9 @@ function readSettings(path: string): unknown {
   }
   const reserved = isObject(settings) && reservedKeys.find((key) => key in settings);
   if (typeof reserved !== "string") return settings;
-  throw new ConfigurationError(`${path}: "holdfast server auto" sets ${reserved}; remove it`);
+  throw new ConfigurationError(
+    `${path}: ${quotedCommand("server auto")} sets ${reserved}; remove it`,
+  );
 }
 
 function merged(base: unknown, changes: unknown): unknown {

@@ -8,12 +8,13 @@ import type { Enrolled, EnrollmentRequest } from "../certificates/enrollment.ts"
 import { post, RejectedCall, trustingNodesOf } from "../discovery/region-port.ts";
 import { TemporaryFailure } from "../exit.ts";
 import { replacementSteps } from "./preflight.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const retryForMs = 15_000;
 const retryAfterMs = 500;
 
 const otherRegion = "it belongs to another region";
-const newToken = 'get a new one with "holdfast cluster add"';
+const newToken = `get a new one with ${quotedCommand("cluster add")}`;
 
 const rejections: Readonly<Record<string, string>> = {
   unknown: `The region does not know this join token, which is mistyped, replaced or long expired: ${newToken}`,
@@ -22,8 +23,7 @@ const rejections: Readonly<Record<string, string>> = {
   used:
     `The join token has already been used: for a further node ${newToken}; if this node lost ` +
     `its data directory, ${replacementSteps}`,
-  no_authority:
-    'The region does not issue certificates: join with "holdfast server run --config FILE"',
+  no_authority: `The region does not issue certificates: join with ${quotedCommand("server run", { config: "FILE" })}`,
   malformed_request: "The region rejected this node's request: check --advertise and --host-name",
 };
 

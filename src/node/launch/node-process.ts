@@ -15,6 +15,7 @@ import { bringUp } from "./bring-up.ts";
 import { nodeDirectory } from "../config/node-directory.ts";
 import { requireFreePorts, requireKnownAuthorities, requireSafeSettings } from "./preflight.ts";
 import { prepareDirectory } from "./prepare.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const graceMs = 5_000;
 /** Whatever hangs, a stop takes less than ten seconds. Exiting at any moment loses nothing. */
@@ -22,8 +23,8 @@ const stopWithinMs = 9_000;
 
 const usage = `Usage: node dist/src/server/main.js --config FILE
 
-Runs one Holdfast node. "holdfast server run --config FILE" does the same and also sets the
-Node.js options that a node needs; "holdfast server --help" lists the other ways to run one.
+Runs one Holdfast node. ${quotedCommand("server run", { config: "FILE" })} does the same and also sets the
+Node.js options that a node needs; ${quotedCommand("server init")} needs no configuration file.
 `;
 
 const flags = {

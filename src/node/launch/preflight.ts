@@ -11,6 +11,7 @@ import { peerServerName } from "../../core/consensus/peers/peer-identity.ts";
 import type { ConfigurationFile } from "../config/config.ts";
 import { TemporaryFailure } from "../exit.ts";
 import type { NodeDirectory } from "../config/node-directory.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** Peers redial a refused connection every 100 ms. */
 const probeMs = 1_000;
@@ -93,8 +94,8 @@ export async function requireNoRegionAt(
 }
 
 export const replacementSteps =
-  'run "holdfast cluster add --learner", join with that token and an empty directory, then run ' +
-  '"holdfast cluster replace OLD-ID NEW-ID"';
+  `run ${quotedCommand("cluster add", { learner: true })}, join with that token and an empty directory, then run ` +
+  quotedCommand("cluster replace", "OLD-ID", "NEW-ID");
 
 async function bind(address: string, setting: string): Promise<Server> {
   const server = createServer();

@@ -46,6 +46,7 @@ import {
   requireWritable,
 } from "./preflight.ts";
 import { isRestoredBy, restoreInto } from "./restore-into.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type ManagedOrder = InitOrder | JoinOrder | RestoreOrder | AutoOrder;
 
@@ -141,8 +142,8 @@ function requireUsable(
 
 function restoreAdvice({ kind }: ManagedOrder, directory: NodeDirectory): string {
   return kind === "restore"
-    ? `to repeat "holdfast server restore" from the same source, delete ${directory.restoredFrom}`
-    : 'the only node of a region needs "holdfast server restore"';
+    ? `to repeat ${quotedCommand("server restore")} from the same source, delete ${directory.restoredFrom}`
+    : `the only node of a region needs ${quotedCommand("server restore")}`;
 }
 
 /** Repeating a finished restore would silently take the region back to that backup. */
@@ -281,7 +282,7 @@ function tokenOf({ token }: JoinOrder): JoinToken {
   const problem = token === undefined ? "is missing" : "is incomplete or mistyped";
   throw new ConfigurationError(
     `The join token ${problem}: copy a whole line (hfj_…@HOST:PORT) from the first node's ` +
-      'join-tokens file, or get a new one with "holdfast cluster add"',
+      `join-tokens file, or get a new one with ${quotedCommand("cluster add")}`,
   );
 }
 

@@ -20,6 +20,7 @@ import { hex } from "../../base/bytes.ts";
 import type { LogPosition } from "../../core/raft/log-terms.ts";
 import { holdsData } from "../../core/storage/watermark-file.ts";
 import { digestBytes } from "../../core/storage/codecs/state-digest.ts";
+import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 /**
  * `warn` is given what may be lost, before anything is done. Throws `OfflineRefusal`,
@@ -82,8 +83,8 @@ function nextSteps(first: readonly string[]): string {
     ...first,
     "Start it. It is the only voter, so it becomes the leader immediately.",
     `Never start a node of the old cluster again. Each machine may join the new one with an empty
-     data directory: holdfast cluster add NODE-ID`,
-    "It is on hold: no rotation, purge or contact with other regions before holdfast cluster resume",
+     data directory: ${commandLine("cluster add", "NODE-ID")}`,
+    `It is on hold: no rotation, purge or contact with other regions before ${commandLine("cluster resume")}`,
   ];
   return ["Next:", ...steps.map((step, index) => `  ${index + 1}. ${step}`)].join("\n");
 }
@@ -118,7 +119,7 @@ function warningOf({ dataDir, peerDataDirs }: ForceNewClusterOrder, summary: Dat
   const unsure = lastPosition.index - commitIndex;
   const compared =
     peerDataDirs.length === 0
-      ? "No other survivor was\n    compared (--peer-data-dir, or `holdfast cluster inspect` on " +
+      ? `No other survivor was\n    compared (--peer-data-dir, or ${quotedCommand("cluster inspect")} on ` +
         "each machine): use the one that is\n    most up to date."
       : `Of the ${peerDataDirs.length} other\n    survivors compared, none is more up to date.`;
   const certain =

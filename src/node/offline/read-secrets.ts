@@ -36,6 +36,7 @@ import { openBackupKeys, proveUnsealKey } from "./backup-keys.ts";
 import { OfflineRefusal, time, type Report } from "./report.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { producedKindOf } from "../../core/secrets/owning-service.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** Names and dates are not encrypted, so this needs no key. One that is given is checked. */
 export async function listBackup(order: ListBackupOrder): Promise<Report> {
@@ -74,7 +75,7 @@ export async function extractSecret(order: ExtractSecretOrder): Promise<BackedUp
   const { secret } = rows;
   if (secret === undefined || ![secret.name, secret.arn].includes(order.secretId)) {
     throw new OfflineRefusal(
-      `The backup ${backup.location} has no such secret; "holdfast backup list" shows its secrets`,
+      `The backup ${backup.location} has no such secret; ${quotedCommand("backup list")} shows its secrets`,
     );
   }
   const kind = producedKindOf(secret);

@@ -29,6 +29,7 @@ import type { BackupCounts } from "../../core/storage/backups/backup-format.ts";
 import { showProgress } from "../../base/progress.ts";
 import type { SnapshotRow } from "../../core/storage/snapshots/snapshot-rows.ts";
 import type { NodeStore } from "../../core/storage/node-store.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
 
 /** The target node of a restore, as far as it is known before the backup is read. */
 interface Place {
@@ -163,8 +164,8 @@ function nextSteps(place: Place, identity: NodeIdentity, { header }: CheckedBack
   2. Issue its peer certificate from a new CA for this cluster, with only this name:
        ${peerName(identity)}
   3. Start it. It is the only voter, so it becomes the leader immediately.
-  4. Add the other nodes, each with an empty data directory: holdfast cluster add NODE-ID
-  5. It is on hold: no rotation, purge or contact with other regions before holdfast cluster resume
+  4. Add the other nodes, each with an empty data directory: ${commandLine("cluster add", "NODE-ID")}
+  5. It is on hold: no rotation, purge or contact with other regions before ${commandLine("cluster resume")}
 The region is as it was at ${time(header.createdAt)}. What was written after that is not in it:
 a password that was changed since is the old one here.`;
 }

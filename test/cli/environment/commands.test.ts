@@ -141,7 +141,7 @@ describe("an environment on the command line", () => {
       "set -e qa A=1",
       /no environment "qa"; --environment takes dev, staging, prod/,
     );
-    await space.fails("secret set APP/dev/ A=hunter2", /holdfast set -e APP\/dev\/ NAME=VALUE/);
+    await space.fails("secret set APP/dev/ A=hunter2", /holdfast set NAME=VALUE -e APP\/dev\//);
     await new Workspace(node).fails("set A=1", /holdfast setup/);
 
     assert.equal(await space.ok("list"), "dev (APP/dev/) has no variables.\n");
@@ -165,7 +165,7 @@ describe("an environment on the command line", () => {
       "prod2/Z": "1",
     });
 
-    await space.fails("unset -e prod URL", /shared folder.*holdfast unset -e APP\/shared\/ URL/);
+    await space.fails("unset -e prod URL", /shared folder.*holdfast unset URL -e APP\/shared\//);
     assert.match(await space.ok("set -e prod H=own"), /in place of APP\/shared\/H/);
     assert.deepEqual(await space.variables("-e prod"), { A: "1", H: "own", URL: "x://s" });
     assert.match(await space.ok("unset -e prod H"), /it now comes from APP\/shared\/H/);

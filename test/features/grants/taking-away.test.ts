@@ -62,7 +62,7 @@ describe("taking access away", () => {
       "holdfast access policy delete inline --of user/dana",
       "holdfast access revoke group/developers shop/",
       "holdfast access revoke user/dana shop/prod/later/",
-      "holdfast access role trust own --file FILE && holdfast access role end-sessions own",
+      "holdfast access update role/own --trust FILE && holdfast access end-sessions role/own",
       "holdfast secret policy put shop/prod/pci/card --file FILE",
     ]);
   });
@@ -195,7 +195,7 @@ describe("taking access away", () => {
     await trust("00u1");
     assert.match(
       (await revoke("company:person/dana@example.com")).join(),
-      /through role\/own.*end-sessions own/,
+      /through role\/own.*end-sessions role\/own/,
     );
   });
 
@@ -237,7 +237,10 @@ describe("taking access away", () => {
     const approvers = ["role/own", "user/lee"];
     await t.node.call("PutApprovalRule", { prefix, level: "read", required: 2, approvers });
 
-    assert.match((await revoke()).join(), /--required 2 .* --approvers user\/lee WHO --requesters/);
+    assert.match(
+      (await revoke()).join(),
+      /--required 2 .* --approvers user\/lee --approvers WHO --requesters/,
+    );
   });
 
   it("does not advise removing a policy that also denies", async () => {

@@ -111,7 +111,10 @@ describe("the settings of a secret", () => {
     await regions.europe.call("FailOver", {});
     await regions.settle();
 
-    assert.match((await remedies(regions.america)).join(), /holdfast secret untag app\/db/);
+    assert.match(
+      (await remedies(regions.america)).join(),
+      /holdfast secret update app\/db .*--untag KEY" until team/,
+    );
     const id = (await orphans()).find(({ versionId }) => versionId)?.id ?? "";
     const { warnings } = await regions.america.call("AdoptOrphan", { id, dryRun: true });
     assert.match(warnings?.join() ?? "", /undone a change of the tags of app\/db/);

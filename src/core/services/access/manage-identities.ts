@@ -1,6 +1,7 @@
 // Operations on identity providers, and on the bindings that map their identities to principals.
 import { oidcProviderArn, withoutScheme } from "../../access/web-identity.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
+import { hasSameBytes } from "../../../base/bytes.ts";
 import { epochMs } from "../../../base/ids.ts";
 import type { BoundIdentity, IdentityProvider } from "../../../generated/record-types.ts";
 import { requireSupport, supports } from "../../machine/feature-level.ts";
@@ -45,12 +46,22 @@ export const putIdentityProvider: Handler<"PutIdentityProvider"> = async (call, 
     const trustsAddresses = request.trustAddresses ?? usualTrust(call, before);
     const put = { name, ...described, ...carriedOver(before, request, now), trustsAddresses };
     requireUpgraded(call, put);
-    records.put(recordTables.identityProvider, name, put);
+    // A set-up script that runs again must not end sessions.
+    const stored = before !== undefined && isSame(before, put) ? before : put;
+    records.put(recordTables.identityProvider, name, stored);
     records.put(recordTables.identityIssuer, issuerId(described.issuer), { provider: name });
-    return put;
+    return stored;
   });
   return { provider: providerView(call, provider) };
 };
+
+function isSame(before: IdentityProvider, after: IdentityProvider): boolean {
+  const table = recordTables.identityProvider;
+  return hasSameBytes(
+    table.encode(before),
+    table.encode({ ...after, changedAt: before.changedAt }),
+  );
+}
 
 /** A node of an earlier release trusts every address, so nothing else is stored beside one. */
 function usualTrust({ deps }: OperationCall, before?: IdentityProvider): boolean | undefined {
@@ -89,8 +100,8 @@ export const updateIdentityProvider: Handler<"UpdateIdentityProvider"> = async (
     // Sessions that were named by an unverified address end with the trust in it.
     const endsTrust = trustsAddresses === false && before.trustsAddresses !== false;
     // A change of tags alone does not interrupt the provider's callers.
-    const isSame = !endsTrust && JSON.stringify(trust) === JSON.stringify(changedTrust(before, {}));
-    const changedAt = isSame ? before.changedAt : Math.max(now, before.changedAt + 1);
+    const isKept = !endsTrust && JSON.stringify(trust) === JSON.stringify(changedTrust(before, {}));
+    const changedAt = isKept ? before.changedAt : Math.max(now, before.changedAt + 1);
     const tags = changedTags(before.tags, request);
     const changed = { ...before, ...trust, trustsAddresses, changedAt, tags };
     records.put(recordTables.identityProvider, target.name, changed);
@@ -145,20 +156,38 @@ export const bindIdentity: Handler<"BindIdentity"> = async (call, request) => {
   const claims = completeTags(request.claims);
   requireDistinctKeys(claims);
   const id = Buffer.from(entropy.bytes(10)).toString("hex");
-  await changeAccess(call, (records, { now: createdAt }) => {
+  const identityId = await changeAccess(call, (records, { now: createdAt }) => {
     const provider = needProvider(records, name);
     if (provider.kind === "certificates") requireOneName(claims);
+    const principal = entityId(target);
+    const { uniqueId } = needPrincipal(records, principal);
+    const twin = provider.identities.find((each) => claimsText(each.claims) === claimsText(claims));
+    if (twin?.uniqueId === uniqueId) return twin.id;
+    // Two bindings with the same claims would lock the workload out.
+    if (
+      twin !== undefined &&
+      records.get(recordTables.principal, twin.principal)?.uniqueId === twin.uniqueId
+    ) {
+      throw refuseCall("binding_exists", {
+        provider: name,
+        principal: twin.principal,
+        id: twin.id,
+      });
+    }
     if (provider.identities.length >= maxBindings) {
       throw refuseCall("access_limit", { what: "bound_identities", limit: maxBindings });
     }
-    const principal = entityId(target);
-    const { uniqueId } = needPrincipal(records, principal);
     const bound: BoundIdentity = { id, principal, uniqueId, claims, createdAt };
-    const identities = [...provider.identities, bound];
+    const identities = [...provider.identities.filter((each) => each !== twin), bound];
     records.put(recordTables.identityProvider, name, { ...provider, identities });
+    return id;
   });
-  return { identityId: id };
+  return { identityId };
 };
+
+function claimsText(claims: BoundIdentity["claims"]): string {
+  return JSON.stringify(claims.map(({ key, value }) => JSON.stringify([key, value])).sort());
+}
 
 export const unbindIdentity: Handler<"UnbindIdentity"> = async (call, request) => {
   const { account } = call.deps.identity;

@@ -215,7 +215,7 @@ function requestThatLifts(
   if (level === undefined || resource === undefined) return undefined;
   const name = resource.named.replace(/^arn:.*:/, "");
   const folder = requestableFolder(records, principal, { name, level });
-  return folder && `${level} ${folder === "*" ? "'*'" : folder}`;
+  return folder && `${level} ${folder}`;
 }
 
 function reasonsFor(permission: PermissionRequest, state: EvaluationState): Reasons {

@@ -35,7 +35,7 @@ export const nodeNamePrefix = "spiffe://holdfast/cluster/";
 
 /**
  * The principal of the binding whose claims all match exactly. If several match, the one with the
- * most claims wins. Undefined on a tie, or if the principal is deleted or disabled.
+ * most claims wins. Undefined on a tie between principals, or if it is deleted or disabled.
  */
 export function principalFor(
   identity: OutsideIdentity,
@@ -92,7 +92,10 @@ export function webIdentityOf(
   return { arn, account, kind: "web_identity", token: { identity, claims }, person };
 }
 
-/** The matching bindings that have the most claims. An address matches only its person. */
+/**
+ * The matching bindings that have the most claims, one for each principal. An address matches only
+ * its person.
+ */
 export function bestBindings(
   identity: OutsideIdentity,
   known: KnownPrincipals,
@@ -103,7 +106,8 @@ export function bestBindings(
     (key !== "email" || nameProblem(known, identity) === undefined);
   const matching = provider.identities.filter((bound) => bound.claims.every(isProven));
   const mostClaims = Math.max(1, ...matching.map((bound) => bound.claims.length));
-  return matching.filter((bound) => bound.claims.length === mostClaims);
+  const best = matching.filter((bound) => bound.claims.length === mostClaims);
+  return best.filter((each, at) => best.findIndex((one) => one.uniqueId === each.uniqueId) === at);
 }
 
 /** A credential ID that encodes everything `holderOfIdentity` rechecks on each decision. */

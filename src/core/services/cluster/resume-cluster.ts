@@ -14,6 +14,7 @@ import { resetIdentityCursor } from "../regions/identity-home.ts";
 import { allOf } from "../all-records.ts";
 import { nameVisibleTo } from "../listing/visible-secrets.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 interface ClusterHold {
   readonly reason: string;
@@ -97,7 +98,7 @@ async function followUpsOf(call: OperationCall, hold: ClusterHold, linked: reado
     const since = new Date(backupCreatedAt).toISOString();
     putFollowUp(records, "restore", {
       message: `What was changed after the backup of ${since} is undone, unless a linked region has it. Credentials that were revoked since, and people who were offboarded, have access again.`,
-      remedy: `Repeat the changes that "holdfast audit search OLD_AUDIT_LOG --since ${since}" shows, revocations first. Remove the old cluster's backups once this one has its own.`,
+      remedy: `Repeat the changes that ${quotedCommand("audit search", "OLD_AUDIT_LOG", { since })} shows, revocations first. Remove the old cluster's backups once this one has its own.`,
     });
     if (replacedAt < backupCreatedAt) return;
     putFollowUp(records, "new-keys", {

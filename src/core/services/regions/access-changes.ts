@@ -3,10 +3,10 @@
 import { isWithin } from "../../access/policy-overlap.ts";
 import { prefixText } from "../../access/grant-scope.ts";
 import { isReadyMade } from "../../access/ready-made-policies.ts";
-import { shellWord } from "../../../base/env-file.ts";
 import { digestOf } from "../../crypto/digest.ts";
 import type {
   Group,
+  IdentityProvider,
   IncludedChanges,
   PrincipalRecord,
   ApprovalRule,
@@ -20,6 +20,7 @@ import {
   type RecordTable,
 } from "../../storage/codecs/record-table.ts";
 import { rulesFor, holderText } from "../authorization/grant-holders.ts";
+import { audiencesOf } from "../authorization/outside-identity.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { putFollowUp } from "../follow-ups.ts";
 import type { ProposingCall } from "../operation-call.ts";
@@ -33,11 +34,13 @@ import {
   onlyDenies,
   isDenyingGroup,
 } from "./access-comparison.ts";
+import { commandLine, quotedCommand } from "../../../contract/commands/remedy.ts";
 
 const { accessChange: table } = recordTables;
 /** Older changes have reached the followers long ago. */
 const maxKept = 1_000;
 const batchSize = 200;
+const file = "FILE";
 
 interface Change<Content> {
   readonly id: string;
@@ -48,7 +51,7 @@ interface Change<Content> {
   readonly stored: RecordReader;
 }
 
-/** Each is a command without `holdfast`. Words in capitals stand for what is not kept. */
+/** Words in capitals stand for what is not kept. */
 type Commands = readonly (string | false | undefined)[];
 
 function isChanged<Content>(
@@ -67,46 +70,73 @@ function ofHolder(
   const names = new Set([...(before?.policies ?? []), ...after.policies].map(({ name }) => name));
   return [
     ...attached.map(
-      (name) => !onlyDenies(records, name) && `access policy attach ${name} ${holder}`,
+      (name) => !onlyDenies(records, name) && commandLine("access policy attach", name, holder),
     ),
     ...detached.map(
-      (name) => onlyDenies(records, name) && `access policy detach ${name} ${holder}`,
+      (name) => onlyDenies(records, name) && commandLine("access policy detach", name, holder),
     ),
     ...[...names].map((name) => {
       const [was, is] = [before && inlinePolicy(before, name), inlinePolicy(after, name)];
       // A deleted one that allowed something stays deleted.
       if (is === undefined) {
-        return isWithin(was, undefined) && `access policy delete ${name} --of ${holder}`;
+        return (
+          isWithin(was, undefined) && commandLine("access policy delete", name, { of: holder })
+        );
       }
-      return !isWithin(is, was) && `access policy put ${name} --of ${holder} --file FILE`;
+      return !isWithin(is, was) && commandLine("access policy put", name, { of: holder, file });
     }),
   ];
 }
 
 function ofPrincipal(change: Change<PrincipalRecord>): Commands {
   const { id, before, after } = change;
-  const { kind, name, boundary = "", trustPolicy } = after;
+  const { boundary = "", trustPolicy, tags, maxSessionSeconds: maxSession } = after;
   const isUpdated = before && isChanged(change, "tags", "description", "maxSessionSeconds");
+  const settings = {
+    tag: tags.map(({ key, value }) => `${key}=${value}`),
+    untag: lacking(
+      before?.tags.map(({ key }) => key),
+      tags.map(({ key }) => key),
+    ),
+    description: isChanged(change, "description") ? "TEXT" : undefined,
+    maxSession: isChanged(change, "maxSessionSeconds") ? maxSession : undefined,
+  };
   return [
-    !before && `access ${kind} create ${name}`,
-    before?.disabled === true && !after.disabled && `access ${kind} enable ${name}`,
-    isUpdated && `access ${kind} update ${name} OPTIONS`,
-    isChanged(change, "boundary") &&
-      `access ${kind} update ${name} --boundary ${shellWord(boundary)}`,
-    !isWithin(trustPolicy, before?.trustPolicy) && `access role trust ${name} --file FILE`,
+    !before && commandLine("access create", id),
+    before?.disabled === true && !after.disabled && commandLine("access enable", id),
+    isUpdated && commandLine("access update", id, settings),
+    isChanged(change, "boundary") && commandLine("access update", id, { boundary }),
+    !isWithin(trustPolicy, before?.trustPolicy) &&
+      commandLine("access update", id, { trust: file }),
     ...lacking(after.groups, before?.groups).map(
       (group) =>
-        !(before && isDenyingGroup(change.records, group)) && `access group add ${group} ${id}`,
+        !(before && isDenyingGroup(change.records, group)) &&
+        commandLine("access group add", group, id),
     ),
     ...ofHolder(id, change),
   ];
 }
 
-function ofCredential(kind: string) {
+function ofCredential(kind: "key" | "token") {
   return ({ id, before, after }: Change<{ principal: string; active: boolean }>): Commands => [
-    !before && `access ${kind} create ${after.principal}`,
-    before?.active === false && after.active && `access ${kind} on ${after.principal} ${id}`,
+    !before && commandLine(`access ${kind} create`, after.principal),
+    before?.active === false &&
+      after.active &&
+      commandLine("access token enable", after.principal, id),
   ];
+}
+
+function providerFlags(provider: IdentityProvider | undefined) {
+  const isOidc = provider?.kind === "oidc";
+  return {
+    issuer: isOidc ? provider.issuer : undefined,
+    audience: provider && audiencesOf(provider),
+    keys: provider?.keys && file,
+    keysUrl: provider?.keysUrl,
+    authorities: provider?.authorities ? file : undefined,
+    thumbprint: provider?.thumbprints,
+    trustAddresses: isOidc && provider.trustsAddresses,
+  };
 }
 
 function entry<Content>(
@@ -126,17 +156,19 @@ const commandsIn = new Map([
   entry(
     recordTables.policy,
     ({ id, before, after }) => [
-      before && !isWithin(after.document, before.document) && `access policy put ${id} --file FILE`,
+      before &&
+        !isWithin(after.document, before.document) &&
+        commandLine("access policy put", id, { file }),
     ],
-    (id, before) => !isReadyMade(before) && `access policy delete ${id}`,
+    (id, before) => !isReadyMade(before) && commandLine("access policy delete", id),
   ),
   entry(
     recordTables.group,
     (change) => [
-      !change.before && `access group create ${change.id}`,
+      !change.before && commandLine("access create", `group/${change.id}`),
       ...ofHolder(`group/${change.id}`, change),
     ],
-    (id) => `access group delete ${id}`,
+    (id) => commandLine("access delete", `group/${id}`),
   ),
   entry(recordTables.principal, ofPrincipal),
   entry(recordTables.accessToken, ofCredential("token")),
@@ -146,8 +178,8 @@ const commandsIn = new Map([
       .filter((grant) => before?.grants.some((each) => isNarrower(grant, each)) !== true)
       .map(({ level, prefix, createdAt, expiresAt }) => {
         const term =
-          expiresAt === undefined ? "" : ` --for ${Math.ceil((expiresAt - createdAt) / 60_000)}m`;
-        return `access grant ${shellWord(holder)} ${level} ${shellWord(prefixText(prefix))}${term}`;
+          expiresAt === undefined ? undefined : `${Math.ceil((expiresAt - createdAt) / 60_000)}m`;
+        return commandLine("access grant", holder, level, prefixText(prefix), { for: term });
       }),
   ),
   entry(recordTables.approvalRules, ({ after: { prefix, rules }, records, stored }) =>
@@ -156,41 +188,67 @@ const commandsIn = new Map([
         (rule) =>
           !rulesFor(stored, prefix, rule.level).rules.some((each) => isAsStrict(rule, each)),
       )
-      .map((rule) =>
-        commandWithout(records, prefixText(prefix), rule, new Set()).replace("holdfast ", ""),
-      ),
+      .map((rule) => commandWithout(records, prefixText(prefix), rule, new Set())),
   ),
   entry(recordTables.identityProvider, (change) => [
-    isChanged(change, "changedAt", "trustsAddresses") && `access provider put ${change.id} OPTIONS`,
+    isChanged(change, "changedAt", "trustsAddresses") &&
+      commandLine("access provider put", change.id, providerFlags(change.after)),
     ...change.after.identities
       .filter(({ id }) => change.before?.identities.some((each) => each.id === id) !== true)
-      .map(({ principal }) => `access provider bind ${change.id} ${principal} OPTIONS`),
+      .filter(({ claims }) => claims.length > 0)
+      .map(({ principal, claims }) =>
+        commandLine("access provider bind", change.id, principal, {
+          claim: claims.map(({ key, value }) => `${key}=${value}`),
+        }),
+      ),
   ]),
-  entry(recordTables.signOn, ({ before, after }) =>
+  entry(recordTables.signOn, ({ before, after, records }) =>
     after.clients
       .filter(
         ({ changedAt }) => before?.clients.some((each) => each.changedAt === changedAt) !== true,
       )
-      .map(({ provider }) => `access provider put ${provider} OPTIONS`),
+      .map(({ provider, sealedSecret, scopes: scope, groupsClaim, label }) =>
+        commandLine("access provider put", provider, {
+          ...providerFlags(records.get(recordTables.identityProvider, provider)),
+          sso: true,
+          clientSecretFile: sealedSecret && file,
+          scope,
+          groupsClaim,
+          label,
+        }),
+      ),
   ),
   entry(
     recordTables.rotationFunction,
-    ({ id, after }) => [after.scope !== "local" && `rotation function register ${id} OPTIONS`],
-    (id, { scope }) => scope !== "local" && `rotation function remove ${id}`,
+    ({ id, after: { scope, url, grpc, builtin, authorities } }) => [
+      scope !== "local" &&
+        // A URL may hold a credential.
+        commandLine("rotation function create", id, {
+          url: url && "URL",
+          grpc,
+          builtin,
+          trust: authorities && file,
+        }),
+    ],
+    (id, { scope }) => scope !== "local" && commandLine("rotation function delete", id),
   ),
   entry(
     recordTables.managingService,
-    ({ id, after }) => [`service register ${id} ${after.principal}`],
-    (id) => `service deregister ${id}`,
+    ({ id, after }) => [commandLine("service create", id, after.principal)],
+    (id) => commandLine("service delete", id),
   ),
   entry(recordTables.key, (change) => [
-    !change.before && "key create OPTIONS",
-    change.before && isChanged(change, "policy") && `key policy put ${change.id} --file FILE`,
+    !change.before && commandLine("key create"),
+    change.before &&
+      isChanged(change, "policy") &&
+      commandLine("key policy put", change.id, { file }),
   ]),
   entry(
     recordTables.keyAlias,
-    ({ id, before, after }) => [`key alias ${before ? "move" : "create"} ${id} ${after.keyId}`],
-    (id) => `key alias delete ${id}`,
+    ({ id, before, after }) => [
+      commandLine(`key alias ${before ? "move" : "create"}`, id, after.keyId),
+    ],
+    (id) => commandLine("key alias delete", id),
   ),
 ]);
 
@@ -215,7 +273,7 @@ function noteChange(
   const at = clock.now();
   const commands = records.writes
     .flatMap(({ table: name, id }) => commandsIn.get(name)?.(id, records, recordsIn(view)) ?? [])
-    .flatMap((each) => (each ? `holdfast ${each}` : []))
+    .filter((each) => typeof each === "string")
     .filter((each, place, all) => all.indexOf(each) === place);
   if (commands.length === 0) return;
   const id = `${String(at).padStart(15, "0")}-${digestOf(commands.join()).slice(0, 8)}`;
@@ -278,7 +336,7 @@ export async function noteUndone(
   if (!isUnnamed || replaced.length === 0) return;
   putFollowUp(records, "replaced", {
     message: "Identities that were newer here may have been replaced by another region's.",
-    remedy: 'Review the records that "holdfast region identities show" lists as replaced.',
+    remedy: `Review the records that ${quotedCommand("region identities show")} lists as replaced.`,
   });
 }
 
@@ -296,17 +354,19 @@ export function commandWithout(
   { level, required, maxSeconds, ...parties }: ApprovalRule,
   ids: ReadonlySet<string>,
 ): string {
-  const words = (holders: readonly GrantHolder[]): string =>
-    holders.map((each) => shellWord(holderText(records, each))).join(" ");
-  const others = (holders: readonly GrantHolder[]) => holders.filter(({ id }) => !ids.has(id));
-  const [approvers, breakGlass] = [others(parties.approvers), words(others(parties.breakGlass))];
+  const names = (holders: readonly GrantHolder[]): string[] =>
+    holders.map((each) => holderText(records, each));
+  const others = (holders: readonly GrantHolder[]) =>
+    names(holders.filter(({ id }) => !ids.has(id)));
+  const approvers = others(parties.approvers);
   // The operator names a replacement, because fewer approvals would weaken the rule.
   const isShort = approvers.length < Math.min(required, parties.approvers.length || 1);
-  return [
-    `holdfast access approval set ${shellWord(folder)} --level ${level}`,
-    `--required ${required} --max ${maxSeconds}s`,
-    ["--approvers", words(approvers), isShort && "WHO"].filter(Boolean).join(" "),
-    `--requesters ${words(parties.requesters) || "WHO"}`,
-    ...(breakGlass === "" ? [] : [`--break-glass ${breakGlass}`]),
-  ].join(" ");
+  return commandLine("access approval set", folder, {
+    level,
+    required,
+    max: `${maxSeconds}s`,
+    approvers: isShort ? [...approvers, "WHO"] : approvers,
+    requesters: parties.requesters.length === 0 ? "WHO" : names(parties.requesters),
+    breakGlass: others(parties.breakGlass),
+  });
 }

@@ -16,6 +16,7 @@ import type { NodeReport } from "../../../contract/health/finding.ts";
 import type { OperationCall } from "../operation-call.ts";
 import type { Decisions, StoredDecision } from "../authorization/decisions.ts";
 import type { RequestOf } from "../../../contract/operations.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 type CallBatch = RequestOf<"NoteUsage">;
 type CallCounts = Readonly<Record<"pending", () => readonly CallBatch[]>>;
@@ -30,7 +31,7 @@ interface Queries {
 }
 
 const explanations = {
-  unreachable: 'did not respond: check it with "holdfast status"',
+  unreachable: `did not respond: check it with ${quotedCommand("status")}`,
   unsupported: "runs a release that cannot serve this report: upgrade it",
   busy: "is running too many searches: retry",
   disabled: "keeps no audit log: set audit.enabled",

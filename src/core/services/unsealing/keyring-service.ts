@@ -19,6 +19,7 @@ import type { Problem } from "../../../contract/health/finding.ts";
 import { restartProblem } from "./restart-check.ts";
 import { isKeySourceError, type UnsealKeySource } from "./unseal-key-sources.ts";
 import type { KeyringHolder, KeyStatus } from "../deps.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 export interface KeyringServiceDeps {
   readonly group: RaftGroup;
@@ -48,8 +49,8 @@ const lockedBecause: Readonly<Record<KeyringFailure, string>> = {
 };
 
 const byHand = {
-  passphrase: 'it is waiting for the passphrase: run "holdfast unseal"',
-  shares: 'it is waiting for shares of the unseal key: run "holdfast unseal"',
+  passphrase: `it is waiting for the passphrase: run ${quotedCommand("unseal")}`,
+  shares: `it is waiting for shares of the unseal key: run ${quotedCommand("unseal")}`,
   key_file: "the region's keys need a key file: add one under unseal in the node's configuration",
   command: "the region's keys need a key program: add one under unseal in the node's configuration",
 } as const;
@@ -106,7 +107,7 @@ export class KeyringService implements KeyringHolder, Disposable {
   /** Wipes the keys immediately. The node stays sealed until it is unsealed or restarted. */
   lock(): void {
     if (this.#will === "closed") return;
-    this.#forgetKeys("locked", 'it was sealed manually: run "holdfast unseal"');
+    this.#forgetKeys("locked", `it was sealed manually: run ${quotedCommand("unseal")}`);
   }
 
   /** Tries the node's own key sources immediately, even if the node was sealed manually. */
@@ -162,7 +163,7 @@ export class KeyringService implements KeyringHolder, Disposable {
     const { group, home, clock, entropy, sources } = this.#deps;
     const [source] = sources;
     if (source === undefined) {
-      this.#stayLocked('the region has no keys yet: run "holdfast init"');
+      this.#stayLocked(`the region has no keys yet: run ${quotedCommand("cluster init")}`);
       return false;
     }
     const generated = await source.draw();

@@ -11,6 +11,7 @@ import type { KeyringService } from "./keyring-service.ts";
 import { keyFromProof, WrongTries, OperatorRefusal } from "./key-proofs.ts";
 import { SealChange, type SealChangeDeps } from "./seal-change.ts";
 import { ShareCollection } from "./share-collection.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 export interface OperatorDeps extends Omit<SealChangeDeps, "wrongTries" | "keys"> {
   readonly keys: KeyringService;
@@ -67,7 +68,7 @@ export class OperatorService implements Disposable {
     if (keys.status().kind === "open") return;
     const record = group.view.keyring();
     if (record === undefined && proof.kind !== "own_source") {
-      throw new OperatorRefusal('The region has no keys yet: run "holdfast init"');
+      throw new OperatorRefusal(`The region has no keys yet: run ${quotedCommand("cluster init")}`);
     }
     if (record === undefined || proof.kind === "own_source") {
       await keys.unlockByItself();

@@ -26,6 +26,7 @@ import type { KeyringService } from "./keyring-service.ts";
 import { ShareCollection } from "./share-collection.ts";
 import { isKeySourceError, type SealingKey } from "./unseal-key-sources.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../storage/codecs/command-codec.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 export interface SealChangeDeps extends Omit<ProofDeps, "shares"> {
   readonly group: RaftGroup;
@@ -188,7 +189,7 @@ export class SealChange implements Disposable {
     } catch (cause) {
       if (!(cause instanceof RefusedError)) throw cause;
       throw new OperatorRefusal(
-        `${cause.message} Keep both the old and the new unseal keys until "holdfast status" ` +
+        `${cause.message} Keep both the old and the new unseal keys until ${quotedCommand("status")} ` +
           "shows which seal is in effect",
         { cause },
       );

@@ -152,9 +152,11 @@ async function runRoute(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  // Match the raw URL, with any query and without normalizing, so that a route has one spelling.
+  // The URL is not normalized, so that a route has one spelling. Only the routes for monitoring
+  // ignore a query: at / it could hold parameters or a signature.
   const { method = "", url = "" } = request;
-  const route = /^\/console(?:$|[/?])/.test(url) ? console : routes.get(`${method} ${url}`);
+  const path = url.startsWith("/?") ? url : splitUrl(url).pathname;
+  const route = /^\/console(?:$|[/?])/.test(url) ? console : routes.get(`${method} ${path}`);
   await (isSupportedVersion(request) ? (route ?? otherwise) : otherwise)(request, response);
 }
 

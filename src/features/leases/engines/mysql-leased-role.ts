@@ -16,6 +16,7 @@ import {
   setGrants,
 } from "../../rotation/engines/mysql-accounts.ts";
 import type { MysqlClient } from "../../rotation/engines/mysql-client.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 /** A line of `SHOW GRANTS` with privileges. A REVOKE is an exception to a global privilege. */
 interface Privileges {
@@ -129,7 +130,7 @@ export async function checkLeasedRole(
   }
   if (!canDefine(grants)) return [];
   return [
-    'A view, routine, trigger or event needs the login that defined it, so that account stays, locked, when its lease ends. Later logins can use and replace such an object, but not ALTER a view, read the body of a routine or load a dump that names a DEFINER. "holdfast doctor" names each.',
+    `A view, routine, trigger or event needs the login that defined it, so that account stays, locked, when its lease ends. Later logins can use and replace such an object, but not ALTER a view, read the body of a routine or load a dump that names a DEFINER. ${quotedCommand("doctor")} names each.`,
   ];
 }
 

@@ -24,6 +24,7 @@ import { type Scan, type Condition, isoTime } from "../../../core/services/condi
 import { undoneSettings } from "../undone-settings.ts";
 import { lagOf } from "../sending/failed-replicas.ts";
 import { unlinkedFollowers } from "../../../contract/region-moves.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 type Links = ResponseOf<"ListRegions">;
 
@@ -72,7 +73,7 @@ function linkProblem({ region = "", trouble, heardAt, behindSeconds = 0 }: Link)
     return { region, ...errorOf(message, remedy) };
   }
   if (behindSeconds > defaultMaxLagSeconds) {
-    const remedy = `If "holdfast region status" shows no progress, check the load and the disks of both leaders.`;
+    const remedy = `If ${quotedCommand("region status")} shows no progress, check the load and the disks of both leaders.`;
     return { region, ...warningOf(lag, remedy) };
   }
   if (heardAt === undefined) return notChecked(`there has been no contact with ${region} yet`);
@@ -85,7 +86,7 @@ function missingLinks(links: Links): Problem[] {
     region,
     ...errorOf(
       `${region} shares these identities but is not linked to this region, so it receives no revocation.`,
-      `Run "holdfast region invite" here, and "holdfast region join" there.`,
+      `Run ${quotedCommand("region invite")} here, and ${quotedCommand("region join")} there.`,
     ),
   }));
 }
@@ -97,7 +98,7 @@ function retainedOrphans({ region: own, orphans = 0, regions = [] }: Links): Pro
       region,
       ...warningOf(
         `${region} retains unreplicated writes that a failover or a restore replaced.`,
-        `In ${region}, first repeat the changes that this check names there. Run "holdfast region orphans list", then "holdfast region orphans adopt ID" or "holdfast region orphans discard ID" for each.`,
+        `In ${region}, first repeat the changes that this check names there. Run ${quotedCommand("region orphans list")}, then ${quotedCommand("region orphans adopt", "ID")} or ${quotedCommand("region orphans delete", "ID")} for each.`,
       ),
     }),
   );
@@ -133,7 +134,7 @@ function readinessProblems(
     return found.map(({ kind, count }) => {
       const { summary, fixes } = explanationOf(kind, { from: deps.identity.region, to: region });
       const steps = fixes.map(stepOf).join(" ");
-      const remedy = `${steps} For details, run "holdfast region readiness --to ${region}".`;
+      const remedy = `${steps} For details, run ${quotedCommand("region readiness", { to: region })}.`;
       return { region, ...warningOf(`${verdict}${summary}: ${count}.`, remedy) };
     });
   });
@@ -143,14 +144,18 @@ function readinessProblems(
 async function unfinishedTakeovers(view: QueryView, here: string): Promise<Problem[]> {
   const home = identityHome(view);
   return (await knownRegions(view))
-    .filter(
-      ({ region }) =>
-        home?.region === region && readRecord(view, recordTables.takeover, region) !== undefined,
-    )
+    .filter(({ region }) => {
+      const takeover = home?.region === region && readRecord(view, recordTables.takeover, region);
+      if (!takeover) return false;
+      const { firstOrder, endOrder, deletions } = takeover;
+      return (
+        deletions.length > 0 || endOrder !== undefined || view.counters().nextOrder > firstOrder
+      );
+    })
     .map(({ region }) =>
       warningOf(
         `${here} had taken over from ${region}, and has not finished its failback.`,
-        `Run "holdfast region failback" in ${here}.`,
+        `Run ${quotedCommand("region failback")} in ${here}.`,
       ),
     );
 }
@@ -167,7 +172,7 @@ export async function laggingRegions({ view, now }: Scan): Promise<readonly Cond
       key: `${region} ${behindSince}`,
       episode: region,
       at: now,
-      summary: `Replication to ${region} has been behind since ${isoTime(behindSince)}. "holdfast region status" has the cause.`,
+      summary: `Replication to ${region} has been behind since ${isoTime(behindSince)}. ${quotedCommand("region status")} has the cause.`,
       detail: { targetRegion: region, behindSince: isoTime(behindSince) },
     });
   }

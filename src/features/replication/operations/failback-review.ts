@@ -28,6 +28,7 @@ import { isMet, required } from "../../../core/services/requirements.ts";
 import { secretRequirements } from "../../../core/services/secrets/requirements.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 /** The maximum number of examples listed for each kind of problem. */
 const maxNamed = 20;
@@ -119,11 +120,11 @@ export class FailbackReview {
     const isMisdirected = destinations.length + this.#lenders.length === 0;
     const elsewhere = [...(isMisdirected ? this.#borrowers : [])].map(
       (region) =>
-        `${region} has taken over secrets of this region. Run "holdfast region failback" there.`,
+        `${region} has taken over secrets of this region. Run ${quotedCommand("region failback")} there.`,
     );
     const unsent = [...(isMisdirected ? this.#relinked : [])].map(
       (region) =>
-        `Secrets that were taken over from ${region} have no replica there. Run "holdfast region protect --to ${region}", then fail back again.`,
+        `Secrets that were taken over from ${region} have no replica there. Run ${quotedCommand("region protect", { to: region })}, then fail back again.`,
     );
     return [...this.#failures, ...this.#leftBehind(), ...elsewhere, ...unsent];
   }
@@ -140,13 +141,13 @@ export class FailbackReview {
     const remedy =
       this.#request.takeNew === true
         ? "They have replicas, a policy that names only this region, or you may not replicate them. " +
-          `To move one, run "holdfast secret replicate NAME ${region}" and ` +
-          `"holdfast region switchover --to ${region} --secret NAME".`
-        : `To move them under the policies of ${region}, run "holdfast region failback --take-new".`;
+          `To move one, run ${quotedCommand("secret replicate", "NAME", region)} and ` +
+          `${quotedCommand("region switchover", { to: region, secret: "NAME" })}.`
+        : `To move them under the policies of ${region}, run ${quotedCommand("region failback", { takeNew: true })}.`;
     const left =
       `Secrets that were created here since the failover and have not moved: ${count}` +
       `${names.length === 0 ? "" : ` (${names.join(", ")})`}. ${remedy} ` +
-      'To leave them here, run "holdfast region failback --keep-new".';
+      `To leave them here, run ${quotedCommand("region failback", { keepNew: true })}.`;
     return [left];
   }
 
@@ -164,7 +165,7 @@ export class FailbackReview {
       else {
         problems.push(
           `${region} lacks the shared identities, so the applications' credentials may not work ` +
-            `there. Run "holdfast region identities follow ${identity.region}" in ${region}, and ` +
+            `there. Run ${quotedCommand("region identities follow", identity.region)} in ${region}, and ` +
             "repeat the failback.",
         );
       }
@@ -194,7 +195,7 @@ export class FailbackReview {
         .filter((each) => each !== deps.identity.region)
         .map(
           (each) =>
-            `${each} has taken over secrets of ${region}. Run "holdfast region failback" there.`,
+            `${each} has taken over secrets of ${region}. Run ${quotedCommand("region failback")} there.`,
         ),
       ...(health?.failing ?? []).map((finding) => `In ${region}, ${finding}`),
       ...missingFunctions
@@ -207,7 +208,7 @@ export class FailbackReview {
         .slice(0, maxNamed)
         .map(
           (id) =>
-            `The key ${id} is not usable in ${region}, so its secrets cannot be read there. Enable it there, after "holdfast key cancel-deletion" if it is pending deletion.`,
+            `The key ${id} is not usable in ${region}, so its secrets cannot be read there. Enable it there, after ${quotedCommand("key restore")} if it is pending deletion.`,
         ),
     ];
   }
@@ -218,10 +219,10 @@ export class FailbackReview {
     const fix =
       isVisible && kmsKeyId !== undefined && isDisabledKey(this.#call.deps, kmsKeyId)
         ? `Enable its key ${kmsKeyId} until it has moved`
-        : `Fix the cause, which "holdfast region readiness --to ${region}" may name`;
+        : `Fix the cause, which ${quotedCommand("region readiness", { to: region })} may name`;
     const cause = isVisible ? `${name}: ${failure}` : "a secret that you may not list.";
     this.#failures.push(
-      `${region} did not receive ${cause} ${fix}, then run "holdfast region compare ${region}".`,
+      `${region} did not receive ${cause} ${fix}, then run ${quotedCommand("region compare", region)}.`,
     );
   }
 

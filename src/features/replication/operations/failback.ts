@@ -12,7 +12,7 @@ import { probe, reached, type RegionWire } from "../region-wire.ts";
 import { closeTakeover, endTakeover } from "../takeover.ts";
 import { FailbackReview } from "./failback-review.ts";
 import { handOverIdentities } from "./identity-handlers.ts";
-import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
+import { isSentTo, movesAll, optionsOf, probing, requireSelection } from "./move-request.ts";
 import { isReplica, originOf } from "../../../core/secrets/placement.ts";
 import { identityHome } from "../identity-source.ts";
 import { isRebuilt, requireNotRebuilt } from "../peer-gaps.ts";
@@ -22,6 +22,7 @@ import { sendPurged } from "../purged-records.ts";
 export function failBack(wire: RegionWire): Handler<"FailBack"> {
   return async (call, request) => {
     const options = optionsOf(request);
+    await requireSelection(call, options);
     const isFollower = probing(call, wire);
     const review = await FailbackReview.begin(call, request);
     const isFull = movesAll({ ...options, mode: "carry_out" });

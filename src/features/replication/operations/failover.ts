@@ -12,7 +12,7 @@ import { knownRegions, requireEverLinked } from "../known-regions.ts";
 import { isInScope, takeOverPrimaries } from "../move-primaries.ts";
 import { reportedFindings } from "./protection-handlers.ts";
 import type { RegionLinks } from "../sending/region-links.ts";
-import { movesAll, optionsOf } from "./move-request.ts";
+import { movesAll, optionsOf, requireSelection } from "./move-request.ts";
 import { beginTakeover } from "../takeover.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
 import { isRebuilt } from "../peer-gaps.ts";
@@ -27,6 +27,7 @@ import { identityHome } from "../identity-source.ts";
 import { rotationPauseMs, type MoveOptions } from "../move-primaries.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 /** A failover that is not continued for this long asks the other regions again. */
 const idleMs = 30_000;
@@ -59,6 +60,9 @@ export function failOver(deps: ConsultDeps & { readonly links: RegionLinks }): H
     if (!moved.complete && options.mode === "carry_out") {
       underWay = { key, consultation, untilMs: clock.monotonicMs() + idleMs };
     }
+    const isIdle =
+      moved.complete && consultation.reports.every(({ others, newer }) => !others && !newer);
+    if (isIdle && moved.secrets === 0) await requireSelection(call, options, identity.region);
     const losses = lossesOf(call, from, { options, heardAt: deps.links.stateOf(from).heardAt });
     if (moved.secrets > 0 && options.mode === "carry_out") await leaveFollowUps(call, from);
     const { standsIn } = reportedFindings(call, origin === identity.region ? from : origin);
@@ -111,7 +115,7 @@ async function takeOver(
   const consulted = [
     ...reports.map((each): ConsultedRegion => {
       if (!without.has(each.region ?? "")) return each;
-      const advice = `It is the primary region of other secrets: if it is lost too, fail over with --from ${each.region}.`;
+      const advice = `It is the primary region of other secrets: if it is lost too, run ${quotedCommand("region failover", { to: identity.region, from: each.region })}.`;
       return { ...each, problem: `${each.problem?.replace(/\.?$/, ".")} ${advice}` };
     }),
     ...[...unlinked].map((region) => ({ region, problem: "It is not linked with this region." })),
@@ -125,7 +129,7 @@ function problemsOf(call: OperationCall, { failures }: Consultation): readonly s
     .slice(0, maxNamed)
     .map(([name, { region, cause }]) =>
       isVisible(name)
-        ? `${name} is newer in ${region}, and was not taken over: ${cause} Fix that and fail over again, or fail over to ${region} with --secret ${name}.`
+        ? `${name} is newer in ${region}, and was not taken over: ${cause} Fix that and fail over again, or run ${quotedCommand("region failover", { to: region, secret: name })}.`
         : `A secret that you may not list is newer in ${region}, and was not taken over.`,
     );
   const more = failures.size - named.length;
@@ -169,7 +173,7 @@ async function leaveFollowUps(call: OperationCall, from: string): Promise<void> 
     if (names.length + torn.length === 0) return;
     putFollowUp(records, `unreceived:${from}`, {
       message: `${from} had announced changes that did not arrive before the failover. Secrets: ${names.length}. Atomic batches that arrived in part: ${torn.length}.`,
-      remedy: `"holdfast region failover --to ${identity.region} --from ${from} --dry-run" names them. If ${from} returns with its data, it retains them as orphans. Otherwise repeat them.`,
+      remedy: `${quotedCommand("region failover", { to: identity.region, from, dryRun: true })} names them. If ${from} returns with its data, it retains them as orphans. Otherwise repeat them.`,
     });
   });
 }

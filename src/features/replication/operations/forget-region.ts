@@ -32,6 +32,7 @@ import { forgetIdentities } from "./identity-handlers.ts";
 import { forgetProtection } from "./protection-handlers.ts";
 import { isBootstrapToken } from "../../../core/access/principal.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 const { region: regions, keyReplacement: replacements, accessToken, accessKey } = recordTables;
 
@@ -142,8 +143,8 @@ async function disown(
     });
     noteExposure(records, region, at);
     putFollowUp(records, `stolen:${region}`, {
-      message: `The thief of ${region} could act as any principal until ${new Date(at).toISOString()}, and still can with each access key that "holdfast cluster exposed" lists.`,
-      remedy: `Replace those keys first. Look for what an intruder has added in ${identity.region}, with "holdfast audit search" and "holdfast access user list".`,
+      message: `The thief of ${region} could act as any principal until ${new Date(at).toISOString()}, and still can with each access key that ${quotedCommand("cluster exposed")} lists.`,
+      remedy: `Replace those keys first. Look for what an intruder has added in ${identity.region}, with ${quotedCommand("audit search")} and ${quotedCommand("access list")}.`,
     });
     distrust(records, region);
   });

@@ -1,5 +1,6 @@
 // The operations that share principals, policies and keys between regions, and the move of their
 // source in a failover, switchover or failback.
+import { requireKnown } from "../known-regions.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { IdentityHome } from "../../../generated/record-types.ts";
 import {
@@ -27,7 +28,7 @@ export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region
   const { region } = call.deps.identity;
   await changeRecords(call, (records) => {
     requireDecidesHere(records, region);
-    requireKnown(records, other);
+    requireKnown(call, other);
     const home =
       records.get(table, identityHomeId) ?? withSource({ regions: [region] }, { region, epoch: 1 });
     if (home.regions.includes(other)) return;
@@ -40,7 +41,7 @@ export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region
 const followIdentities: Handler<"FollowIdentities"> = async (call, { region: other, force }) => {
   const { region } = call.deps.identity;
   await changeRecords(call, (records) => {
-    if (other !== region) requireKnown(records, other);
+    if (other !== region) requireKnown(call, other);
     // After a theft, the operator chooses which of the two regions to believe.
     const isForgotten = records.get(regions, other)?.wasForgotten === true;
     if (force !== true && !isForgotten) {
@@ -79,11 +80,6 @@ export const identityHandlers: HandlersFor<"ShareIdentities" | "FollowIdentities
   ShareIdentities: shareIdentities,
   FollowIdentities: followIdentities,
 };
-
-/** Throws `region_unknown`. */
-function requireKnown(records: PlannedRecords, region: string): void {
-  if (records.get(regions, region) === undefined) throw refuseCall("region_unknown", { region });
-}
 
 /**
  * A full failover also makes this region the source of identities. `relay` was asked to hand them

@@ -1,9 +1,11 @@
 // What a switchover, a failover and a failback have in common.
+import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { RequestOf } from "../../../contract/operations.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
+import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { requireKnown } from "../known-regions.ts";
-import type { MoveOptions } from "../move-primaries.ts";
+import { isInScope, type MoveOptions } from "../move-primaries.ts";
 import { requireNotRebuilt } from "../peer-gaps.ts";
 import { probe, reached, type RegionWire } from "../region-wire.ts";
 
@@ -14,6 +16,25 @@ export function optionsOf({ prefix = "", name, dryRun }: RequestOf<"FailBack">):
 /** Whether the move covers all secrets and is no dry run. Only then do identities move too. */
 export function movesAll({ prefix, name, mode }: MoveOptions): boolean {
   return mode === "carry_out" && prefix === "" && name === undefined;
+}
+
+/**
+ * Throws `selection_empty` if a name or prefix matches no secret that `region` has. The move finds
+ * nothing to do then, as it does when it is repeated.
+ */
+export async function requireSelection(
+  { deps }: OperationCall,
+  options: MoveOptions,
+  region?: string,
+): Promise<void> {
+  if (options.prefix === "" && options.name === undefined) return;
+  const isThere = ({ placement }: SecretRecord): boolean =>
+    region === undefined ||
+    placement?.home === region ||
+    placement?.copies.some((copy) => copy.region === region) === true;
+  const isNamed = (name: string): boolean => isInScope(options, name);
+  for await (const _secret of sharedSecrets(deps.group.view, isThere, { isNamed })) return;
+  throw refuseCall("selection_empty", { selection: options.name ?? `${options.prefix}*`, region });
 }
 
 /** Whether the region has a replica, or has yet to remove one. */

@@ -8,7 +8,7 @@ import type { RegionLinks } from "../sending/region-links.ts";
 import type { ConsultDeps } from "./consult-regions.ts";
 import { failOver } from "./failover.ts";
 import { failBack } from "./failback.ts";
-import { isSentTo, movesAll, optionsOf, probing } from "./move-request.ts";
+import { isSentTo, movesAll, optionsOf, probing, requireSelection } from "./move-request.ts";
 import { endTakeover } from "../takeover.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
 
@@ -34,6 +34,7 @@ function switchOver({ wire }: MovingDeps): Handler<"SwitchOver"> {
     };
     await handover.requireResponse(to);
     const options = optionsOf(scope);
+    await requireSelection(call, options, to);
     const { secrets, waiting, isComplete } = await handOverPrimaries(call, handover, options);
     const isConfirmed = !movesAll(options) || (await handOverIdentities(call, to, isFollower));
     const complete = isComplete && isConfirmed;

@@ -25,16 +25,17 @@ import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
 import type { LinkState, RegionLinks } from "../sending/region-links.ts";
 import { repairReplicas } from "../sending/repair-replicas.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
-import { decidingRegion, decidesHere } from "../../../core/services/regions/identity-home.ts";
+import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
 import type { Handler, OperationCall, HandlersFor } from "../../../core/services/operation-call.ts";
-import { readRecord, recordsIn } from "../../../core/storage/codecs/record-table.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { recordCreator } from "../../../core/services/cluster/join-tokens.ts";
-import { putLinked, rebuiltDetails } from "../peer-gaps.ts";
+import { forgottenTrouble, putLinked, rebuiltDetails } from "../peer-gaps.ts";
 import { isOnHold } from "../../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { isMet, own, listing } from "../../../core/services/requirements.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 export interface RegionHandlerDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -87,6 +88,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
           replicationTrouble(view, known.region, lag) ??
           identityTrouble(view, known.region, remote),
         hasOrphans: remote?.hasOrphans,
+        sharesIdentities: remote?.sharesIdentities,
         ...lag,
         ...(history === true && { lagHistory: links.lagHistoryOf(known.region) }),
         behindSeconds: Math.max(0, Math.floor((now - (lag.behindSince ?? now)) / 1_000)),
@@ -124,18 +126,6 @@ function holdTrouble(view: QueryView): string | undefined {
   return isOnHold(view) ? describeRefusal({ code: "cluster_on_hold", facts: {} }) : undefined;
 }
 
-function forgottenTrouble(
-  { deps }: Pick<OperationCall, "deps">,
-  { region, clusterId }: KnownRegion,
-): string | undefined {
-  if (clusterId !== "") return undefined;
-  const follow = decidesHere(recordsIn(deps.group.view), deps.identity.region) ? " --follow" : "";
-  return (
-    `${region} is no longer trusted. Once it runs as a new cluster, run "holdfast region invite" here, and "holdfast region join TOKEN${follow}" there. ` +
-    `If it will never return, end any stand-in with "holdfast region stand-in disable ${region}", and run "holdfast region forget ${region}".`
-  );
-}
-
 function rebuiltTrouble(call: Pick<OperationCall, "deps">, region: string): string | undefined {
   const facts = rebuiltDetails(call, region);
   return facts && describeRefusal({ code: "region_rebuilt", facts });
@@ -152,7 +142,7 @@ function identityTrouble(
   if (!isFollowed || remote?.sharesIdentities !== false) return undefined;
   return (
     `This region follows the identities of ${region}, which does not share them: ` +
-    'run "holdfast region identities share" there.'
+    `run ${quotedCommand("region identities share")} there.`
   );
 }
 
@@ -164,7 +154,7 @@ function replicationTrouble(view: QueryView, region: string, lag: RegionLag): st
   const copy = view.secret(name)?.placement?.copies.find((each) => each.region === region);
   return (
     `Failed replicas: ${lag.failed}, such as ${name} (${copy?.failure ?? ""}). ` +
-    `Fix the cause; "holdfast region compare ${region}" retries them immediately.`
+    `Fix the cause; ${quotedCommand("region compare", region)} retries them immediately.`
   );
 }
 

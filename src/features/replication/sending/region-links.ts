@@ -17,6 +17,7 @@ import { isOnHold } from "../../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { ReplicaComparison } from "./replica-comparison.ts";
 import { Rounds } from "../../../base/rounds.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 export interface RegionLinksDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -263,6 +264,6 @@ function isDueAgain({ isOutdated, failures }: Link): boolean {
 function rebuildSteps(survivor: string): string {
   return (
     `This region was rebuilt, and ${survivor} has its identities. If this was the primary region, ` +
-    `run "holdfast region failover --to ${survivor}" there. Then run "holdfast region identities follow ${survivor}" here.`
+    `run ${quotedCommand("region failover", { to: survivor })} there. Then run ${quotedCommand("region identities follow", survivor)} here.`
   );
 }

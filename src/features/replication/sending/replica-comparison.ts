@@ -5,6 +5,7 @@ import { type RegionWire, isLinkError } from "../region-wire.ts";
 import { type Comparison, repairReplicas } from "./repair-replicas.ts";
 import type { KnownRegion } from "../../../generated/record-types.ts";
 import { backoffMs } from "../../../base/backoff.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 interface Deps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -129,12 +130,12 @@ function describeComparison(
   if (waiting !== undefined) {
     return (
       `${undecided.length} secrets have no primary region and cannot be changed, such as ${waiting}. ` +
-      `Run "holdfast region compare ${region} --decide" to make this region their primary.`
+      `Run ${quotedCommand("region compare", region, { decide: true })} to make this region their primary.`
     );
   }
   if (first === undefined) return undefined;
   return (
     `${stranded.length} replicas in ${region} no longer receive updates, such as ${first}. ` +
-    `Run "holdfast region compare ${region}" to list them.`
+    `Run ${quotedCommand("region compare", region)} to list them.`
   );
 }

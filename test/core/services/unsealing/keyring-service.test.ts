@@ -105,7 +105,7 @@ describe("KeyService", () => {
 
     assert.deepEqual(keys.status(), {
       kind: "locked",
-      reason: 'the region has no keys yet: run "holdfast init"',
+      reason: 'the region has no keys yet: run "holdfast cluster init"',
     });
     assert.equal(keys.keyring(), undefined);
     assert.deepEqual(group.proposed, []);

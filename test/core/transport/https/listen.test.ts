@@ -94,7 +94,7 @@ describe("listenHttps", () => {
       "HEAD /",
       "HEAD /x",
       "POST /healthz",
-      "GET /healthz?x",
+      "GET /healthz/?x",
     ]) {
       const answer = await endpoint.send(
         Buffer.from(`${line} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n`),

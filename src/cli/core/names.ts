@@ -1,0 +1,157 @@
+// The names that exist, for each placeholder of the command table. They give a mistyped name its
+// near match, and the shell its completions.
+import type { Command } from "commander";
+import { secretNameIn } from "../../base/arn.ts";
+import { closestWord } from "../../base/closest-word.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { knownHolders, namesOfKind } from "./bare-names.ts";
+import { allPages, clientOptionsOf, connect } from "./connection.ts";
+import { isCallError, isSettingsError } from "./errors.ts";
+import { holderKinds, parametersOf } from "./parameters.ts";
+
+type Source = (client: HoldfastClient) => Promise<readonly (string | undefined)[]>;
+
+function holdersOf(placeholder: string, kind = ""): Source {
+  return async (client) =>
+    namesOfKind(placeholder, await knownHolders(client))
+      .filter((name) => name.startsWith(kind))
+      .map((name) => name.slice(kind.length));
+}
+
+const nodes: Source = async (client) =>
+  (await client.clusterStatus()).members.map(({ nodeId }) => nodeId);
+
+export const sources: Readonly<Partial<Record<string, Source>>> = {
+  ...Object.fromEntries(Object.keys(holderKinds).map((kind) => [kind, holdersOf(kind)])),
+  user: holdersOf("holder", "user/"),
+  role: holdersOf("holder", "role/"),
+  group: holdersOf("holder", "group/"),
+  provider: async (client) =>
+    (await client.listIdentityProviders({})).providers.map((each) =>
+      each.provider?.replace("provider/", ""),
+    ),
+  policy: async (client) =>
+    (await allPages("policies", (nextToken) => client.listPolicies({ nextToken }))).policies.map(
+      ({ policyName }) => policyName,
+    ),
+  "kms-key": aliases,
+  alias: aliases,
+  function: async (client) =>
+    (await client.listRotationFunctions()).functions.map(({ name }) => name),
+  webhook: async (client) => (await client.listWebhooks()).webhooks.map(({ name }) => name),
+  service: async (client) =>
+    (await client.listManagingServices({})).services.map(({ name }) => name),
+  region: async (client) => {
+    const { region, regions } = await client.listRegions({});
+    return [region, ...regions.map((each) => each.region)];
+  },
+  node: nodes,
+  "new-node": nodes,
+};
+
+async function aliases(client: HoldfastClient): Promise<(string | undefined)[]> {
+  return (await client.listAliases({ limit: 100 })).aliases.map(({ aliasName }) => aliasName);
+}
+
+/** The placeholders for a secret or a folder. */
+export const pathKinds = ["secret", "prefix", "location", "left", "right", "environment"];
+
+/** Of a folder, so that a mistyped name costs a bounded number of calls. */
+const maxPages = 10;
+
+async function entriesOf(client: HoldfastClient, prefix: string): Promise<string[]> {
+  const names: string[] = [];
+  let nextToken: string | undefined;
+  for (let pages = 0; pages === 0 || (nextToken !== undefined && pages < maxPages); pages++) {
+    const page = await client.listFolder({ prefix, nextToken });
+    names.push(...page.folders, ...page.secretList.map(({ name = "" }) => name));
+    ({ nextToken } = page);
+  }
+  return names.map((name) => name.slice(prefix.length));
+}
+
+/** Corrects one component after the other. */
+async function closestPath(client: HoldfastClient, typed: string): Promise<string | undefined> {
+  const components = typed.match(/[^/]*\/|[^/]+/g) ?? [];
+  let path = "";
+  for (const [at, component] of components.entries()) {
+    const isLast = at === components.length - 1;
+    const names = (await entriesOf(client, path)).filter((name) => isLast || name.endsWith("/"));
+    const stem = (name: string): string => name.replace(/\/$/, "");
+    const near = closestWord(stem(component), names.map(stem));
+    const found = names.includes(component) ? component : names.find((name) => stem(name) === near);
+    if (found === undefined) return undefined;
+    path += found;
+  }
+  return path;
+}
+
+async function closestDeleted(client: HoldfastClient, typed: string): Promise<string | undefined> {
+  const filters = [{ key: "name", values: [typed.slice(0, typed.lastIndexOf("/") + 2)] }];
+  const page = await client.listSecrets({ filters, includePlannedDeletion: true, maxResults: 100 });
+  const deleted = page.secretList.filter(({ deletedDate }) => deletedDate !== undefined);
+  return closestWord(
+    typed,
+    deleted.map(({ name = "" }) => name),
+  );
+}
+
+/** The existing name that is most like `typed`, which may be `typed` itself. */
+async function closestName(
+  client: HoldfastClient,
+  kind: string,
+  typed: string,
+): Promise<string | undefined> {
+  try {
+    if (pathKinds.includes(kind)) {
+      const name = secretNameIn(typed);
+      return (await closestPath(client, name)) ?? (await closestDeleted(client, name));
+    }
+    const names = ((await sources[kind]?.(client)) ?? []).filter((name) => name !== undefined);
+    const forms = [typed, `alias/${typed}`];
+    return names.find((name) => forms.includes(name)) ?? closestWord(typed, names);
+  } catch (error) {
+    if (!isCallError(error)) throw error;
+    return undefined;
+  }
+}
+
+/** Undefined if `typed` exists, if nothing is near, or if the caller may not list such names. */
+export async function nearName(
+  client: HoldfastClient,
+  kind: string,
+  typed: string,
+): Promise<string | undefined> {
+  const near = await closestName(client, kind, typed);
+  return near === typed ? undefined : near;
+}
+
+/** What to say of the names in a command that has failed, if any is mistyped. */
+export async function nearMatches(command: Command): Promise<string> {
+  const named = parametersOf(command)
+    .filter(({ kind }) => kind in sources || pathKinds.includes(kind))
+    .flatMap(({ kind, values }) => values.slice(0, 5).map((value) => ({ kind, value })))
+    // The name of an environment is checked against the project file.
+    .filter(
+      ({ kind, value }) => !["environment", "left", "right"].includes(kind) || value.includes("/"),
+    );
+  if (named.length === 0) return "";
+  try {
+    const options = { ...clientOptionsOf(command), onAnswer: () => undefined };
+    using client = await connect({ ...options, otherRegions: [], deadlineMs: 2_000 });
+    const hints = named.map(async ({ kind, value }) => {
+      const near = await closestName(client, kind, value);
+      if (kind === "secret" && near?.endsWith("/") === true) {
+        return `${near} is a folder: ${quotedCommand("secret list", near)} shows its secrets.`;
+      }
+      const isRight = near === undefined || [value, `${value}/`].includes(near);
+      return isRight ? "" : `Did you mean ${near}?`;
+    });
+    return [...new Set(await Promise.all(hints))].filter(Boolean).join(" ");
+  } catch (error) {
+    // The command needs no region.
+    if (!isSettingsError(error)) throw error;
+    return "";
+  }
+}

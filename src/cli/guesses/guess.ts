@@ -1,0 +1,144 @@
+// What to say when a command line cannot be parsed: the command or flag that was probably meant.
+// It repeats no argument, because one may be a secret.
+import type { Command } from "commander";
+import { closestWord } from "../../base/closest-word.ts";
+import { CliCommand, listedCommands } from "../core/command.ts";
+import { argumentFlags, fillers, flagSynonyms, phrases, synonyms } from "./vocabulary.ts";
+
+export interface Mistake {
+  /** Commander's, such as `commander.unknownOption`. */
+  readonly code: string;
+  readonly message: string;
+  /** The last command that was recognized. */
+  readonly at: Command;
+  readonly args: readonly string[];
+}
+
+const maxOffered = 3;
+
+/** Undefined if there is nothing better to say than "see --help". `program` has every command. */
+export function adviceFor(program: Command, mistake: Mistake): string | undefined {
+  const { code, message, at } = mistake;
+  if (code === "commander.unknownOption") {
+    const flag = /'-+([^=']*)/.exec(message)?.[1] ?? "";
+    return flagAdvice(program, at, flag);
+  }
+  if (code === "commander.unknownCommand") return commandAdvice(program, mistake);
+  if (code !== "commander.excessArguments") return exampleOf(at);
+  const others = bestFits(program, wordsOf(mistake.args)).filter((each) => !isSame(each, at));
+  return [exampleOf(at), ...others.map(offer)].join(" ");
+}
+
+function isSame(one: CliCommand, other: Command): boolean {
+  return other instanceof CliCommand && one.path === other.path;
+}
+
+function exampleOf(command: Command): string | undefined {
+  const [first] = command instanceof CliCommand ? command.examples : [];
+  return first && `For example: "${first}".`;
+}
+
+function commandAdvice(program: Command, { message, at, args }: Mistake): string | undefined {
+  const unknown = /'([^=']*)/.exec(message)?.[1] ?? "";
+  const words = wordsOf(args);
+  const fitting = bestFits(program, words, wordsOf([unknown]));
+  if (fitting.length > 0) return fitting.map(offer).join(" ");
+  const siblings = at.createHelp().visibleCommands(at);
+  const names = siblings.map((each) => each.name()).filter((name) => name !== "help");
+  const path = at instanceof CliCommand ? `holdfast ${at.path}` : "holdfast";
+  const near = closestWord(unknown, names);
+  if (near !== undefined) return `Did you mean "${path} ${near}"?`;
+  if (["version", "v"].includes(unknown)) return `Run "${path} --version".`;
+  if (at.parent !== null) return `"${path}" has ${names.join(", ")}.`;
+  return bestFits(program, words).map(offer).join(" ");
+}
+
+/** Such as: To list the variables, run "holdfast list". */
+function offer(command: CliCommand): string {
+  const operands = command.registeredArguments.filter(({ required }) => required);
+  const flags = command.options.filter(({ mandatory }) => mandatory).map(({ flags }) => flags);
+  const separator = command.path === "run" ? ["--"] : [];
+  const usage = [...separator, ...operands.map((each) => `<${each.name()}>`), ...flags]
+    .map((word) => word.replace(/<(.*?)(?:\.\.\.)?>/, (_, name: string) => name.toUpperCase()))
+    .join(" ");
+  const purpose = command.description().replace(/;.*/, "");
+  return `To ${purpose}, run "${`holdfast ${command.path} ${usage}`.trim()}".`;
+}
+
+const ourWords = new Map(
+  Object.entries(synonyms).flatMap(([ours, theirs]) =>
+    theirs.split(" ").map((word) => [word, ours] as const),
+  ),
+);
+
+function canonical(word: string): string {
+  const singular = word.replace(/ies$/, "y").replace(/(?<=..[^su])s$/, "");
+  return ourWords.get(word) ?? ourWords.get(singular) ?? singular;
+}
+
+/** The words before the first flag, path or value, in our vocabulary. */
+function wordsOf(args: readonly string[]): string[] {
+  const isWord = (each: string): boolean => /^[a-z][a-z:_-]*$/.test(each);
+  const first = args.findIndex(isWord);
+  const end = args.findIndex((each, at) => at > first && !isWord(each));
+  const typed = args
+    .slice(first, end === -1 ? undefined : end)
+    .flatMap((each) => each.split(/[:_-]/));
+  const known = typed.filter((word) => !fillers.split(" ").includes(word));
+  const hasAssignment = args.some((each) => /^\w+=/.test(each));
+  return [...known.map(canonical), ...(hasAssignment ? ["="] : [])];
+}
+
+/** The commands that account for most of the words, and for one of those that are `needed`. */
+function bestFits(
+  program: Command,
+  words: readonly string[],
+  needed: readonly string[] = [],
+): CliCommand[] {
+  const typed = new Set(words);
+  const scoreOf = (candidate: readonly string[], penalty: number): number => {
+    const found = candidate.filter((word) => typed.has(word));
+    if (needed.length > 0 && !needed.some((word) => found.includes(word))) return 0;
+    return found.length - penalty * (candidate.length - found.length);
+  };
+  const all: Readonly<Partial<Record<string, string>>> = phrases;
+  const scored = listedCommands(program).map((command) => {
+    // "access" is in so many paths that people leave it out.
+    const path = wordsOf(
+      command.path.replace(/^access /, typed.has("access") ? "$&" : "").split(" "),
+    );
+    const own = (all[command.path]?.split(", ") ?? []).map((phrase) => phrase.split(" "));
+    const isOnlyVerb = command.path.startsWith("access ") && path.length === 1 && isVerb(path[0]);
+    const scores = own.map((phrase) => scoreOf(phrase.map(canonical), 100));
+    return { command, score: Math.max(isOnlyVerb ? 0 : scoreOf(path, 0.3), ...scores) };
+  });
+  const best = Math.max(0.1, ...scored.map(({ score }) => score));
+  return scored
+    .filter(({ score }) => score === best)
+    .slice(0, maxOffered)
+    .map(({ command }) => command);
+}
+
+function isVerb(word = ""): boolean {
+  return ["list", "show", "create", "update", "delete", "enable", "disable"].includes(word);
+}
+
+function flagAdvice(program: Command, at: Command, flag: string): string | undefined {
+  const own = at.createHelp().visibleOptions(at);
+  const flags = [...own, ...program.options].flatMap(({ long }) => long ?? []);
+  const known = flagSynonyms.find(
+    ([ours, theirs]) => theirs.split(" ").includes(flag) && flags.includes(ours.replace(/ .*/, "")),
+  );
+  const isArgument =
+    at.registeredArguments.some((each) => each.name() === flag) ||
+    (at.registeredArguments.length > 0 && argumentFlags.split(" ").includes(flag));
+  if (flags.includes(`--${flag}`)) return `Use --${flag}.`;
+  if (known !== undefined) return `Use ${known[0]}.`;
+  if (isArgument) return `That is an argument here. ${exampleOf(at) ?? ""}`;
+  if (["y", "yes"].includes(flag)) return "This command does not prompt: leave it out.";
+  const near = closestWord(`--${flag}`, flags);
+  if (near !== undefined) return `Did you mean ${near}?`;
+  const listed = own.flatMap(({ long = "" }) => (long === "--help" ? [] : long));
+  if (at.commands.length > 0) return undefined;
+  return `It takes ${listed.join(", ") || "no option of its own"}. ${exampleOf(at) ?? ""}`;
+}

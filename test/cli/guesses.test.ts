@@ -1,0 +1,94 @@
+// What people type who know another tool, and the command or flag to which the error leads.
+import assert from "node:assert/strict";
+import { describe, it } from "mocha";
+import { runHoldfast } from "./run-holdfast.ts";
+
+const guesses: Readonly<Record<string, string>> = {
+  // Doppler and Infisical
+  secrets: '"holdfast list"',
+  "secrets get API_KEY --plain": '"holdfast get VARIABLE"',
+  "secrets set API_KEY=hunter2": '"holdfast set NAME=VALUE"',
+  "secrets delete API_KEY": '"holdfast unset VARIABLE"',
+  "secrets download --format env": '"holdfast export DESTINATION"',
+  "secrets upload .env": '"holdfast import SOURCE"',
+  "configs tokens create": '"holdfast access token create PRINCIPAL"',
+  projects: '"holdfast setup APPLICATION"',
+  init: '"holdfast setup APPLICATION"',
+  me: '"holdfast access whoami"',
+  open: '"holdfast console"',
+  "list --config dev": "Use --environment",
+  "list secrets": '"holdfast secret list"',
+  // Vault
+  "kv get secret/db": '"holdfast secret get SECRET"',
+  "kv put secret/db password=hunter2": '"holdfast secret set SECRET"',
+  "secret put db password=hunter2": '"holdfast secret set SECRET"',
+  "kv undelete secret/db": '"holdfast secret restore SECRET"',
+  "kv metadata get secret/db": '"holdfast secret show SECRET"',
+  "token lookup": '"holdfast access whoami"',
+  "token revoke abc": '"holdfast access token delete PRINCIPAL ID"',
+  "policy write reader reader.hcl": '"holdfast access policy put NAME --file FILE"',
+  "operator raft list-peers": '"holdfast cluster members"',
+  "operator raft snapshot save b.snap": '"holdfast backup create FILE"',
+  "operator step-down": '"holdfast cluster transfer NODE"',
+  "operator unseal": '"holdfast unseal"',
+  "secret get db -field=password": "Use --field",
+  "access token create user/a --ttl 1h": "Use --for",
+  // 1Password and Heroku
+  "read op://shop/db/password": '"holdfast secret get SECRET"',
+  "item list": '"holdfast secret list"',
+  signin: '"holdfast login"',
+  whoami: '"holdfast access whoami"',
+  config: '"holdfast list"',
+  "config:set API_KEY=hunter2": '"holdfast set NAME=VALUE"',
+  "config:unset API_KEY": '"holdfast unset VARIABLE"',
+  releases: '"holdfast secret history SECRET"',
+  logs: '"holdfast audit search"',
+  // The AWS CLI
+  "secretsmanager get-secret-value --secret-id db": '"holdfast secret get SECRET"',
+  "secret list-secret-version-ids": '"holdfast secret versions SECRET"',
+  "sts get-caller-identity": '"holdfast access whoami"',
+  "secret get --secret-id db":
+    'That is an argument here. For example: "holdfast secret get prod/db',
+  "secret list --prefix prod/":
+    'That is an argument here. For example: "holdfast secret list prod/',
+  // Ours, in another place or misspelled
+  history: '"holdfast secret history SECRET"',
+  ls: '"holdfast list"',
+  "offboard dana": '"holdfast access offboard PERSON"',
+  failover: '"holdfast region failover --to REGION"',
+  "user create dana": '"holdfast access create NAME"',
+  "secret rm db": '"holdfast secret delete SECRET"',
+  sceret: 'Did you mean "holdfast secret"?',
+  "secret list --limt 3": "Did you mean --limit?",
+  "status --json": "Use --output json",
+  "access grant": 'For example: "holdfast access grant ',
+  "webhook fire": '"holdfast webhook" has create, list, show, test, delete.',
+};
+
+describe("a wrong guess", () => {
+  for (const [line, advice] of Object.entries(guesses)) {
+    it(`${line} leads to ${advice}`, async () => {
+      const { exitCode, stderr } = await runHoldfast(line.split(" "), {});
+
+      assert.equal(exitCode, 2, stderr);
+      assert.ok(stderr.includes(advice), stderr);
+      assert.doesNotMatch(stderr, /hunter2/);
+    });
+  }
+
+  it("gets no spelling that is not near", async () => {
+    for (const line of ["gent", "frobnicate", "secret list --pre x"]) {
+      const { stderr } = await runHoldfast(line.split(" "), {});
+
+      assert.equal(stderr.includes("Did you mean"), line === "gent", stderr);
+    }
+  });
+
+  it("has its advice in the hint of JSON", async () => {
+    const { stderr } = await runHoldfast(["-o", "json", "secret", "rm", "db"], {});
+
+    const { Error: error } = JSON.parse(stderr) as { Error: { Code: string; Hint: string } };
+    assert.equal(error.Code, "usage");
+    assert.match(error.Hint, /holdfast secret delete SECRET/);
+  });
+});
