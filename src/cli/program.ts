@@ -135,7 +135,7 @@ export async function runProgram(args: readonly string[]): Promise<number> {
   } catch (error) {
     if (error instanceof CommanderError) return reportMistake(error, current, args);
     if (!mayBeMistyped(error)) return reportFailure(error, current);
-    const { nearMatches } = await import("./core/names.ts");
+    const { nearMatches } = await import("./guesses/names.ts");
     return reportFailure(error, current, await nearMatches(current));
   }
 }

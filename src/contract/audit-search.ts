@@ -1,5 +1,6 @@
 // Filters and summarizes audit records. Searches of files and of a region share this code, so that
 // they match and print records identically.
+import { secretNameIn } from "../base/arn.ts";
 
 /** The fields of a record that a search reads. */
 export interface SearchedEvent {
@@ -69,13 +70,6 @@ function otherPersonOf({
 /** Policies write an action with its service, and in any letter case. */
 export function plainAction(action: string): string {
   return action.slice(action.indexOf(":") + 1).toLowerCase();
-}
-
-/** The name in a secret's ARN. Any other string is unchanged. */
-export function secretNameIn(secretId: string): string {
-  return (
-    /^arn:aws:secretsmanager:.*?:secret:(.+?)(-[A-Za-z0-9]{6})?$/.exec(secretId)?.[1] ?? secretId
-  );
 }
 
 function secretsOf(event: SearchedEvent): readonly string[] {

@@ -8,6 +8,7 @@ import type { AccessRequestDescription } from "../../generated/public-contract.t
 import { requireHolder } from "../core/bare-names.ts";
 import { command, group, wholeNumber } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
+import { warnIfMistyped } from "../guesses/names.ts";
 import { print, printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
@@ -90,6 +91,7 @@ export const grantCommands = [
         durationSeconds: options.for,
       });
       for (const warning of message.warnings) printWarning(warning, self);
+      await warnIfMistyped(client, prefix, self);
       const { grant } = message;
       const text = `${grant?.holder} may ${level} ${grant?.prefix}${until(grant?.expiresDate)}.`;
       return reply("PutGrantResponse", message, text);
@@ -153,6 +155,7 @@ export const grantCommands = [
       const request = { prefix, level, approvers, required, maxSeconds, requesters, breakGlass };
       const message = await client.putApprovalRule(request);
       for (const warning of message.warnings) printWarning(warning, self);
+      await warnIfMistyped(client, prefix, self);
       const text = `Requests to ${level} ${message.rule?.prefix} now go to ${approvers.join(", ")}.`;
       return reply("PutApprovalRuleResponse", message, text);
     }),

@@ -10,7 +10,7 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { command, subcommand } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { readText } from "../core/input.ts";
-import { pathKinds, sources } from "../core/names.ts";
+import { pathKinds, sources } from "../guesses/names.ts";
 import { placeholderOf } from "../core/parameters.ts";
 import { readProfiles } from "../core/profiles.ts";
 

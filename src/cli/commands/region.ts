@@ -208,8 +208,9 @@ async function followIdentities(
     const link = links?.regions.find(({ region }) => region === request.region);
     if (link === undefined || link.sharesIdentities === true) return response;
     const isLate = attempt === 25;
-    if (link.sharesIdentities === undefined && (isLate || (link.heardAt ?? link.trouble)))
-      {return response;}
+    if (link.sharesIdentities === undefined && (isLate || (link.heardAt ?? link.trouble))) {
+      return response;
+    }
     if (isLate) break;
     await pause(200);
   }

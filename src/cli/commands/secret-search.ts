@@ -20,7 +20,7 @@ import {
   type KeyValue,
 } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
-import { isoDate, printLine, printWarning, reply, showProgress } from "../core/output.ts";
+import { isoDate, printLine, reply, showProgress } from "../core/output.ts";
 import { pagesOf } from "../../contract/pages.ts";
 
 interface ListOptions {
@@ -63,8 +63,7 @@ export const searchCommands = [
       checkPaging(options);
       const secrets = await listed(client, withPrefix(options, prefix));
       if (prefix !== undefined && secrets.secretList.length === 0) {
-        const near = await (await import("../core/names.ts")).nearName(client, "prefix", prefix);
-        if (near !== undefined) printWarning(`Nothing matches. Did you mean ${near}?`, self);
+        await (await import("../guesses/names.ts")).warnIfMistyped(client, prefix, self);
       }
       return reply("ListSecretsResponse", secrets, {
         columns: ["SecretList", "Name", "Description", "LastChangedDate", "DeletedDate", "Tags"],

@@ -5,6 +5,7 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { allPages } from "./connection.ts";
 import { CommandFailure, isCallError, unlessDenied } from "./errors.ts";
 import { holderKinds, isBare, parametersOf } from "./parameters.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** The parameters of the command's action, with every name in full. */
 export async function withFullNames(client: HoldfastClient, self: Command): Promise<unknown[]> {
@@ -98,6 +99,6 @@ function fullName(bare: string, placeholder: string, known: KnownHolders): strin
   throw new CommandFailure(
     "entity_not_found",
     `Nobody whom you may list is named ${bare}`,
-    `${meant.length === 0 ? "" : `Did you mean ${meant.join(" or ")}? `}A full name is ${forms.join(" or ")}.`,
+    `${meant.length === 0 ? "" : `Did you mean ${meant.join(" or ")}? `}A full name is ${forms.join(" or ")}. To add a user, run ${quotedCommand("access create", `user/${bare}`)}.`,
   );
 }

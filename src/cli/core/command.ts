@@ -5,7 +5,7 @@
 //     .call(async (client, secretId: string) =>
 //       reply("DescribeSecretResponse", await client.describeSecret({ secretId })))
 //
-// A placeholder such as <secret> says what a parameter names: see names.ts.
+// A placeholder such as <secret> says what a parameter names: see ../guesses/names.ts.
 import { Command, InvalidArgumentError, Option } from "commander";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { clientOptionsOf, connect } from "./connection.ts";

@@ -87,6 +87,9 @@ export async function save(
 ): Promise<Output> {
   const { skipped = [], dryRun = false, yes = false } = options;
   requirePossible(session, steps);
+  if (session.environment.name.includes("/") && session.folders.at(-1)?.secrets.length === 0) {
+    await (await import("../guesses/names.ts")).warnIfMistyped(session.client, session.home, self);
+  }
   const rows = [...steps, ...skipped].map(rowOf);
   const made = steps.filter(({ action }) => action !== "unchanged");
   const lines = planLines(rows.filter(({ action }) => action !== "unchanged"));

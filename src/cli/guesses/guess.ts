@@ -2,8 +2,8 @@
 // It repeats no argument, because one may be a secret.
 import type { Command } from "commander";
 import { closestWord } from "../../base/closest-word.ts";
-import { CliCommand, listedCommands } from "../core/command.ts";
-import { argumentFlags, fillers, flagSynonyms, phrases, synonyms } from "./vocabulary.ts";
+import { CliCommand, listedCommands, subcommand } from "../core/command.ts";
+import { argumentFlags, fillers, flagSynonyms, notes, phrases, synonyms } from "./vocabulary.ts";
 
 export interface Mistake {
   /** Commander's, such as `commander.unknownOption`. */
@@ -21,7 +21,19 @@ export function adviceFor(program: Command, mistake: Mistake): string | undefine
   const { code, message, at } = mistake;
   if (code === "commander.unknownOption") {
     const flag = /'-+([^=']*)/.exec(message)?.[1] ?? "";
-    return flagAdvice(program, at, flag);
+    const isGroup = at.commands.length > 0 && at.parent !== null;
+    const others = isGroup
+      ? bestFits(program, wordsOf(mistake.args)).map(offer).join(" ")
+      : undefined;
+    return flagAdvice(program, at, flag) ?? others;
+  }
+  if (message.includes("'-o, --output")) {
+    const named = mistake.args.reduce(
+      (parent, word) => subcommand(parent, word) ?? parent,
+      program,
+    );
+    const hasOut = named.options.some(({ long }) => long === "--out");
+    return hasOut ? "For a file, use --out." : exampleOf(named);
   }
   if (code === "commander.unknownCommand") return commandAdvice(program, mistake);
   if (code !== "commander.excessArguments") return exampleOf(at);
@@ -42,7 +54,14 @@ function commandAdvice(program: Command, { message, at, args }: Mistake): string
   const unknown = /'([^=']*)/.exec(message)?.[1] ?? "";
   const words = wordsOf(args);
   const fitting = bestFits(program, words, wordsOf([unknown]));
-  if (fitting.length > 0) return fitting.map(offer).join(" ");
+  const note = Object.entries(notes).find(([own]) =>
+    own
+      .split(", ")
+      .some((phrase) => phrase.split(" ").every((word) => words.includes(canonical(word)))),
+  );
+  const offers = fitting.map(offer);
+  if (note !== undefined) offers.unshift(note[1]);
+  if (offers.length > 0) return offers.join(" ");
   const siblings = at.createHelp().visibleCommands(at);
   const names = siblings.map((each) => each.name()).filter((name) => name !== "help");
   const path = at instanceof CliCommand ? `holdfast ${at.path}` : "holdfast";
@@ -134,6 +153,8 @@ function flagAdvice(program: Command, at: Command, flag: string): string | undef
     (at.registeredArguments.length > 0 && argumentFlags.split(" ").includes(flag));
   if (flags.includes(`--${flag}`)) return `Use --${flag}.`;
   if (known !== undefined) return `Use ${known[0]}.`;
+  if (at.name() === "run" && flag === "command")
+    return `For a shell's command line, add: -- sh -c 'COMMAND'`;
   if (isArgument) return `That is an argument here. ${exampleOf(at) ?? ""}`;
   if (["y", "yes"].includes(flag)) return "This command does not prompt: leave it out.";
   const near = closestWord(`--${flag}`, flags);

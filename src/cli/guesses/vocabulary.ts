@@ -1,5 +1,5 @@
 // The words that people bring from Doppler, Infisical, Vault, 1Password, Heroku and the AWS CLI.
-import type { CommandPath } from "../../contract/commands/remedy.ts";
+import { quotedCommand, type CommandPath } from "../../contract/commands/remedy.ts";
 
 /** Our word, and those that mean the same. A plural is read as its singular. */
 export const synonyms: Readonly<Record<string, string>> = {
@@ -13,18 +13,18 @@ export const synonyms: Readonly<Record<string, string>> = {
   disable: "off deactivate suspend lock",
   secret: "kv item parameter param ssm document",
   variable: "var config",
-  environment: "env",
+  environment: "env configs",
   project: "app application",
   login: "signin logon authenticate",
   logout: "signout logoff",
-  history: "release revision changelog activity",
+  history: "release revision changelog",
   rollback: "undo revert",
   export: "download dump pull",
   import: "upload load push migrate",
   run: "exec",
   copy: "cp clone duplicate",
   move: "mv rename",
-  audit: "log event trail cloudtrail",
+  audit: "log event trail cloudtrail activity",
   backup: "snapshot",
   node: "peer",
   policy: "acl",
@@ -44,17 +44,17 @@ export const fillers = "operator raft sys secretsmanager aws iam sts op vault do
  * words were typed, in any order. `=` stands for an argument such as KEY=VALUE.
  */
 export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
-  setup: "project, project create, project init, environment create, link, configure set",
+  setup: "project, project create, project init, link",
   import: "secret import, variable import, environment import",
   run: "local, shell, environment run, secret run",
-  list: "secret, secret list, variable, variable list, environment, printenv, show",
+  list: "secret, secret list, variable, variable list, environment, environment get, environment show, printenv, show",
   get: "get, secret get, variable get, variable show, environment get",
   set: "set, secret set, variable set, variable create, environment set, secret set =, create",
   unset: "delete, secret delete, secret unset, variable unset, variable delete, environment unset",
   edit: "variable edit, environment edit",
   diff: "secret diff, environment diff, variable diff",
   promote: "variable copy, environment copy, pipeline promote, sync, environment promote",
-  export: "secret export, variable export, environment export",
+  export: "secret export, variable export, environment export, secret get path, batch get secret",
   copy: "move, secret move, secret copy",
   restore: "rollback, variable rollback, history rollback, environment rollback",
   scan: "leak, secret scan, git hook",
@@ -62,13 +62,13 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   agent: "proxy, cache, sidecar",
   console: "secret console",
   "random-password": "password, random, password create, random password get",
-  login: "auth, auth login, configure, account create, account login",
+  login: "auth, auth login, account create, account login",
   logout: "auth logout",
   "profile list": "account, account list, context, context list",
   "profile use": "switch, use, context use, user switch, account switch",
   completion: "autocomplete",
   "secret list":
-    "secret, search, secret search, project list, environment list, folder, folder list, secret folder, namespace list, mount",
+    "secret, search, secret search, project list, folder, folder list, secret folder, namespace list, mount",
   "secret get": "get, secret get value",
   "secret create": "create",
   "secret put": "set, secret set value, secret update value",
@@ -80,7 +80,7 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   "secret restore": "undelete, recover, secret undelete, secret recover",
   "secret versions": "secret list version, version list",
   "secret move-label": "secret version stage, secret update version stage",
-  "secret history": "history, variable history, variable audit, secret audit, blame",
+  "secret history": "history, variable history, variable audit, secret audit, audit, blame",
   "secret rollback": "variable rollback, history rollback",
   "secret readers": "who get, secret who get",
   "secret rotate": "rotate, rotate enable, rotate set, rotate create, rotate schedule, rotate now",
@@ -95,9 +95,11 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   "lease revoke": "lease delete",
   "lease update": "lease renew",
   "access whoami": "me, token show, caller identity, auth status, auth whoami, account get",
-  "access grant": "share, invite, allow, access set, permission create, user invite, secret share",
-  "access revoke": "unshare, permission delete, grant delete, grant revoke",
-  "access grants": "permission, permission list, grant list, access show permission",
+  "access grant":
+    "share, invite, allow, access create, access update, member create, user grant, access set, permission create, user invite, secret share",
+  "access revoke": "unshare, access delete, permission delete, grant delete, grant revoke",
+  "access grants":
+    "access, access list, permission, permission list, grant list, access show permission",
   "access requests": "request list, approval pending, pending",
   "access request": "request create, break glass, breakglass, sudo, elevate",
   "access reject": "deny, decline, request deny, request reject",
@@ -119,8 +121,8 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   "access group add": "group user create, group user grant, group member create",
   "access group remove": "group user delete, group user revoke, group member delete",
   "access token create":
-    "service token, service token create, variable token create, token renew, auth token",
-  "access token list": "variable token, access key list, service token list, authorization",
+    "service token, service token create, environment token create, token renew, auth token",
+  "access token list": "environment token, access key list, service token list, authorization",
   "access token delete": "token revoke, token delete, access key delete, service token revoke",
   "access token disable": "access key disable, access key update",
   "access policy put": "policy create, policy update",
@@ -156,11 +158,22 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   rekey: "root key rotate",
 };
 
+const projectFile =
+  "The project and its environments are in holdfast.yaml. To add an environment, add a line there.";
+
+/** Phrases for what is no command here. */
+export const notes: Readonly<Record<string, string>> = {
+  "environment list, environment create, environment delete, configure, project show": projectFile,
+  "environment copy": projectFile,
+  "environment disable, environment lock": `To protect an environment, grant only read on it, and let people request more: ${quotedCommand("access approval set")}.`,
+};
+
 /** Our flags, and those that mean the same. The first that the command has is offered. */
 export const flagSynonyms: readonly (readonly [ours: string, theirs: string])[] = [
   ["--output json", "json"],
   ["--output", "format fmt"],
-  ["--environment", "config c env stage app a folder path project vault namespace"],
+  ["--environment", "config c env stage folder path vault namespace"],
+  ["--environment APPLICATION/ENVIRONMENT/", "app a project"],
   ["--value-only", "plain raw silent quiet q reveal no-newline n query value"],
   ["--value-file", "secret-string secret-binary from-file file f"],
   ["--field", "fields key label json-key"],
@@ -183,7 +196,7 @@ export const flagSynonyms: readonly (readonly [ours: string, theirs: string])[] 
   ["--reason", "message m justification"],
   ["--follow", "tail"],
   ["--include-deleted", "deleted all include-planned-deletion"],
-  ["--out", "out-file output-file"],
+  ["--out", "o out-file output-file"],
   ["--sso", "method oidc"],
   ["--token-stdin", "token"],
   ["--profile", "region account context"],
@@ -193,4 +206,4 @@ export const flagSynonyms: readonly (readonly [ours: string, theirs: string])[] 
 
 /** Flags of other tools for what is an argument here. */
 export const argumentFlags =
-  "secret-id secret name id title key-id user-name role-name path in-file";
+  "secret-id secret name id title key-id user-name role-name path in-file i";

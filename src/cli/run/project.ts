@@ -97,7 +97,7 @@ export function chosenIn(
   if (name === undefined || !names.includes(name)) {
     const missing = name === undefined ? "default environment" : `environment "${name}"`;
     throw new UsageError(
-      `Cannot use ${input.what}: it has no ${missing}; --environment takes ${names.join(", ")} (in "${file}")`,
+      `Cannot use ${input.what}: it has no ${missing}; name one of ${names.join(", ")}, or add a line to it (in "${file}")`,
     );
   }
   if (project.version !== 2) return { name, sources: project.environments[name] ?? {} };

@@ -1,4 +1,5 @@
 // The audit screen: the records of all nodes of the region, newest first.
+import { secretNameIn } from "../../base/arn.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import Alert from "@cloudscape-design/components/alert";
 import Box from "@cloudscape-design/components/box";
@@ -9,7 +10,7 @@ import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { useMemo, useState, type ReactNode } from "react";
 import { Navigate, useLocation } from "react-router";
-import { isDryRun, secretNameIn } from "../../contract/audit-search.ts";
+import { isDryRun } from "../../contract/audit-search.ts";
 import { csvText } from "../../contract/csv.ts";
 import type { AuditRecord } from "../../generated/public-contract.ts";
 import type { RequestOf, ResponseOf } from "../api.ts";

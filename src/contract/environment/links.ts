@@ -1,7 +1,7 @@
 // The references between an environment's variables: how one is written, which would break, and
 // what becomes of them in a promotion.
+import { secretNameIn } from "../../base/arn.ts";
 import { jsonFields, plainValue } from "../../base/json-object.ts";
-import { secretNameIn } from "../audit-search.ts";
 import {
   absoluteId,
   folderOf,

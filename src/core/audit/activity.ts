@@ -1,11 +1,11 @@
 // Reduces audit records to who did what, how often and when last.
+import { secretNameIn } from "../../base/arn.ts";
 import {
   activityKey,
   valueReads,
   valueWrites,
   type Activity,
 } from "../../contract/incidents/activity.ts";
-import { secretNameIn } from "../../contract/audit-search.ts";
 import type { AuditEvent, UserIdentity } from "./audit-event.ts";
 import { SupersededRecords } from "./superseded-records.ts";
 import { lastingOperations } from "../../contract/incidents/lasting-operations.ts";

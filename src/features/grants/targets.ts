@@ -1,6 +1,6 @@
 // Whether a name without a final slash means a folder or one secret.
+import { secretNameIn } from "../../base/arn.ts";
 import { prefixText, secretPrefix } from "../../core/access/grant-scope.ts";
-import { secretNameIn } from "../../contract/audit-search.ts";
 import { requireSupport, supports } from "../../core/machine/feature-level.ts";
 import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { contentsOf } from "../../core/services/all-records.ts";

@@ -1,6 +1,6 @@
 // The operations on leases, and their metrics.
+import { secretNameIn } from "../../base/arn.ts";
 import { utf8 } from "../../base/bytes.ts";
-import { secretNameIn } from "../../contract/audit-search.ts";
 import { nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
 import { epochMs } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";

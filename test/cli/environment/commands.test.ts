@@ -137,10 +137,7 @@ describe("an environment on the command line", () => {
       await space.fails(line, /Expected NAME=VALUE/);
     }
     await space.fails("set A=1 B={{holdfast:nowhere/x}}", /nowhere\/x, which does not exist/);
-    await space.fails(
-      "set -e qa A=1",
-      /no environment "qa"; --environment takes dev, staging, prod/,
-    );
+    await space.fails("set -e qa A=1", /no environment "qa"; name one of dev, staging, prod/);
     await space.fails("secret set APP/dev/ A=hunter2", /holdfast set NAME=VALUE -e APP\/dev\//);
     await new Workspace(node).fails("set A=1", /holdfast setup/);
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Argument } from "commander";
 import { after, before, describe, it } from "mocha";
 import { listedCommands, type CliCommand } from "../../../src/cli/core/command.ts";
-import { pathKinds, sources } from "../../../src/cli/core/names.ts";
+import { pathKinds, sources } from "../../../src/cli/guesses/names.ts";
 import { parametersOf, type Parameter } from "../../../src/cli/core/parameters.ts";
 import { buildProgram } from "../../../src/cli/program.ts";
 import { TwoRegions } from "./two-regions.ts";

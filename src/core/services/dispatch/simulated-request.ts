@@ -1,5 +1,6 @@
 // Builds a simulated request from an action, a resource and condition keys. The operation's own
 // requirement function then determines which permissions that request needs.
+import { secretNameIn } from "../../../base/arn.ts";
 import { utf8 } from "../../../base/bytes.ts";
 import { awsActions } from "../../../contract/aws-actions.ts";
 import { decodeConsoleRequest } from "../../../contract/codec.ts";
@@ -16,7 +17,6 @@ import { validateRequest } from "../../../contract/validate-request.ts";
 import { entityNamed } from "../entity-names.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { invalid } from "../access/provider-check.ts";
-import { secretNameIn } from "../../../contract/audit-search.ts";
 
 export type AccessQuery = Pick<
   RequestOf<"TestAccess">,

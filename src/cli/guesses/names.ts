@@ -5,10 +5,12 @@ import { secretNameIn } from "../../base/arn.ts";
 import { closestWord } from "../../base/closest-word.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { knownHolders, namesOfKind } from "./bare-names.ts";
-import { allPages, clientOptionsOf, connect } from "./connection.ts";
-import { isCallError, isSettingsError } from "./errors.ts";
-import { holderKinds, parametersOf } from "./parameters.ts";
+import { knownHolders, namesOfKind } from "../core/bare-names.ts";
+import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
+import { isCallError, isSettingsError } from "../core/errors.ts";
+import { environmentOf, findFolderProject } from "../run/project.ts";
+import { printWarning } from "../core/output.ts";
+import { holderKinds, parametersOf } from "../core/parameters.ts";
 
 type Source = (client: HoldfastClient) => Promise<readonly (string | undefined)[]>;
 
@@ -117,14 +119,41 @@ async function closestName(
   }
 }
 
+/** For a command that accepts a folder which has no secret yet, because it may get some. */
+export async function warnIfMistyped(
+  client: HoldfastClient,
+  folder: string,
+  self: Command,
+): Promise<void> {
+  const environments =
+    (await findFolderProject().catch(() => undefined))?.project.environments ?? {};
+  const own = Object.entries(environments).find(([name]) => name === folder)?.[1] as unknown;
+  const near = Array.isArray(own) ? String(own.at(-1)) : await nearName(client, "prefix", folder);
+  if (near === undefined || near === `${folder}/`) return;
+  printWarning(
+    `${folder} ${own === undefined ? "matches no secret" : "is taken as a folder"}. Did you mean ${near}?`,
+    self,
+  );
+}
+
 /** Undefined if `typed` exists, if nothing is near, or if the caller may not list such names. */
-export async function nearName(
+async function nearName(
   client: HoldfastClient,
   kind: string,
   typed: string,
 ): Promise<string | undefined> {
   const near = await closestName(client, kind, typed);
   return near === typed ? undefined : near;
+}
+
+/** The secret of a variable, for a user who names the variable. */
+async function inProject(client: HoldfastClient, name: string): Promise<string | undefined> {
+  if (name.includes("/") || (await findFolderProject().catch(() => undefined)) === undefined)
+    return undefined;
+  const { folders = [] } = (await environmentOf(undefined).catch(() => undefined)) ?? {};
+  return folders.length === 0
+    ? undefined
+    : closestName(client, "secret", `${folders.at(-1)}${name}`);
 }
 
 /** What to say of the names in a command that has failed, if any is mistyped. */
@@ -141,7 +170,9 @@ export async function nearMatches(command: Command): Promise<string> {
     const options = { ...clientOptionsOf(command), onAnswer: () => undefined };
     using client = await connect({ ...options, otherRegions: [], deadlineMs: 2_000 });
     const hints = named.map(async ({ kind, value }) => {
-      const near = await closestName(client, kind, value);
+      const near =
+        (await closestName(client, kind, value)) ??
+        (kind === "secret" ? await inProject(client, value) : undefined);
       if (kind === "secret" && near?.endsWith("/") === true) {
         return `${near} is a folder: ${quotedCommand("secret list", near)} shows its secrets.`;
       }
