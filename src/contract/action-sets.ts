@@ -164,6 +164,7 @@ export const readyMade: Readonly<Record<string, ReadyMade>> = {
         "DescribeRotation",
         "ListRotationFunctions",
         "ListExposures",
+        "ListIdentityProviders",
       ),
     ],
   },

@@ -18,7 +18,13 @@ const guesses: Readonly<Record<string, string>> = {
   open: '"holdfast console"',
   "list --config dev": "Use --environment",
   "list secrets": '"holdfast secret list"',
+  environments: "are in holdfast.yaml",
+  "export --format=json": 'For example: "holdfast export - --format json',
+  "mv OLD NEW": 'change its name in "holdfast edit"',
+  "generate SESSION_KEY": '"holdfast random-password"',
   // Vault
+  "operator rotate": '"holdfast rekey"',
+  "kv metadata get secret/api": '"holdfast secret versions SECRET"',
   "kv get secret/db": '"holdfast secret get SECRET"',
   "kv put secret/db password=hunter2": '"holdfast secret set SECRET"',
   "secret put db password=hunter2": '"holdfast secret set SECRET"',
@@ -36,6 +42,7 @@ const guesses: Readonly<Record<string, string>> = {
   // 1Password and Heroku
   "read op://shop/db/password": '"holdfast secret get SECRET"',
   "item list": '"holdfast secret list"',
+  "inject -i app.tpl -o app.conf": 'use --out. For example: "holdfast inject ',
   signin: '"holdfast login"',
   whoami: '"holdfast access whoami"',
   config: '"holdfast list"',

@@ -60,6 +60,34 @@ describe("what a command says", () => {
     assert.match(partial[0]?.stdout ?? "", /Leaked-Passw0rd/);
   });
 
+  it("is complete for a doctor with the operator's policy", async () => {
+    const token = await tokenOf("on-call");
+    await node.holdfast("access policy attach operator on-call");
+
+    assert.doesNotMatch((await run("doctor", token)).stdout, /you lack the permission/);
+  });
+
+  it("fails for a comparison with a folder that is mistyped or hidden", async () => {
+    const token = await tokenOf("comparer");
+    await node.holdfast("access grant comparer read shop/dev/");
+
+    const mistyped = await run("diff shop/dev/ shop/prd/");
+    const hidden = await run("diff shop/dev/ shop/prod/", token);
+
+    assert.deepEqual([mistyped.exitCode, hidden.exitCode], [1, 1]);
+    assert.match(mistyped.stderr, /shop\/prd\/ matches no secret. Did you mean shop\/prod\/\?/);
+    assert.equal((await run("diff shop/dev/ shop/prod/")).exitCode, 0);
+  });
+
+  it("takes the ARN of a secret for no mistyped folder", async () => {
+    await tokenOf("by-arn");
+    const { arn } = await node.client.describeSecret({ secretId: "shop/dev/db" });
+
+    const { exitCode, stderr } = await run(`access grant by-arn read ${arn}`);
+
+    assert.deepEqual([exitCode, stderr], [0, ""]);
+  });
+
   it("says that a name is a folder, and deletes nothing", async () => {
     const { exitCode, stderr } = await run("secret delete shop/dev --force");
 

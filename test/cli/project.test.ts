@@ -83,7 +83,7 @@ describe("holdfast run in a project", () => {
     assert.equal(stdout, "dev,b,\n");
     assert.match(stderr, /^holdfast: Using dev of ".*holdfast.yaml": shop\/dev\/app\n$/);
     assert.equal((await run("--environment staging --from other")).stdout, "stage,Yg==,c\n");
-    await assertRejected("--environment constructor", /no environment .* takes dev, staging/);
+    await assertRejected("--environment constructor", /no environment .* name one of dev, staging/);
     await assertRejected("--environment dev --env A=other#C", /Both .* would set A/);
   });
 

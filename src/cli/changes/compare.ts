@@ -25,6 +25,7 @@ import {
   type ListedSecret,
 } from "./read-secrets.ts";
 import { isSameValue, labelsOf, type Value } from "../../contract/undo/values.ts";
+import { warnOfEmpty } from "../guesses/names.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -141,6 +142,12 @@ export async function diff(
   const isPartial = partial.length > 0;
   const pairs = all.filter((pair) => live(pair.left) ?? live(pair.right));
   if (pairs.length === 0) throw nothingAt(texts.join(" or "));
+  const unmatched = [left, right].find(
+    (side) => side.isPrefix && pairs.every((pair) => !live(side === left ? pair.left : pair.right)),
+  );
+  if (unmatched && !partial.includes(unmatched)) {
+    await warnOfEmpty(unmatched.client, unmatched.name, self);
+  }
   const compare = async (one?: ListedSecret, other?: ListedSecret): Promise<Difference[]> => {
     const side = sideOf(one, other);
     if (side !== "changed" && showValues !== true) return [{ Difference: side }];
@@ -167,7 +174,8 @@ export async function diff(
     ...(rows.length === 0 && {
       text: isPartial ? "No differences in what you may see." : "No differences.",
     }),
-    isFailure: hasErrors || (exitCode === true && (rows.length > 0 || isPartial)),
+    isFailure:
+      hasErrors || isPartial || unmatched !== undefined || (exitCode === true && rows.length > 0),
   };
 }
 

@@ -91,8 +91,8 @@ export const grantCommands = [
         durationSeconds: options.for,
       });
       for (const warning of message.warnings) printWarning(warning, self);
-      await warnIfMistyped(client, prefix, self);
       const { grant } = message;
+      await warnIfMistyped(client, grant?.prefix ?? prefix, self);
       const text = `${grant?.holder} may ${level} ${grant?.prefix}${until(grant?.expiresDate)}.`;
       return reply("PutGrantResponse", message, text);
     }),
@@ -155,7 +155,7 @@ export const grantCommands = [
       const request = { prefix, level, approvers, required, maxSeconds, requesters, breakGlass };
       const message = await client.putApprovalRule(request);
       for (const warning of message.warnings) printWarning(warning, self);
-      await warnIfMistyped(client, prefix, self);
+      await warnIfMistyped(client, message.rule?.prefix ?? prefix, self);
       const text = `Requests to ${level} ${message.rule?.prefix} now go to ${approvers.join(", ")}.`;
       return reply("PutApprovalRuleResponse", message, text);
     }),

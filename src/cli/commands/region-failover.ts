@@ -20,7 +20,7 @@ import { command } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, UsageError, CommandFailure } from "../core/errors.ts";
 import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
-import { reply, type Output } from "../core/output.ts";
+import { printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { findingsText } from "./region-protection.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -81,12 +81,10 @@ export const failoverCommands = [
     .run(async (flags: FailoverFlags, self: Command) => {
       const { otherRegions = [], ...first } = clientOptionsOf(self);
       let unreachable: Error | undefined;
-      const reached: string[] = [];
       for (const access of [first, ...otherRegions]) {
         using client = await connect({ ...access, ...regionTimeout });
         try {
           const { region = "" } = await client.clusterStatus();
-          reached.push(region);
           if (region === flags.to) return await failOver(client, flags);
         } catch (error) {
           if (!isCallError(error) || error.code !== "unreachable") throw error;
@@ -94,7 +92,8 @@ export const failoverCommands = [
         }
       }
       const cause = "neither HOLDFAST_ENDPOINT nor HOLDFAST_OTHER_REGIONS names it";
-      const advice = `Use --endpoint or --profile for that region, or --to ${reached.join(" or ")}`;
+      const advice = `The request goes to ${flags.to} itself: name it with --endpoint or --profile`;
+      if (unreachable !== undefined) printWarning(`${advice}.`, self);
       throw unreachable ?? new UsageError(`Cannot fail over to ${flags.to}: ${cause}. ${advice}`);
     }),
 
@@ -133,7 +132,8 @@ async function reportReadiness(
     if (!isCallError(error)) throw error;
     printErr(`Readiness was not checked: ${oneLine(error.message)}\n`);
   });
-  const { findings = [] } = readiness ?? {};
+  // A region that has only replicas has nothing left to move.
+  const findings = readiness?.findings.filter(({ kind }) => kind !== "only_replicas") ?? [];
   if (findings.length > 0) printErr(`${to} is NOT ready to take over:\n${findingsText(findings)}`);
   if (ifFailing === "warn" || !findings.some(({ kind = "" }) => stopping.includes(kind))) return;
   throw new CommandFailure(

@@ -173,7 +173,9 @@ async function followProgress(
       // Identities take a moment to arrive in a region that was just told to follow.
       const isStuck = isBlocked(status) && startedMs > begun + 3_000;
       if (isLate || isStuck || isSettled(status)) return status;
-      if (progressText(status) !== shown) printErr((shown = progressText(status)));
+      const cut = status.findings.filter(({ kind }) => kind === "unreachable");
+      const text = progressText(status) + findingsText(cut);
+      if (text !== shown) printErr((shown = text));
     }
     // The leader should spend its time replicating, not counting.
     await pause(Math.min(Math.max(250, 3 * (performance.now() - startedMs)), 10_000));

@@ -11,6 +11,7 @@ import type {
   SecretListEntry,
   SecretValueEntry,
 } from "../../generated/public-contract.ts";
+import { warnIfPartial } from "../core/partial-list.ts";
 import {
   collect,
   collectTag,
@@ -64,6 +65,7 @@ export const searchCommands = [
       const secrets = await listed(client, withPrefix(options, prefix));
       if (prefix !== undefined && secrets.secretList.length === 0) {
         await (await import("../guesses/names.ts")).warnIfMistyped(client, prefix, self);
+        await warnIfPartial(client, prefix, self);
       }
       return reply("ListSecretsResponse", secrets, {
         columns: ["SecretList", "Name", "Description", "LastChangedDate", "DeletedDate", "Tags"],

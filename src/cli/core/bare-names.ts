@@ -36,6 +36,8 @@ export interface KnownHolders {
   readonly names: readonly string[];
   /** Those through which people sign in. */
   readonly providers: readonly string[];
+  /** Whether the caller may list users and roles. */
+  readonly seesAll: boolean;
 }
 
 /** Whatever the caller may list. The manager of a folder knows those who have a grant on it. */
@@ -58,7 +60,7 @@ export async function knownHolders(client: HoldfastClient): Promise<KnownHolders
   );
   const names = [...new Set(lists.flat())].filter((name) => name !== undefined);
   const providers = names.flatMap((name) => /^([^:/]+):/.exec(name)?.[1] ?? []);
-  return { names, providers: [...new Set(providers)] };
+  return { names, providers: [...new Set(providers)], seesAll: (lists[0] ?? []).length > 0 };
 }
 
 function noneIfDenied(error: unknown): never[] {
@@ -96,9 +98,10 @@ function fullName(bare: string, placeholder: string, known: KnownHolders): strin
     .map((kind) => kind.replace("provider ", `${source}:`).replace("person", `${source}:person`))
     .map((kind) => `${kind}/${bare}`);
   const meant = candidates.filter((name) => tail(name) === near);
+  const adding = ` To add a user, run ${quotedCommand("access create", `user/${bare}`)}.`;
   throw new CommandFailure(
     "entity_not_found",
     `Nobody whom you may list is named ${bare}`,
-    `${meant.length === 0 ? "" : `Did you mean ${meant.join(" or ")}? `}A full name is ${forms.join(" or ")}. To add a user, run ${quotedCommand("access create", `user/${bare}`)}.`,
+    `${meant.length === 0 ? "" : `Did you mean ${meant.join(" or ")}? `}Write the full name, such as ${forms.join(" or ")}.${known.seesAll ? adding : ""}`,
   );
 }

@@ -33,10 +33,10 @@ export function adviceFor(program: Command, mistake: Mistake): string | undefine
       program,
     );
     const hasOut = named.options.some(({ long }) => long === "--out");
-    return hasOut ? "For a file, use --out." : exampleOf(named);
+    return `${hasOut ? "For a file, use --out. " : ""}${exampleOf(named, mistake.args) ?? ""}`;
   }
   if (code === "commander.unknownCommand") return commandAdvice(program, mistake);
-  if (code !== "commander.excessArguments") return exampleOf(at);
+  if (code !== "commander.excessArguments") return exampleOf(at, mistake.args);
   const others = bestFits(program, wordsOf(mistake.args)).filter((each) => !isSame(each, at));
   return [exampleOf(at), ...others.map(offer)].join(" ");
 }
@@ -45,19 +45,25 @@ function isSame(one: CliCommand, other: Command): boolean {
   return other instanceof CliCommand && one.path === other.path;
 }
 
-function exampleOf(command: Command): string | undefined {
-  const [first] = command instanceof CliCommand ? command.examples : [];
-  return first && `For example: "${first}".`;
+/** Prefers one that has a flag which was typed. */
+function exampleOf(command: Command, args: readonly string[] = []): string | undefined {
+  const examples = command instanceof CliCommand ? command.examples : [];
+  const flags = args.flatMap((each) => /^--[\w-]+/.exec(each) ?? []);
+  const fitting = examples.find((each) => flags.some((flag) => each.split(" ").includes(flag)));
+  const example = fitting ?? examples[0];
+  return example && `For example: "${example}".`;
 }
 
 function commandAdvice(program: Command, { message, at, args }: Mistake): string | undefined {
   const unknown = /'([^=']*)/.exec(message)?.[1] ?? "";
   const words = wordsOf(args);
   const fitting = bestFits(program, words, wordsOf([unknown]));
+  // A phrase of one word must be all that was typed.
+  const fits = (phrase: readonly string[]): boolean =>
+    phrase.every((word) => words.includes(canonical(word))) &&
+    (phrase.length > 1 || words.length === 1);
   const note = Object.entries(notes).find(([own]) =>
-    own
-      .split(", ")
-      .some((phrase) => phrase.split(" ").every((word) => words.includes(canonical(word)))),
+    own.split(", ").some((phrase) => fits(phrase.split(" "))),
   );
   const offers = fitting.map(offer);
   if (note !== undefined) offers.unshift(note[1]);
@@ -153,8 +159,9 @@ function flagAdvice(program: Command, at: Command, flag: string): string | undef
     (at.registeredArguments.length > 0 && argumentFlags.split(" ").includes(flag));
   if (flags.includes(`--${flag}`)) return `Use --${flag}.`;
   if (known !== undefined) return `Use ${known[0]}.`;
-  if (at.name() === "run" && flag === "command")
+  if (at.name() === "run" && flag === "command") {
     return `For a shell's command line, add: -- sh -c 'COMMAND'`;
+  }
   if (isArgument) return `That is an argument here. ${exampleOf(at) ?? ""}`;
   if (["y", "yes"].includes(flag)) return "This command does not prompt: leave it out.";
   const near = closestWord(`--${flag}`, flags);

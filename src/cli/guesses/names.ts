@@ -67,7 +67,11 @@ async function entriesOf(client: HoldfastClient, prefix: string): Promise<string
   let nextToken: string | undefined;
   for (let pages = 0; pages === 0 || (nextToken !== undefined && pages < maxPages); pages++) {
     const page = await client.listFolder({ prefix, nextToken });
-    names.push(...page.folders, ...page.secretList.map(({ name = "" }) => name));
+    names.push(
+      ...page.folders,
+      ...page.requestableFolders,
+      ...page.secretList.map(({ name = "" }) => name),
+    );
     ({ nextToken } = page);
   }
   return names.map((name) => name.slice(prefix.length));
@@ -136,6 +140,19 @@ export async function warnIfMistyped(
   );
 }
 
+/** For a command that still has a result if one of its folders is empty. */
+export async function warnOfEmpty(
+  client: HoldfastClient,
+  folder: string,
+  self: Command,
+): Promise<void> {
+  const near = await nearName(client, "prefix", folder);
+  printWarning(
+    `${folder} matches no secret.${near === undefined ? "" : ` Did you mean ${near}?`}`,
+    self,
+  );
+}
+
 /** Undefined if `typed` exists, if nothing is near, or if the caller may not list such names. */
 async function nearName(
   client: HoldfastClient,
@@ -148,8 +165,9 @@ async function nearName(
 
 /** The secret of a variable, for a user who names the variable. */
 async function inProject(client: HoldfastClient, name: string): Promise<string | undefined> {
-  if (name.includes("/") || (await findFolderProject().catch(() => undefined)) === undefined)
+  if (name.includes("/") || (await findFolderProject().catch(() => undefined)) === undefined) {
     return undefined;
+  }
   const { folders = [] } = (await environmentOf(undefined).catch(() => undefined)) ?? {};
   return folders.length === 0
     ? undefined

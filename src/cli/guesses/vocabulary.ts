@@ -6,7 +6,7 @@ export const synonyms: Readonly<Record<string, string>> = {
   list: "ls all",
   show: "describe info inspect lookup view detail metadata",
   get: "read cat print fetch reveal",
-  create: "add new make generate issue register",
+  create: "add new make issue register",
   set: "put write store",
   delete: "rm remove del destroy purge drop",
   enable: "on activate",
@@ -61,7 +61,7 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   inject: "template, render, substitute, secret substitute",
   agent: "proxy, cache, sidecar",
   console: "secret console",
-  "random-password": "password, random, password create, random password get",
+  "random-password": "password, random, generate, password create, random password get",
   login: "auth, auth login, account create, account login",
   logout: "auth logout",
   "profile list": "account, account list, context, context list",
@@ -78,7 +78,7 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   "secret update": "tag, untag, label, tag resource, untag resource, secret show set",
   "secret delete": "delete",
   "secret restore": "undelete, recover, secret undelete, secret recover",
-  "secret versions": "secret list version, version list",
+  "secret versions": "secret list version, version list, secret show get",
   "secret move-label": "secret version stage, secret update version stage",
   "secret history": "history, variable history, variable audit, secret audit, audit, blame",
   "secret rollback": "variable rollback, history rollback",
@@ -132,8 +132,8 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   "access provider put": "auth enable, provider create, provider enable, provider setup, provider",
   "access provider list": "auth list",
   "key list": "kms, transit",
-  "key rotate": "rotate key",
-  "audit search": "audit, audit list, audit show, audit get, audit query",
+  "key rotate": "rotate key, rotate",
+  "audit search": "audit, history, audit list, audit show, audit get, audit query",
   "webhook create": "notification, slack, alert, integration",
   status: "health, ping, ps, leader, cluster show, cluster health, node status, seal status",
   doctor: "health, debug, diagnose, check, troubleshoot",
@@ -155,7 +155,7 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   "region protect": "replication enable, dr enable",
   "region failover": "dr promote, replication promote, region promote",
   "region invite": "region create, region link",
-  rekey: "root key rotate",
+  rekey: "root key rotate, rotate",
 };
 
 const projectFile =
@@ -164,7 +164,8 @@ const projectFile =
 /** Phrases for what is no command here. */
 export const notes: Readonly<Record<string, string>> = {
   "environment list, environment create, environment delete, configure, project show": projectFile,
-  "environment copy": projectFile,
+  "environment copy, environment": projectFile,
+  move: `To rename a variable, change its name in ${quotedCommand("edit")}.`,
   "environment disable, environment lock": `To protect an environment, grant only read on it, and let people request more: ${quotedCommand("access approval set")}.`,
 };
 

@@ -43,10 +43,13 @@ export function replicationChecks({
   protection,
 }: LinkedRegions): Checks<"follow-ups" | "replication" | "orphans" | "failover" | "standby"> {
   return async ({ deps }) => {
-    const links = await list({ deps }, {});
+    const all = await list({ deps }, {});
+    // A forgotten region has no address. Only its link is reported, with what to do about it.
+    const links = { ...all, regions: all.regions?.filter(({ addresses }) => addresses?.length) };
+    const linkProblems = (all.regions ?? []).map((link) => linkProblem(link, all.region));
     return {
       "follow-ups": [await unfinishedTakeovers(deps.group.view, deps.identity.region), noFollowUps],
-      replication: [[...(links.regions ?? []).map(linkProblem), ...missingLinks(links)], noLinks],
+      replication: [[...linkProblems, ...missingLinks(all)], noLinks],
       orphans: [
         [
           ...retainedOrphans(links),
@@ -65,11 +68,14 @@ type Link = NonNullable<Links["regions"]>[number];
 
 const noLinks = "No other region is linked.";
 
-function linkProblem({ region = "", trouble, heardAt, behindSeconds = 0 }: Link): Problem {
+function linkProblem(
+  { region = "", trouble, heardAt, behindSeconds = 0 }: Link,
+  here = "",
+): Problem {
   const lag = `Replication to ${region} is ${durationOf(behindSeconds)} behind.`;
   if (trouble !== undefined) {
     const message = `Replication to ${region} fails. ${withoutPeriod(trouble)}.`;
-    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports.`;
+    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. If it is lost, ${quotedCommand("region failover", { to: here })} takes over its secrets.`;
     return { region, ...errorOf(message, remedy) };
   }
   if (behindSeconds > defaultMaxLagSeconds) {
@@ -98,7 +104,7 @@ function retainedOrphans({ region: own, orphans = 0, regions = [] }: Links): Pro
       region,
       ...warningOf(
         `${region} retains unreplicated writes that a failover or a restore replaced.`,
-        `In ${region}, first repeat the changes that this check names there. Run ${quotedCommand("region orphans list")}, then ${quotedCommand("region orphans adopt", "ID")} or ${quotedCommand("region orphans delete", "ID")} for each.`,
+        `In ${region}, run ${quotedCommand("region orphans list")}. If ${quotedCommand("doctor")} there names changes to repeat, repeat them. Then an administrator runs ${quotedCommand("region orphans adopt", "ID")} or ${quotedCommand("region orphans delete", "ID")} for each orphan.`,
       ),
     }),
   );

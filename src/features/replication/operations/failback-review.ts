@@ -58,7 +58,7 @@ export class FailbackReview {
   readonly #isVisible: (name: string) => boolean;
   /** New secrets, with the region that each goes to. */
   readonly #added = new Map<string, string>();
-  readonly #left = { count: 0, names: [] as string[], region: "" };
+  readonly #left = { count: 0, names: [] as string[], region: "", causes: new Set<string>() };
   readonly #failures: string[] = [];
   /** The regions that have yet to return secrets to this one. */
   readonly #borrowers = new Set<string>();
@@ -136,12 +136,11 @@ export class FailbackReview {
   }
 
   #leftBehind(): readonly string[] {
-    const { count, names, region } = this.#left;
+    const { count, names, region, causes } = this.#left;
     if (count === 0) return [];
     const remedy =
       this.#request.takeNew === true
-        ? "They have replicas, a policy that names only this region, or you may not replicate them. " +
-          `To move one, run ${quotedCommand("secret replicate", "NAME", region)} and ` +
+        ? `${[...causes].join(" ")} To move one, an administrator runs ${quotedCommand("secret replicate", "NAME", region)} and ` +
           `${quotedCommand("region switchover", { to: region, secret: "NAME" })}.`
         : `To move them under the policies of ${region}, run ${quotedCommand("region failback", { takeNew: true })}.`;
     const left =
@@ -254,22 +253,25 @@ export class FailbackReview {
       isSuccessor ? region === before : firstOrder <= order && order < endOrder,
     );
     if (lender === undefined) return;
-    if (isSuccessor || this.#isTaken(secret, lender.region)) this.#added.set(name, lender.region);
-    else this.#noteLeft(secret, lender.region);
+    const obstacle = isSuccessor ? undefined : this.#obstacleTo(secret, lender.region);
+    if (obstacle === undefined) this.#added.set(name, lender.region);
+    else this.#noteLeft(secret, lender.region, obstacle);
   }
 
-  /** Whether to move a new secret. That changes which policies apply, so it needs `takeNew`. */
-  #isTaken({ name, arn, placement }: SecretRecord, to: string): boolean {
-    if (this.#request.takeNew !== true || placement !== undefined) return false;
+  /** Why a new secret stays. A move changes which policies apply, so it needs `takeNew`. */
+  #obstacleTo({ name, arn, placement }: SecretRecord, to: string): string | undefined {
+    if (this.#request.takeNew !== true || placement !== undefined) return "They have replicas.";
     const call = this.#call;
     const policy = call.deps.group.view.resourcePolicy(name) ?? "";
-    if (namesOnly(policy, { from: regionOf(arn), to })) return false;
+    if (namesOnly(policy, { from: regionOf(arn), to })) return "A policy names only this region.";
     const request = { secretId: arn, addReplicaRegions: [{ region: to }] };
-    return isMet(call, required(secretRequirements, call, "ReplicateSecretToRegions", request));
+    const needs = required(secretRequirements, call, "ReplicateSecretToRegions", request);
+    return isMet(call, needs) ? undefined : "You may not replicate them.";
   }
 
-  #noteLeft({ name, deletion }: SecretRecord, region: string): void {
+  #noteLeft({ name, deletion }: SecretRecord, region: string, cause: string): void {
     if (deletion !== undefined || this.#request.keepNew === true) return;
+    this.#left.causes.add(cause);
     this.#left.count += 1;
     this.#left.region = region;
     if (this.#left.names.length < maxNamed && this.#isVisible(name)) this.#left.names.push(name);
