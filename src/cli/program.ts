@@ -177,7 +177,8 @@ function normalized(program: Command, args: readonly string[]): string[] {
   let command = program;
   for (const [at, word] of args.entries()) {
     const flag = words.at(-1);
-    const isValue = takesValue(command, flag) || takesValue(program, flag);
+    const isValue =
+      [command, program].some((each) => takesValue(each, flag)) || isOfSecret(words, word);
     const isOperand = !isValue && (!word.startsWith("-") || isDashedId(command, word));
     if (word === "--") return [...words, "--", ...operands, ...args.slice(at + 1)];
     if (isOperand && command.name() === "run" && command.parent === program) {
@@ -199,7 +200,13 @@ function normalized(program: Command, args: readonly string[]): string[] {
  * It leaves `--exclude-characters=-oO0` to the subcommand.
  */
 function withValue(flag = "", value: string): string[] {
-  return /^-[oV]/.test(value) && flag.startsWith("--") ? [`${flag}=${value}`] : [flag, value];
+  const isJoined = flag === "--version" || (/^-[oV]/.test(value) && flag.startsWith("--"));
+  return isJoined ? [`${flag}=${value}`] : [flag, value];
+}
+
+/** `get NAME --version 1` must fail, or a script takes our version number for the value. */
+function isOfSecret(before: readonly string[], word: string): boolean {
+  return before.length > 1 && before.at(-1) === "--version" && !word.startsWith("-");
 }
 
 /** An ID in base64url, such as a subject of Entra ID, may begin with a hyphen. */

@@ -88,6 +88,12 @@ describe("what a command says", () => {
     assert.deepEqual([exitCode, stderr], [0, ""]);
   });
 
+  it("warns that a value with @ is not read from the file that it names", async () => {
+    const { stderr } = await run(`set CERT=@${import.meta.filename} -e shop/qa/`);
+
+    assert.match(stderr, /CERT begins with @, and is stored as that text/);
+  });
+
   it("says that a name is a folder, and deletes nothing", async () => {
     const { exitCode, stderr } = await run("secret delete shop/dev --force");
 

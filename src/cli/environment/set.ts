@@ -1,4 +1,5 @@
 // `holdfast set` and `unset`.
+import { existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import { isVariableName, type Wanted } from "../../contract/environment/changes.ts";
@@ -6,7 +7,7 @@ import { isGuardedInEnvironment } from "../../contract/environment/guarded-names
 import { applyChanges } from "../core/batches.ts";
 import { UsageError } from "../core/errors.ts";
 import { promptForValues, splitAssignment } from "../core/typed-values.ts";
-import type { Output } from "../core/output.ts";
+import { printWarning, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
 import { isConflict, planFor, requirePossible, save } from "./save.ts";
 import { openEnvironment } from "./regions.ts";
@@ -28,6 +29,11 @@ export async function set(
   const given = assignments.map(splitAssignment);
   const prompted = given.filter(([, value]) => value === undefined).map(([name]) => name);
   requireWellFormed(given, prompted);
+  for (const [name, value] of given) {
+    if (value?.startsWith("@") !== true || !existsSync(value.slice(1))) continue;
+    const advice = `For the file's content, run ${quotedCommand("set", name)} with the file on standard input.`;
+    printWarning(`The value of ${name} begins with @, and is stored as that text. ${advice}`, self);
+  }
   using session = await openEnvironment(await environmentOf(options.environment), "write", self);
   const values = new Map(given.map(([name, value]) => [name, value ?? crypto.randomUUID()]));
   if (prompted.length > 0) {

@@ -22,9 +22,10 @@ export function adviceFor(program: Command, mistake: Mistake): string | undefine
   if (code === "commander.unknownOption") {
     const flag = /'-+([^=']*)/.exec(message)?.[1] ?? "";
     const isGroup = at.commands.length > 0 && at.parent !== null;
-    const others = isGroup
-      ? bestFits(program, wordsOf(mistake.args)).map(offer).join(" ")
-      : undefined;
+    const others =
+      isGroup || at.parent === null
+        ? bestFits(program, wordsOf(mistake.args)).map(offer).join(" ")
+        : undefined;
     return flagAdvice(program, at, flag) ?? others;
   }
   if (message.includes("'-o, --output")) {
@@ -61,7 +62,7 @@ function commandAdvice(program: Command, { message, at, args }: Mistake): string
   // A phrase of one word must be all that was typed.
   const fits = (phrase: readonly string[]): boolean =>
     phrase.every((word) => words.includes(canonical(word))) &&
-    (phrase.length > 1 || words.length === 1);
+    (phrase.length > 1 || words.filter((word) => word !== "secret").length === 1);
   const note = Object.entries(notes).find(([own]) =>
     own.split(", ").some((phrase) => fits(phrase.split(" "))),
   );
@@ -157,8 +158,9 @@ function flagAdvice(program: Command, at: Command, flag: string): string | undef
   const isArgument =
     at.registeredArguments.some((each) => each.name() === flag) ||
     (at.registeredArguments.length > 0 && argumentFlags.split(" ").includes(flag));
-  if (flags.includes(`--${flag}`)) return `Use --${flag}.`;
+  if (flags.includes(`--${flag}`) && flag !== "version") return `Use --${flag}.`;
   if (known !== undefined) return `Use ${known[0]}.`;
+  if (flag === "version") return bestFits(program, ["version", "list"]).map(offer).join(" ");
   if (at.name() === "run" && flag === "command") {
     return `For a shell's command line, add: -- sh -c 'COMMAND'`;
   }

@@ -53,7 +53,8 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   unset: "delete, secret delete, secret unset, variable unset, variable delete, environment unset",
   edit: "variable edit, environment edit",
   diff: "secret diff, environment diff, variable diff",
-  promote: "variable copy, environment copy, pipeline promote, sync, environment promote",
+  promote:
+    "secret copy, variable copy, environment copy, pipeline promote, sync, environment promote",
   export: "secret export, variable export, environment export, secret get path, batch get secret",
   copy: "move, secret move, secret copy",
   restore: "rollback, variable rollback, history rollback, environment rollback",
@@ -61,7 +62,8 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   inject: "template, render, substitute, secret substitute",
   agent: "proxy, cache, sidecar",
   console: "secret console",
-  "random-password": "password, random, generate, password create, random password get",
+  "random-password":
+    "password, random, generate, secret generate, password create, random password get",
   login: "auth, auth login, account create, account login",
   logout: "auth logout",
   "profile list": "account, account list, context, context list",
@@ -81,7 +83,7 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   "secret versions": "secret list version, version list, secret show get",
   "secret move-label": "secret version stage, secret update version stage",
   "secret history": "history, variable history, variable audit, secret audit, audit, blame",
-  "secret rollback": "variable rollback, history rollback",
+  "secret rollback": "rollback, variable rollback, history rollback",
   "secret readers": "who get, secret who get",
   "secret rotate": "rotate, rotate enable, rotate set, rotate create, rotate schedule, rotate now",
   "secret replicate": "replica, replica create, replicate secret region",
@@ -155,7 +157,7 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   "region protect": "replication enable, dr enable",
   "region failover": "dr promote, replication promote, region promote",
   "region invite": "region create, region link",
-  rekey: "root key rotate, rotate",
+  rekey: "root key rotate",
 };
 
 const projectFile =
