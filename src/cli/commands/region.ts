@@ -208,7 +208,7 @@ async function followIdentities(
     const link = links?.regions.find(({ region }) => region === request.region);
     if (link === undefined || link.sharesIdentities === true) return response;
     const isLate = attempt === 25;
-    if (link.sharesIdentities === undefined && (isLate || (link.heardAt ?? link.trouble))) {
+    if (link.sharesIdentities === undefined && (isLate || link.trouble)) {
       return response;
     }
     if (isLate) break;

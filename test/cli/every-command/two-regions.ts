@@ -42,7 +42,7 @@ const setUp = [
 
 /** They change with time, or with every read. */
 const restless =
-  /^(?:region-(?:cursor|announ)|usage|audit|last-|access-change|rotation-(?:due|timeline))/;
+  /^(?:region-(?:cursor|announ|readiness)|usage|audit|last-|access-change|rotation-(?:due|timeline))/;
 
 /** Without dates and nonces. The date of a provider counts, because a new one ends sessions. */
 function textOf(table: string, record: object): string {

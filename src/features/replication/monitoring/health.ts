@@ -75,7 +75,7 @@ function linkProblem(
   const lag = `Replication to ${region} is ${durationOf(behindSeconds)} behind.`;
   if (trouble !== undefined) {
     const message = `Replication to ${region} fails. ${withoutPeriod(trouble)}.`;
-    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. If it is lost, ${quotedCommand("region failover", { to: here })} takes over its secrets.`;
+    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. To take over its secrets instead, run ${quotedCommand("region failover", { to: here })}.`;
     return { region, ...errorOf(message, remedy) };
   }
   if (behindSeconds > defaultMaxLagSeconds) {
