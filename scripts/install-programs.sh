@@ -33,6 +33,8 @@ compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgres
 [ -x /usr/bin/tini ] || missing+=(tini)
 # Outbound requests go through a proxy.
 [ -x /usr/bin/tinyproxy ] || missing+=(tinyproxy-bin)
+# Archives as macOS writes them.
+[ -x /usr/bin/bsdtar ] || missing+=(libarchive-tools)
 # A rendered file keeps its access control list.
 [ -x /usr/bin/setfacl ] || missing+=(acl)
 if [ "${#missing[@]}" -gt 0 ]; then

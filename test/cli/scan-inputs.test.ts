@@ -5,7 +5,9 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { deflateSync, gzipSync } from "node:zlib";
 import { describe, it } from "mocha";
-import { readContent, type Chunks } from "../../src/cli/scan/containers.ts";
+import type { Chunks } from "../../src/cli/scan/byte-source.ts";
+import { readContent } from "../../src/cli/scan/containers.ts";
+import { requireProgram } from "../support/private-server.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 
 /** A line for each file with its content, and for each gap. */
@@ -17,7 +19,7 @@ async function contentOf(chunks: Chunks): Promise<string[]> {
     async onFile(path, content) {
       const read: Buffer[] = [];
       for await (const chunk of content) read.push(chunk);
-      lines.push(`${path.join("!")} ${Buffer.concat(read).toString().slice(0, 200)}`);
+      lines.push(`${path.join("!")} ${Buffer.concat(read).toString()}`);
     },
   });
   return lines;
@@ -86,12 +88,12 @@ describe("a scan of a gzip stream", () => {
     assert.deepEqual(lines, [` ${"line\n".repeat(3)}`]);
   });
 
-  it("fails if bytes follow the last member, however they arrive", async () => {
+  it("searches the bytes that follow the last member, however they arrive", async () => {
     async function* slowly() {
       for (const chunk of [member, rest, rest]) yield await pause(5, chunk);
     }
     for (const chunks of [[Buffer.concat([member, rest])], [member, rest], slowly()]) {
-      assert.match((await contentOf(chunks)).join(), /failed: .*after the gzip stream/);
+      assert.match((await contentOf(chunks)).join(), /^ line\n, a value/);
     }
   });
 
@@ -112,12 +114,11 @@ describe("a scan of a tar archive", () => {
         format,
       );
 
-      assert.deepEqual(await contentOf([await tarOf({ "blobs/layer": gzipSync(layer) }, format)]), [
-        `blobs/layer!${long} one`,
-        "blobs/layer!log.gz two",
-        `blobs/layer ${long} \nlog.gz \nto three`,
-        " blobs/layer ",
-      ]);
+      const lines = await contentOf([await tarOf({ "blobs/layer": gzipSync(layer) }, format)]);
+
+      assert.deepEqual(lines.slice(0, 2), [`blobs/layer!${long} one`, "blobs/layer!log.gz two"]);
+      assert.match(lines[2] ?? "", RegExp(`^blobs/layer .*${long}.*three`, "s"));
+      assert.equal(lines.length, 4);
     });
   }
 
@@ -128,19 +129,65 @@ describe("a scan of a tar archive", () => {
 
     const lines = await contentOf([await tarOf(files)]);
 
-    assert.deepEqual(lines.slice(1, -1), [
-      "a.jar failed: compressed as zip; unpack it, or use --exclude",
-      "b.gz failed: damaged gzip stream: invalid block type",
-      "c.skip skipped: excluded",
-      "d last",
-    ]);
+    assert.deepEqual(
+      lines.filter((line) => /^\S+ (?:failed|skipped|last)/.test(line)),
+      [
+        "a.jar failed: compressed as zip; unpack it, or use --exclude",
+        "b.gz failed: damaged gzip stream: invalid block type",
+        "c.skip skipped: excluded",
+        "d last",
+      ],
+    );
   });
 
-  it("fails if it is cut off, or other bytes follow it", async () => {
+  it("fails if it is cut off, and searches the bytes that follow it", async () => {
     const whole = await tarOf({ a: "x".repeat(2_000) });
 
-    for (const bytes of [whole.subarray(0, 1_000), Buffer.concat([whole, Buffer.from("more")])]) {
-      assert.match((await contentOf([bytes])).join("\n"), /^ failed: damaged tar archive/m);
+    const cut = await contentOf([whole.subarray(0, 1_000)]);
+    const longer = await contentOf([Buffer.concat([whole, Buffer.from("more")])]);
+
+    assert.match(cut.join("\n"), /failed: .*cut off/);
+    assert.match(longer.at(-1) ?? "", /more$/);
+  });
+
+  it("searches the attributes that Python writes, also binary and very long ones", async () => {
+    const script = `
+import io, sys, tarfile
+with tarfile.open(fileobj=sys.stdout.buffer, mode="w|gz", pax_headers={"comment": "global-value"}) as tar:
+    info = tarfile.TarInfo("é" * 3000)
+    info.size, info.uname = 4, "owner-value"
+    info.pax_headers = {"SCHILY.xattr.user.a": "\\udcff\\0\\nbinary-value", "long": "x" * 2**21 + "late-value"}
+    tar.addfile(info, io.BytesIO(b"file"))`;
+
+    const text = (await contentOf([execFileSync("python3", ["-c", script])])).join("\n");
+
+    for (const each of ["global-value", "owner-value", "binary-value", "late-value", " file\n"]) {
+      assert.ok(text.includes(each), each);
+    }
+    assert.doesNotMatch(text, /failed/);
+  });
+
+  it("reads each format of BSD's tar, which pads a stream with zeros", async function () {
+    const bsdtar = requireProgram(this, {
+      places: ["/usr/bin/bsdtar"],
+      install: "apt-get install libarchive-tools",
+    });
+    await using folder = await temporaryFolder();
+    writeFileSync(join(folder.path, "file"), "a value");
+    for (const format of ["pax", "ustar", "gnutar", "v7"]) {
+      const archive = execFileSync(bsdtar, [
+        "-czf",
+        "-",
+        "--format",
+        format,
+        "-C",
+        folder.path,
+        ".",
+      ]);
+
+      const lines = await contentOf([archive]);
+
+      assert.deepEqual([lines[0], lines.length], ["./file a value", 2], format);
     }
   });
 });

@@ -1,12 +1,10 @@
 // Opens gzip streams and tar archives, also inside each other, as in a container image.
-import { Readable } from "node:stream";
-import { pipeline } from "node:stream/promises";
+import type { Writable } from "node:stream";
 import { createGunzip } from "node:zlib";
-import { extract } from "tar-stream";
 import { readFailure, TextError } from "../../base/text-file.ts";
+import { ByteSource, type Chunks } from "./byte-source.ts";
 import { Embedded } from "./embedded.ts";
-
-export type Chunks = AsyncIterable<Buffer> | Iterable<Buffer>;
+import { blockBytes, isTarHeader, tarPieces, type TarMember } from "./tar.ts";
 
 export interface Reader {
   /** Reads one file to its end. `path` has its name in each archive around it, outermost first. */
@@ -33,10 +31,8 @@ const unsupported = Object.entries({
   "zlib or a Git object": /^78(01|9c|da)/,
   "a Git pack or bundle": /^(5041434b000000|2320763.206769742062756e646c65)/,
 });
-/** A tar header. */
-const headBytes = 512;
-/** How many entries' names are read as one file. */
-const maxNames = 1_000;
+/** Of a tar archive, besides its files. The overlap is longer than any form of a value. */
+const otherBytes = { held: 8 << 20, overlap: 512 << 10 };
 
 interface Place {
   readonly reader: Reader;
@@ -58,11 +54,20 @@ function guarded(chunks: Chunks, place: Place): Promise<void> {
 }
 
 async function read(chunks: Chunks, place: Place): Promise<void> {
-  const { head, all } = await peek(chunks);
+  const source = new ByteSource(chunks);
+  try {
+    await readSource(source, place);
+  } finally {
+    await source.close();
+  }
+}
+
+async function readSource(all: ByteSource, place: Place): Promise<void> {
+  const head = await all.peek(blockBytes);
   const start = head.toString("hex", 0, 16);
   const isGzip = start.startsWith("1f8b08");
   const inner = { ...place, depth: place.depth + 1 };
-  const isContainer = isGzip || isTar(head);
+  const isContainer = isGzip || isTarHeader(head) || head.toString("latin1", 257, 262) === "ustar";
   if (isContainer && place.depth < limits.depth) return (isGzip ? readGzip : readTar)(all, inner);
   const embedded = new Embedded(head);
   await place.reader.onFile(place.path, embedded.watch(all));
@@ -79,97 +84,95 @@ function requireSupported(start: string): void {
   if (format) throw new TextError(`compressed as ${format}; unpack it, or use --exclude`);
 }
 
-/** The oldest format has no `ustar`. Its checksum counts its own eight bytes as spaces. */
-function isTar(head: Buffer): boolean {
-  if (head.toString("latin1", 257, 262) === "ustar") return true;
-  const bytes = [...head.subarray(0, 148), ...head.subarray(156, headBytes)];
-  const sum = bytes.reduce((all, byte) => all + byte, 8 * 0x20);
-  return head[511] === 0 && Number.parseInt(head.toString("latin1", 148, 156), 8) === sum;
+async function readGzip(source: ByteSource, place: Place): Promise<void> {
+  let damage: Error | undefined;
+  try {
+    await read(inflated(source, place), place);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code?.startsWith("Z_") !== true) throw error;
+    damage = error as Error;
+  }
+  if (damage !== undefined) {
+    await place.reader.onFile(place.path, source);
+    throw new TextError(`damaged gzip stream: ${damage.message}`);
+  }
+  // BSD's tar fills its last block with zeros.
+  for await (const chunk of source) {
+    const start = chunk.findIndex((byte) => byte !== 0);
+    if (start === -1) continue;
+    source.unread(chunk.subarray(start));
+    await read(source, place);
+  }
 }
 
-async function readGzip(chunks: AsyncIterable<Buffer>, place: Place): Promise<void> {
-  const gunzip = createGunzip();
-  let fedBytes = 0;
-  async function* counted(): AsyncGenerator<Buffer> {
-    for await (const chunk of chunks) {
-      fedBytes += chunk.length;
-      yield chunk;
+/** Leaves in the source what follows the last member. zlib stops there at a zero byte. */
+async function* inflated(source: ByteSource, { expanded }: Place): AsyncGenerator<Buffer> {
+  const gunzip = createGunzip({ chunkSize: 256 * 1024 });
+  const feed = async (): Promise<void> => {
+    for (
+      let fed = 0, chunk = await source.next();
+      chunk !== undefined;
+      chunk = await source.next()
+    ) {
+      fed += chunk.length;
+      await written(gunzip, chunk);
+      if (gunzip.bytesWritten === fed) continue;
+      source.unread(chunk.subarray(gunzip.bytesWritten - fed));
+      break;
     }
-  }
-  async function* limited(inner: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-    for await (const chunk of inner) {
-      if ((place.expanded.bytes += chunk.length) > limits.expandedGiB * 2 ** 30) {
+    gunzip.end();
+  };
+  const feeding = feed().catch((error: unknown) => gunzip.destroy(error as Error));
+  try {
+    for await (const chunk of gunzip as AsyncIterable<Buffer>) {
+      if ((expanded.bytes += chunk.length) > limits.expandedGiB * 2 ** 30) {
         throw new TextError(`expands to more than ${limits.expandedGiB} GiB`);
       }
       yield chunk;
     }
-  }
-  // zlib takes a zero byte after a member for padding, and ends its output without an error.
-  const hasRest = (): boolean => gunzip.readableEnded && gunzip.bytesWritten < fedBytes;
-  let reading: Promise<void> = Promise.resolve();
-  await pipeline(
-    counted,
-    gunzip,
-    (inner: AsyncIterable<Buffer>) => (reading = read(limited(inner), place)),
-  )
-    // A pipeline fails without waiting for its end, and the reader takes one file at a time.
-    .finally(() => reading.catch(() => undefined))
-    .catch((error: unknown) => {
-      if (hasRest()) return;
-      const isOfZlib = (error as NodeJS.ErrnoException).code?.startsWith("Z_");
-      throw isOfZlib ? new TextError(`damaged gzip stream: ${(error as Error).message}`) : error;
-    });
-  if (hasRest()) throw new TextError("has other bytes after the gzip stream");
-}
-
-async function readTar(chunks: AsyncIterable<Buffer>, place: Place): Promise<void> {
-  const { reader } = place;
-  const archive = extract({ allowUnknownFormat: true });
-  const source = Readable.from(chunks).on("error", (error) => {
-    archive.destroy(error);
-  });
-  source.pipe(archive);
-  // A value may be a file's name or a link's target.
-  const names: string[] = [];
-  const readNames = () => reader.onFile(place.path, [Buffer.from(names.splice(0).join("\n"))]);
-  try {
-    for await (const entry of archive) {
-      const { name, linkname, type } = entry.header;
-      const path = [...place.path, name];
-      if (reader.isExcluded(name)) reader.onGap(path, "skipped", "excluded");
-      else if (type !== "directory" && entry.header.size) {
-        await guarded(kept(entry), { ...place, path });
-      }
-      entry.resume();
-      if (names.push(`${name} ${linkname ?? ""}`) === maxNames) await readNames();
-    }
-  } catch (error) {
-    throw error instanceof TextError
-      ? error
-      : new TextError(`damaged tar archive: ${readFailure(error)}`);
   } finally {
-    source.destroy();
-    await readNames();
+    gunzip.destroy();
+    await feeding;
   }
 }
 
-/** Ending an entry's own iterator early would destroy the archive, and lose its later entries. */
-function kept(entry: AsyncIterable<unknown>): AsyncIterable<Buffer> {
-  const iterator = entry[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
-  return { [Symbol.asyncIterator]: () => ({ next: () => iterator.next() }) };
+/** A stream that has failed does not call back. */
+function written(stream: Writable, chunk: Buffer): Promise<void> {
+  return new Promise((resolve) => {
+    const done = (): void => {
+      stream.off("close", done);
+      resolve();
+    };
+    if (stream.destroyed) resolve();
+    else stream.once("close", done).write(chunk, done);
+  });
 }
 
-async function peek(chunks: Chunks): Promise<{ head: Buffer; all: AsyncIterable<Buffer> }> {
-  const rest = joined(chunks);
-  let first = Buffer.alloc(0);
-  while (first.length < headBytes) {
-    const next = await rest.next();
-    if (next.done === true) break;
-    first = Buffer.concat([first, next.value]);
+async function readMember({ name, content }: TarMember, place: Place): Promise<void> {
+  const path = [...place.path, name];
+  if (place.reader.isExcluded(name)) place.reader.onGap(path, "skipped", "excluded");
+  else await guarded(content, { ...place, path });
+}
+
+async function readTar(source: ByteSource, place: Place): Promise<void> {
+  const { reader } = place;
+  // The reader takes one file at a time, so the archive's own bytes wait.
+  let [others, length] = [[] as Buffer[], 0];
+  try {
+    for await (const piece of tarPieces(source)) {
+      if ("name" in piece) {
+        await readMember(piece, place);
+        continue;
+      }
+      // A copy, because a slice would keep its whole chunk.
+      others.push(Buffer.from(piece.other));
+      if ((length += piece.other.length) > otherBytes.held) {
+        const all = Buffer.concat(others);
+        await reader.onFile(place.path, [all]);
+        [others, length] = [[all.subarray(-otherBytes.overlap)], otherBytes.overlap];
+      }
+    }
+  } finally {
+    await reader.onFile(place.path, [Buffer.concat(others)]);
   }
-  return { head: first, all: joined([first], rest) };
-}
-
-async function* joined(...sources: readonly Chunks[]): AsyncGenerator<Buffer> {
-  for (const source of sources) for await (const chunk of source) yield chunk;
 }

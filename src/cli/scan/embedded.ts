@@ -10,6 +10,7 @@ const limits = { encodedMiB: 16, expandedMiB: 64 };
  * offsets. Lines may be wrapped, and characters escaped.
  */
 const encodedGzip = /(H4sI[AC]|SDRzSU[E-HM-P]|g0c0l[BD]|INHNJQ[U-Zw-z])[\w+/\s\\%-]*/g;
+const endOfRun = /[^\w+/\s\\%-]/;
 /** By the first character of such a match: what completes its group of four. */
 const leads: Readonly<Record<string, string>> = { g: "AE", I: "AAB" };
 const escape = /(?:%|\\+u00)([\da-f]{2})/gi;
@@ -33,7 +34,11 @@ export class Embedded {
     let rest = "";
     for await (const chunk of chunks) {
       yield chunk;
-      if (!this.#isFull) rest = this.#search(rest + chunk.toString("latin1"));
+      if (this.#isFull) continue;
+      const text = chunk.toString("latin1");
+      // Searching an open run again with each chunk would take quadratic time.
+      const continues = rest.length > 8 && rest.length <= limits.encodedMiB * 2 ** 20;
+      rest = continues && !endOfRun.test(text) ? rest + text : this.#search(rest + text);
     }
     this.#search(`${rest}.`);
   }

@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { printErr } from "../../base/terminal.ts";
 import { readFailure, TextError } from "../../base/text-file.ts";
 import type { Gap } from "../../contract/scan/load-values.ts";
-import type { Chunks } from "./containers.ts";
+import type { Chunks } from "./byte-source.ts";
 
 export interface Input {
   readonly name: string;
