@@ -25,6 +25,7 @@ import {
   describeSoak,
   type BenchmarkResult,
 } from "./benchmark/report.ts";
+import { measureCopies } from "./benchmark/copies.ts";
 import { measureQuestions } from "./benchmark/questions.ts";
 import { measureScan } from "./benchmark/scan.ts";
 import { growthOf, measureSoak } from "./benchmark/soak.ts";
@@ -43,6 +44,7 @@ const withExitCode = {
   console: async (count: number) => (await import("./benchmark/console.ts")).measureConsole(count),
   leases: async (count: number) => (await import("./benchmark/leases.ts")).measureLeases(count),
   questions: measureQuestions,
+  copies: measureCopies,
   scan: measureScan,
   "new-keys": measureNewKeys,
   soak: soakFor,

@@ -19,13 +19,14 @@ const redrawMs = 100;
  *     using progress = showProgress("Importing", secrets.length);
  *     progress.advance();
  */
-export function showProgress(label: string, expected?: number): Progress {
+export function showProgress(label: string | (() => string), expected?: number): Progress {
   let [done, total] = [0, expected];
   const start = performance.now();
   const draw = (): void => {
     const elapsedMs = performance.now() - start;
     if (elapsedMs < quietMs) return;
-    setStatusLine(`${label}: ${amountText(done, total)}, ${Math.floor(elapsedMs / 1_000)} s`);
+    const text = typeof label === "string" ? label : label();
+    setStatusLine(`${text}: ${amountText(done, total)}, ${Math.floor(elapsedMs / 1_000)} s`);
   };
   const timer = isInteractive(process.stderr) ? setInterval(draw, redrawMs).unref() : undefined;
   return {

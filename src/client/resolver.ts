@@ -9,7 +9,8 @@ import {
   type Content,
   type Naming,
 } from "../contract/environment/variables.ts";
-import { sensitiveParts, sensitivityOf } from "../contract/sensitive.ts";
+import { sensitivityOf } from "../contract/sensitive.ts";
+import { partsOf } from "../contract/value-parts.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 import { HoldfastError } from "./call-errors.ts";
 import { lastLoginNotice, loginExpiry } from "./leased-login.ts";
@@ -157,8 +158,8 @@ export class Resolver {
     const own = (isVariable ? wrappedValue(name, text) : undefined) ?? text;
     const value = await this.#expand(own, folderOf(name), chain);
     const mark = markFor({ name, mark: stored.plain, value: stored.secretString });
-    for (const part of sensitiveParts(value.toString(), key, sensitivityOf(mark))) {
-      this.revealed.add(part);
+    for (const part of partsOf(value.toString(), key, sensitivityOf(mark))) {
+      if (part.kind === "sensitive") this.revealed.add(part.value);
     }
     return value;
   }

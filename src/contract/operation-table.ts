@@ -685,6 +685,13 @@ export const publicRows: {
     action: "holdfast:SearchAudit",
     isRelayed: true,
   },
+  FindCopies: {
+    kind: "read",
+    on: "*",
+    audit: [],
+    action: "holdfast:SearchAudit",
+    isRelayed: true,
+  },
   TracePermissions: {
     kind: "read",
     on: "arn",

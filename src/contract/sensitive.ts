@@ -1,7 +1,5 @@
 // Which parts of a value are sensitive: all, except the fields that describe a connection and what
 // the secret's owner has marked as a setting. The mark changes no permission and no encryption.
-import { isJson, plainValue } from "../base/json-object.ts";
-import { jsonTokens, tokenAt } from "../base/json-tokens.ts";
 
 /** Its value is the mark: `true`, or the keys of a JSON value, separated by spaces. */
 export const plainTag = "holdfast:plain";
@@ -38,32 +36,6 @@ export function sensitivityOf(mark = ""): Sensitivity {
     const isMarked = mark.trim() === "true" || (field !== undefined && marked.has(field));
     return isMarked ? "plain" : "sensitive";
   };
-}
-
-/** The strings and numbers of a JSON value at any depth, each with its innermost key. */
-export function* fieldsOf(json: string): Generator<readonly [key: string, value: string]> {
-  if (!/^\s*[{["]/.test(json) || !isJson(json)) return;
-  const outerKeys: string[] = [];
-  let key = "";
-  for (const { mark, start, end } of jsonTokens(json)) {
-    const text = plainValue(json.slice(start, end));
-    if (mark === "{") outerKeys.push(key);
-    else if (mark === "}") key = outerKeys.pop() ?? "";
-    else if (tokenAt(json, end).mark === ":") key = text;
-    else if (text.length > 1) yield [key, text];
-  }
-}
-
-/** Of a whole value, or of the one under `key`: itself and its fields, as far as sensitive. */
-export function sensitiveParts(
-  text: string,
-  key: string | undefined,
-  sensitivity: Sensitivity,
-): readonly string[] {
-  const inner = Array.from(fieldsOf(text), ([field, value]) => [field || key, value] as const);
-  return [[key, text] as const, ...inner]
-    .filter(([field, value]) => sensitivity(field, value) === "sensitive")
-    .map(([, value]) => value);
 }
 
 export function leftOutNote(count: number, names: readonly string[] = []): string {

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 import { Masker, patternsFor } from "../../src/cli/run/masking.ts";
-import { sensitiveParts, sensitivityOf } from "../../src/contract/sensitive.ts";
+import { sensitivityOf } from "../../src/contract/sensitive.ts";
+import { partsOf } from "../../src/contract/value-parts.ts";
 
 function masked(patterns: readonly string[], chunks: readonly Buffer[]): string {
   const masker = new Masker(patterns);
@@ -55,7 +56,9 @@ describe("masking", () => {
   it("hides lines, fields and common encodings, but not short values", () => {
     const patterns = patternsFor([
       "line one\r\nline two\n",
-      ...sensitiveParts('{"pw":"p@ss\\"word","pin":5432}', undefined, sensitivityOf()),
+      ...partsOf('{"pw":"p@ss\\"word","pin":5432}', undefined, sensitivityOf()).map(
+        ({ value }) => value,
+      ),
       "true",
     ]);
     const text = String.raw`line two|p@ss"word|p@ss\"word|p%40ss%22word|cEBzcyJ3b3Jk|5432|true`;

@@ -120,8 +120,10 @@ describe("holdfast, the commands for secrets", () => {
     it(`asks for ${operation} on "${line}"`, async () => {
       const { exitCode, stderr } = await bench.holdfast(line, { stdin });
 
-      // A removal first checks the names of its regions.
-      const checks = line.includes("remove-regions") ? ["DescribeSecret", "ListRegions"] : [];
+      // A removal first checks the names of its regions, and a rotation looks for copies.
+      const checks = line.includes("remove-regions")
+        ? ["DescribeSecret", "ListRegions"]
+        : ["CheckPermissions"];
       const requests = bench.requests.filter(([name]) => !checks.includes(name));
       const [[seen, members] = assert.fail("nothing was asked")] = requests;
       const given = Object.entries(members).filter(([name]) => name !== "clientRequestToken");

@@ -33,6 +33,35 @@ describeConsole("the rotation screens", (harness) => {
   });
   after(() => postgres?.[Symbol.asyncDispose]());
 
+  it("sets up a rotation from the row of a variable", async () => {
+    const { host, port, sslrootcert } = postgres?.place ?? assert.fail("PostgreSQL runs");
+    await sql("postgres", "root", "CREATE ROLE from_grid LOGIN PASSWORD 'grid-password'");
+    const values = {
+      DB_PASSWORD: "grid-password",
+      DB_URL: `postgres://from_grid:grid-password@${host}:${port}/postgres`,
+    };
+    for (const [name, secretString] of Object.entries(values)) {
+      await harness.client.createSecret({ name: `grid/prod/${name}`, secretString });
+    }
+    const page = await harness.open("/secrets?folder=grid/prod/");
+
+    await page.getByLabel("Select DB_PASSWORD").check();
+    await button(page, "Rotate").click();
+    await page.getByRole("menuitem", { name: "In prod" }).click();
+    await shown(dialogOf(page), /through the AWS API would now see references/);
+    await page.getByLabel("The database's CA certificates").fill(sslrootcert);
+    await checkAccessibility(page);
+    await button(page, "Set up rotation").click();
+
+    await shown(page, /grid\/prod\/DB_LOGIN is rotated on its schedule/);
+    for (const name of Object.keys(values)) {
+      const { secretString = "" } = await harness.client.getSecretValue({
+        secretId: `grid/prod/${name}`,
+      });
+      assert.match(secretString, /\{\{holdfast:\.\/DB_LOGIN#password/);
+    }
+  });
+
   it("rotates a PostgreSQL password through the wizard, without seeing it", async () => {
     const page = await harness.open("/rotation");
     await submitDialog(page, ["Set up rotation", "Continue"], { Secret: secretId });

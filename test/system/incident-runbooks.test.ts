@@ -61,7 +61,7 @@ describe("the incident runbooks", () => {
     const offboarded = await follow(first, leaver.slice(0, -1), "printf another > new-value");
     assert.match(offboarded, /prod\/session-key .* started[^]*prod\/stripe .* none/);
     await untilRotated(3);
-    assert.match(await follow(first, leaver.slice(-1)), /Secrets to change: none/);
+    assert.match(await follow(first, leaver.slice(-1)), /Credentials to change: none/);
     assert.equal((await alice.read()).code, 1);
 
     await admin.reinstate({ who: "user/alice" });

@@ -1,9 +1,10 @@
 // `holdfast cluster exposed`: what remains to be changed after `server restore --new-keys`.
 import type { Command } from "commander";
+import { byCredential, placesIn, type Credential } from "../../contract/incidents/credentials.ts";
 import { leftOutNote } from "../../contract/sensitive.ts";
 import type { Exposure, ListExposuresResponse } from "../../generated/public-contract.ts";
 import { command, wholeNumber } from "../core/command.ts";
-import { printWarning, reply, showProgress } from "../core/output.ts";
+import { formatOf, isStructured, printWarning, reply, showProgress } from "../core/output.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { isCallError } from "../core/errors.ts";
@@ -59,16 +60,31 @@ export const exposedCommand = command(
     }
     const output = reply(
       "ListExposuresResponse",
-      { ...page, exposures },
+      { ...page, exposures: exposures.map((each) => ({ ...each, parts: [] })) },
       { columns: ["Exposures", "Kind", "Name", "Principal", "Active"] },
     );
+    const Credentials = byCredential(exposures).map(rowOf);
+    const json = { Count: count, Plain: plain, OtherRegions: others, ...output.json };
+    const { Exposures: _each, ...summary } = json as Record<string, unknown>;
+    const table = {
+      json: { ...summary, Credentials },
+      columns: ["Credentials", "Kind", "StillIn", "Principal", "Active"],
+    } as const;
     return {
       ...output,
-      json: { Count: count, Plain: plain, OtherRegions: others, ...output.json },
+      // Scripts split the lines of the text format.
+      ...(formatOf(self) === "table" && { sections: [table] }),
+      json: isStructured(self) ? { ...json, Credentials } : json,
       verdict: { findings, gaps: gaps.concat(gap ?? []) },
       isFailure: failIfAny === true && findings > 0,
     };
   });
+
+function rowOf({ digests, holders }: Credential<Exposure>): object {
+  const [first] = holders;
+  const StillIn = holders.flatMap(({ name = "", parts }) => placesIn(name, parts, digests));
+  return { Kind: first?.kind, StillIn, Principal: first?.principal, Active: first?.active };
+}
 
 function keyOf({ kind, name }: Exposure): string {
   return `${kind} ${name}`;

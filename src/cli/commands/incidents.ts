@@ -46,7 +46,7 @@ export const incidentCommands = [
 
   command(
     "access offboard",
-    "end a person's access, and list the secrets whose value they know",
+    "end a person's access, and list the credentials that they know",
     "user/alice --dry-run",
     "alice@example.com --rotate",
   )
@@ -106,13 +106,17 @@ export const readersCommand = command(
 function inquire(question: (inquiry: Inquiry, name: string, options: Options) => Promise<Report>) {
   return async (client: HoldfastClient, name: string, options: Options, self: Command) => {
     const inquiries = await import("../../contract/incidents/inquiry.ts");
-    using progress = showProgress("Reading audit records");
+    let counted = "audit records";
+    using progress = showProgress(() => `Reading ${counted}`);
     const { archive: paths } = options;
     const inquiry = new inquiries.Inquiry({
       localOnly: self.getOptionValue("localOnly") === true,
       readArchive:
         paths && ((query) => callOffline(self, { kind: "summarize_archive", paths, ...query })),
-      onProgress: progress.update.bind(progress),
+      onProgress: (count, what) => {
+        counted = what;
+        progress.update(count);
+      },
       call: (operation, request) => {
         const method = operation.replace(/^./, (first) => first.toLowerCase());
         return client[method as Uncapitalize<typeof operation>](request);
@@ -135,11 +139,12 @@ function outputOf({ tables, policy, regions, period, notes, verdict }: Report): 
   const problems = verdict.gaps;
   const lists = Object.fromEntries(tables.map(({ name, rows }) => [name, rows]));
   const scope = { Regions: regions, Period: period, Notes: notes, Problems: problems };
-  const drawn = tables.flatMap(({ title, rows, rows: [first] }): Output[] =>
-    first === undefined
+  const drawn = tables.flatMap(({ title, rows, rows: [first] }): Output[] => {
+    if (title === undefined) return [];
+    return first === undefined
       ? [{ text: `${title}: ${problems.length === 0 ? "none" : "not fully checked"}` }]
-      : [{ text: title }, { json: { rows }, columns: ["rows", ...Object.keys(first)] }],
-  );
+      : [{ text: title }, { json: { rows }, columns: ["rows", ...Object.keys(first)] }];
+  });
   const times = period ? ` from ${period.From} to ${period.Until}` : "";
   return {
     json: { Policy: policy, ...lists, ...scope },

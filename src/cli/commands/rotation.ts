@@ -1,14 +1,18 @@
 // `holdfast rotation`: the state of rotations, recovery of failed ones, and rotation functions.
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import { functionNameIn } from "../../base/arn.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { engineNames } from "../../contract/environment/engines.ts";
 import type { DescribeRotationResponse, RotationMoment } from "../../generated/public-contract.ts";
 import { command, group, secretArgument, wholeNumber, type CliCommand } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
-import { UsageError } from "../core/errors.ts";
-import { readText } from "../core/input.ts";
-import { reply } from "../core/output.ts";
+import { isCallError, UsageError } from "../core/errors.ts";
+import { environmentOption, planOptions, readText } from "../core/input.ts";
+import { printWarning, reply } from "../core/output.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
+import { days } from "../core/time.ts";
+import type { EnvironmentOptions } from "../environment/session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface ListOptions {
@@ -17,11 +21,44 @@ interface ListOptions {
   readonly limit?: number;
   readonly nextToken?: string;
 }
+interface SetupOptions extends EnvironmentOptions {
+  readonly every?: number;
+  readonly tls: boolean;
+  readonly trust?: string;
+}
 type RegisterOptions = Partial<Record<"url" | "grpc" | "builtin" | "trust", string>>;
 
 const risk = "The target may already have the new password and reject the current one.";
 
 export const commands = [
+  command(
+    "rotation setup",
+    "rotate the database password that a variable holds, after a plan",
+    "DATABASE_URL",
+    "DB_PASSWORD -e prod --superuser admin/postgres --every 7d",
+  )
+    .argument("<variable>", "it holds a database's URL or password")
+    .option("--every <days>", "the interval; 30 days by default", days)
+    .option("--superuser <secret>", "a login that may create users; two users then alternate")
+    .addOption(
+      new Option("--engine <engine>", "the database, if no variable says so").choices(engineNames),
+    )
+    .option("--trust <file>", "the CA certificates for the database, in PEM")
+    .option("--no-tls", "the database has no TLS")
+    .addOptions([environmentOption, ...planOptions])
+    .details(
+      "It stores the login as one secret, and turns the variables that hold its user or password into\nreferences. It checks the rotation first, and does not rotate now.",
+    )
+    .run(async (name: string, { every, tls, trust, ...options }: SetupOptions, self: Command) => {
+      const choices = {
+        days: every,
+        withoutTls: !tls,
+        trust: trust && (await certificatesIn(trust)),
+      };
+      const { setUpRotation } = await import("../environment/rotation-setup.ts");
+      return setUpRotation(name, { ...options, ...choices }, self);
+    }),
+
   command("rotation list", "list the region's rotations, the next due first", "--failed")
     .option("--failed", "only failed rotations")
     .option("--overdue", "only rotations past their deadline, the longest overdue first")
@@ -42,8 +79,9 @@ export const commands = [
 
   command("rotation show", "show a secret's rotation settings and recent attempts", "prod/db")
     .argument(...secretArgument)
-    .call(async (client, secretId: string) => {
+    .call(async (client, secretId: string, _options: object, self: Command) => {
       const message = await client.describeRotation({ secretId });
+      if (message.rotationLambdaArn !== undefined) await warnOfCopies(client, secretId, self);
       return reply("DescribeRotationResponse", message, rotationText(message));
     }),
 
@@ -71,9 +109,10 @@ export const commands = [
   command("rotation run", "rotate a secret now, with its current settings", "prod/db")
     .replacedBy(commandLine("secret rotate", "SECRET"))
     .argument(...secretArgument)
-    .call(async (client, secretId: string) =>
-      reply("RotateSecretResponse", await client.rotateSecret({ secretId })),
-    ),
+    .call(async (client, secretId: string, _options: object, self: Command) => {
+      await warnOfCopies(client, secretId, self);
+      return reply("RotateSecretResponse", await client.rotateSecret({ secretId }));
+    }),
 
   command("rotation check", "test a rotation's prerequisites without changing anything", "prod/db")
     .argument(...secretArgument)
@@ -159,6 +198,24 @@ ${quotedCommand("secret versions", "SECRET", { all: true })}), and a built-in fu
     }),
 ];
 
+/** The command itself reports what is wrong with the secret, or with the caller's rights. */
+export async function warnOfCopies(
+  client: HoldfastClient,
+  secretId: string,
+  self: Command,
+): Promise<void> {
+  try {
+    const checks = [{ action: "holdfast:CheckRotation", resource: secretId }];
+    if ((await client.checkPermissions({ checks })).allowed[0] !== true) return;
+    const { findings } = await client.checkRotation({ secretId, copiesOnly: true });
+    for (const { sentence = "" } of findings.filter(({ copy }) => copy)) {
+      printWarning(sentence, self);
+    }
+  } catch (error) {
+    if (!isCallError(error) || error.code === "unreachable") throw error;
+  }
+}
+
 export function cancelRotationCommand(path: string): CliCommand {
   return command(path, "turn rotation off and cancel a rotation in progress", "prod/db")
     .details(
@@ -214,8 +271,8 @@ function momentLine({
   return `  ${timeOf(date) ?? ""}  attempt ${attempt}  ${step.padEnd(6)}  ${outcome}${why}`;
 }
 
-function daysOf(days: number | undefined): string | undefined {
-  return days === undefined ? undefined : `every ${days} days`;
+function daysOf(count: number | undefined): string | undefined {
+  return count === undefined ? undefined : `every ${count} days`;
 }
 
 function timeOf(date: number | undefined): string | undefined {

@@ -1,5 +1,5 @@
 // `holdfast secret`: a secret's tags, resource policy, rotation schedule and replicas.
-import { InvalidArgumentError, Option } from "commander";
+import { InvalidArgumentError, Option, type Command } from "commander";
 import type { ReplicaRegion, RotationRules } from "../../generated/public-contract.ts";
 import { collectTag, command, group, secretArgument, type KeyValue } from "../core/command.ts";
 import { unlessDenied, UsageError } from "../core/errors.ts";
@@ -7,7 +7,7 @@ import { policyOptions, readPolicy, warnOfPolicy, type PolicyOptions } from "../
 import { reply } from "../core/output.ts";
 import { days } from "../core/time.ts";
 import { requireLinked } from "./region-protection.ts";
-import { cancelRotationCommand } from "./rotation.ts";
+import { cancelRotationCommand, warnOfCopies } from "./rotation.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
 interface RotateOptions {
@@ -122,12 +122,14 @@ export const settingsCommands = [
     .option("--role <arn>", "the role that a partner-managed rotation assumes")
     .option("--metadata <key=value>", "metadata for a partner's rotation; repeatable", collectTag)
     .addOption(tokenOption())
-    .call(async (client, secretId: string, options: RotateOptions) => {
+    .call(async (client, secretId: string, options: RotateOptions, self: Command) => {
+      const rotationRules = rulesIn(options);
+      await warnOfCopies(client, secretId, self);
       const message = await client.rotateSecret({
         secretId,
         clientRequestToken: options.token,
         rotationLambdaArn: options.function,
-        rotationRules: rulesIn(options),
+        rotationRules,
         externalSecretRotationMetadata: options.metadata,
         externalSecretRotationRoleArn: options.role,
         rotateImmediately: options.later === undefined ? undefined : false,

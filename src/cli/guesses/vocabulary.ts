@@ -86,6 +86,7 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   "secret rollback": "rollback, variable rollback, history rollback",
   "secret readers": "who get, secret who get",
   "secret rotate": "rotate, rotate enable, rotate set, rotate create, rotate schedule, rotate now",
+  "rotation setup": "rotate, rotate enable, rotate create, variable rotate, database rotate",
   "secret replicate": "replica, replica create, replicate secret region",
   "secret policy show": "resource policy get",
   "secret policy put": "resource policy set",

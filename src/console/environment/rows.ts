@@ -2,7 +2,7 @@
 // skip those that have not changed.
 import { isSameContent } from "../../contract/environment/changes.ts";
 import { referencesIn } from "../../contract/environment/links.ts";
-import { looksLikeSetting } from "../../contract/environment/settings.ts";
+import { looksLikeSetting } from "../../contract/obvious-settings.ts";
 import {
   hasVariables,
   isSetting,

@@ -1,9 +1,12 @@
 // The controls above the grid: for reading, for adding, and for the selected rows.
 import Button from "@cloudscape-design/components/button";
 import ButtonDropdown from "@cloudscape-design/components/button-dropdown";
-import { useState, type ReactNode } from "react";
+import { useQuery } from "@tanstack/react-query";
+import { lazy, Suspense, useState, type ReactNode } from "react";
 import { isVariableName } from "../../contract/environment/changes.ts";
+import { mayNameLogin } from "../../contract/environment/engines.ts";
 import { hasVariables } from "../../contract/environment/variables.ts";
+import { allowedAmong } from "../ui/can.ts";
 import { TextInput } from "../ui/fields.tsx";
 import { lastPart } from "./inside.ts";
 import { NameButton } from "./name-button.tsx";
@@ -103,6 +106,55 @@ export function AddVariable({ sheet, prefix, onAdd }: AddProps): ReactNode {
   );
 }
 
+const RotateDialog = lazy(async () => ({ default: (await import("./rotate.tsx")).RotateDialog }));
+
+function RotateButton({
+  sheet,
+  name,
+}: {
+  readonly sheet: Sheet;
+  readonly name: string;
+}): ReactNode {
+  const { sides } = sheet.store.use();
+  const [prefix, setPrefix] = useState<string>();
+  const holders = sides.filter(({ variables, may }) => variables.has(name) && may.write);
+  const { data: allowed } = useQuery({
+    queryKey: ["may rotate", name, holders.map((each) => each.prefix)],
+    queryFn: () =>
+      allowedAmong(
+        "RotateSecret",
+        holders.map((each) => each.prefix + name),
+      ),
+  });
+  const items = holders
+    .filter((each) => allowed?.has(each.prefix + name))
+    .map(({ prefix: id, edits }) => ({
+      id,
+      text: `In ${lastPart(id)}`,
+      disabled: edits.size > 0,
+      disabledReason: "Save or discard its changes first.",
+    }));
+  const close = (): void => {
+    setPrefix(undefined);
+  };
+  if (items.length === 0) return null;
+  return (
+    <>
+      <ButtonDropdown
+        items={items}
+        onItemClick={({ detail }) => {
+          setPrefix(detail.id);
+        }}
+      >
+        Rotate
+      </ButtonDropdown>
+      <Suspense>
+        {prefix !== undefined && <RotateDialog {...{ sheet, prefix, name }} onClose={close} />}
+      </Suspense>
+    </>
+  );
+}
+
 interface SelectionProps {
   readonly sheet: Sheet;
   readonly names: readonly string[];
@@ -164,6 +216,7 @@ export function SelectionActions({ sheet, names, onDone }: SelectionProps): Reac
           }
         />
       )}
+      {names.length === 1 && mayNameLogin(only) && <RotateButton sheet={sheet} name={only} />}
       {removable.length > 0 && <Button onClick={remove}>Remove</Button>}
     </>
   );

@@ -27,9 +27,7 @@ export function ReportView({ report }: { readonly report: Report }): ReactNode {
           value={JSON.stringify(policy, undefined, 2)}
         />
       )}
-      {tables.map((table) => (
-        <Rows key={table.name} {...table} />
-      ))}
+      {tables.map((table) => table.title !== undefined && <Rows key={table.name} {...table} />)}
     </SpaceBetween>
   );
 }
@@ -43,7 +41,7 @@ function textsOf(cell: Row[string] | undefined): readonly string[] {
   return [cell ?? []].flat().map(String);
 }
 
-function Rows({ name, title, rows }: Report["tables"][number]): ReactNode {
+function Rows({ name, title = "", rows }: Report["tables"][number]): ReactNode {
   const [page, setPage] = useState(1);
   const fields = Object.keys(rows[0] ?? {});
   const csv = (): string =>

@@ -91,11 +91,14 @@ function Form({ id, about, choice: [label, options, initial], run }: Question): 
   const [typed, setTyped] = useState(useParameter("name")[0]);
   const [choice, setChoice] = useState(initial);
   const [includePlain, setIncludePlain] = useState(false);
-  const [records, onProgress] = useState(0);
+  const [progress, setProgress] = useState("");
   const report = useMutation({
     networkMode: "always",
     mutationFn: (work: Work) => {
-      onProgress(0);
+      setProgress("");
+      const onProgress = (count: number, what: string): void => {
+        setProgress(`Read ${count.toLocaleString("en-US")} ${what}`);
+      };
       return work(new Inquiry({ call, onProgress }));
     },
   });
@@ -139,9 +142,7 @@ function Form({ id, about, choice: [label, options, initial], run }: Question): 
           </Actions>
         </SpaceBetween>
       </form>
-      {report.isPending && records > 0 && (
-        <Loading>{`Read ${records.toLocaleString("en-US")} audit records`}</Loading>
-      )}
+      {report.isPending && progress !== "" && <Loading>{progress}</Loading>}
       {report.error && <ErrorAlert error={report.error} />}
       {report.data && <ReportView report={report.data} />}
     </SpaceBetween>

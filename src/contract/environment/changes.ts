@@ -7,7 +7,7 @@ import { autoMark, plainTag } from "../sensitive.ts";
 import { isSameValue, type Value } from "../undo/values.ts";
 import { isGuardedInEnvironment, powerOf } from "./guarded-names.ts";
 import { brokenReferences, referencesIn, withVariablesLocated } from "./links.ts";
-import { looksLikeSetting } from "./settings.ts";
+import { looksLikeSetting } from "../obvious-settings.ts";
 import { surprisesIn } from "./surprises.ts";
 import {
   hasVariables,

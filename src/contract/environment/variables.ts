@@ -5,7 +5,7 @@ import { folderOf, withAbsoluteReferences } from "../references.ts";
 import { autoMark, markIn, sensitivityOf } from "../sensitive.ts";
 import { isLeased } from "../skip-leased.ts";
 import { labelsOf } from "../undo/values.ts";
-import { looksLikeSetting } from "./settings.ts";
+import { looksLikeSetting } from "../obvious-settings.ts";
 
 /** Text, unless it is not UTF-8. */
 export type Content = string | Uint8Array;

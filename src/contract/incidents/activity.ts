@@ -18,10 +18,11 @@ export function activityKey(activity: Activity): string {
   return [person, personName, principal, operation, target, id, request].join("\n");
 }
 
-/** The states of CompareVersions in which a value still needs changing, the most urgent first. */
+/** The states in which a value still needs changing, the most urgent first. */
 export const exposedStates = {
   current: "the current value",
-  partial: "a field of the current value",
+  partial: "a part of the current value",
+  copy: "a credential that they saw in another secret",
   pending: "the pending value",
   previous: "the previous login, whose user may still work",
   unknown: "a version that is lost or cannot be decrypted, and may be in use",
@@ -29,7 +30,7 @@ export const exposedStates = {
   plain: "a setting that is marked as plain",
 } as const;
 
-export type VersionState = keyof typeof exposedStates | "replaced" | "absent";
+export type VersionState = Exclude<keyof typeof exposedStates, "copy"> | "replaced" | "absent";
 
 /** Bounds a client's memory. */
 export const maxActivities = 200_000;

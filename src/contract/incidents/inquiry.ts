@@ -24,15 +24,17 @@ export interface InquiryOptions {
   readonly readArchive?: ((query: ArchiveQuery) => Promise<readonly ArchivedLog[]>) | undefined;
   /** Leaves the other regions out. */
   readonly localOnly?: boolean | undefined;
-  /** Receives the number of audit records read so far. */
-  readonly onProgress: (records: number) => void;
+  /** Receives how many have been read so far. */
+  readonly onProgress: (count: number, what: Counted) => void;
 }
+
+export type Counted = "audit records" | "secrets";
 
 export type Row = Readonly<Record<string, string | number | boolean | readonly string[]>>;
 
 export interface Report {
-  /** `name` is the table's field in JSON. */
-  readonly tables: readonly { name: string; title: string; rows: readonly Row[] }[];
+  /** `name` is the table's field in JSON. One without a title is only there. */
+  readonly tables: readonly { name: string; title?: string; rows: readonly Row[] }[];
   readonly policy?: object | undefined;
   readonly regions: readonly string[];
   /** In which the audit logs that were read are complete. Absent if none was read. */
@@ -59,7 +61,7 @@ export class Inquiry {
   /** The nearest first. Empty until it has responded. */
   #regions: readonly string[] = [];
   readonly #unreachable = new Set<string>();
-  #scanned = 0;
+  readonly #counts = { "audit records": 0, secrets: 0 };
   readonly #coverage = new Coverage();
 
   constructor(options: InquiryOptions) {
@@ -180,8 +182,12 @@ export class Inquiry {
       (each) => !(this.#options.localOnly && each.region),
     );
     this.#coverage.addPage(region, { ...page, missingRecords });
-    this.#scanned += page.scanned ?? 0;
-    this.#options.onProgress(this.#scanned);
+    this.advance("audit records", page.scanned ?? 0);
+  }
+
+  advance(what: Counted, count: number): void {
+    this.#counts[what] += count;
+    this.#options.onProgress(this.#counts[what], what);
   }
 }
 

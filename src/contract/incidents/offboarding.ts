@@ -1,10 +1,9 @@
 // Offboards a person in every region. Access ends first, so the audit logs that are read afterwards
 // have every value that they saw.
-import type { ComparedVersion, Holding } from "../../generated/public-contract.ts";
+import type { Holding } from "../../generated/public-contract.ts";
 import { leftOutNote } from "../sensitive.ts";
-import { exposedStates, valueReads, valueWrites } from "./activity.ts";
+import { exposedStates } from "./activity.ts";
 import {
-  batchesOf,
   pause,
   type Inquiry,
   type RegionActivity,
@@ -13,6 +12,8 @@ import {
   type Row,
 } from "./inquiry.ts";
 import { isoTime } from "./coverage.ts";
+import { byCredential, placesIn, type Credential } from "./credentials.ts";
+import { knownValues, type Exposure, type KnownValues } from "./known-values.ts";
 import { creations } from "./creations.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 
@@ -62,18 +63,28 @@ export async function offboard(
     for (const alias of await formerAliases(inquiry, who, own)) names.add(alias);
   }
   if (!found.isKnown && activities.length === 0) inquiry.problems.add(unknown(who, found, options));
-  const secrets = [...found.logins.values()];
-  for (const exposure of await exposures(inquiry, activities, options)) {
-    secrets.push(exposureRow(exposure, await rotation(inquiry, exposure, options)));
+  const known = await knownValues(inquiry, activities);
+  const exposures: Rotated[] = [];
+  for (const exposure of withoutSettings(inquiry, known.exposures, options)) {
+    exposures.push({ ...exposure, rotation: await rotation(inquiry, exposure, options) });
   }
+  const logins = [...found.logins.values()];
+  const credentials = [
+    ...logins.map(loginRow),
+    ...byCredential(exposures).map((each) => credentialRow(each, known)),
+  ];
   const revoked = [...found.revoked.values()];
   const remaining = [...found.remaining.values(), ...(await creations(inquiry, activities, names))];
   const tables = [
     { name: "Revoked", title: dryRun ? "Would be revoked" : "Revoked", rows: revoked },
     { name: "Remaining", title: "Created by them, and not removed", rows: remaining },
-    { name: "Secrets", title: "Secrets to change", rows: secrets },
+    { name: "Credentials", title: "Credentials to change", rows: credentials },
+    { name: "Secrets", rows: [...logins, ...exposures.map(secretRow)] },
   ];
-  return inquiry.report(tables, (dryRun ? revoked.length : 0) + remaining.length + secrets.length);
+  return inquiry.report(
+    tables,
+    (dryRun ? revoked.length : 0) + remaining.length + credentials.length,
+  );
 }
 
 function unknown(who: string, { unmatched }: Findings, { dryRun }: OffboardOptions): string {
@@ -186,63 +197,68 @@ async function formerAliases(
   return (isRecorded ? [subject] : [subject, address]).filter(isNew);
 }
 
-interface Exposure {
-  readonly seen: RegionActivity;
-  readonly version: ComparedVersion;
-}
-
-const valueOperations = [...valueReads, ...valueWrites];
-const urgency = Object.keys(exposedStates);
-
-/** Every region is checked, because a secret may have moved, and a replica may be behind. */
-async function exposures(
+/** The settings are named, because the leaver may be the one who marked them. */
+function withoutSettings(
   inquiry: Inquiry,
-  activities: readonly RegionActivity[],
+  exposures: readonly Exposure[],
   { includePlain = false }: OffboardOptions,
-): Promise<readonly Exposure[]> {
-  const all = activities.filter(
-    ({ id, operation = "" }) => id && valueOperations.includes(operation),
+): readonly Exposure[] {
+  const plain = includePlain ? [] : exposures.filter(({ state }) => state === "plain");
+  if (plain.length === 0) return exposures;
+  inquiry.notes.add(
+    leftOutNote(
+      plain.length,
+      plain.map(({ name }) => name),
+    ),
   );
-  const found = new Map<string, Exposure>();
-  const rank = ({ state = "" }: ComparedVersion): number => urgency.indexOf(state);
-  const add = (seen: RegionActivity, version: ComparedVersion = {}): void => {
-    const key = [seen.target, version.primaryRegion].join(" ");
-    if (rank(version) < 0 || rank(version) > rank(found.get(key)?.version ?? version)) return;
-    found.set(key, { seen, version });
-  };
-  await inquiry.inEachRegion(async (region) => {
-    for (const batch of batchesOf(all, 200)) {
-      const versions = batch.map(({ target = "", id = "", lastDate }) => ({
-        name: target,
-        versionId: id,
-        seenDate: lastDate,
-      }));
-      const compared = await inquiry.call(region, "CompareVersions", { versions });
-      for (const [at, seen] of batch.entries()) add(seen, compared.versions[at]);
-    }
-  });
-  const sorted = [...found.keys()].sort().flatMap((key) => found.get(key) ?? []);
-  const isListed = ({ version }: Exposure): boolean => includePlain || version.state !== "plain";
-  // They are named, because the leaver may be the one who marked them.
-  const plain = sorted.filter((each) => !isListed(each)).map(({ seen }) => seen.target ?? "");
-  if (plain.length > 0) inquiry.notes.add(leftOutNote(plain.length, plain));
-  return sorted.filter(isListed);
+  return exposures.filter(({ state }) => state !== "plain");
 }
 
-function exposureRow({ seen, version }: Exposure, Rotation: string): Row {
+type Rotated = Exposure & { readonly rotation: string };
+
+function secretRow({ name, secret, state, seen, rotation: Rotation }: Rotated): Row {
   return {
-    Name: seen.target ?? "",
-    Region: version.primaryRegion ?? seen.region,
-    Knows: exposedStates[version.state as keyof typeof exposedStates],
-    How: valueReads.includes(seen.operation ?? "") ? "read" : "written",
-    When: isoTime(seen.lastDate),
+    Name: name,
+    Region: secret.primaryRegion ?? seen.region,
+    Knows: exposedStates[state],
+    How: seen.how === "written" ? "written" : "read",
+    When: isoTime(seen.at),
     Rotation,
+    Seen: seen.name,
   };
+}
+
+function credentialRow({ digests, holders }: Credential<Rotated>, { sources }: KnownValues): Row {
+  const known = digests.map((digest) => sources.get(digest)).filter((each) => each !== undefined);
+  const sightings =
+    known.length > 0 ? known.map(([seen]) => seen) : holders.map(({ seen }) => seen);
+  const places = known.flatMap(([{ name }, part]) => placesIn(name, [part], digests));
+  const isSpread = new Set(holders.map(({ secret }) => secret.primaryRegion)).size > 1;
+  const noteOf = ({ state, secret }: Rotated): string => {
+    const isUsual = ["current", "partial", "copy"].includes(state);
+    const notes = [isSpread && secret.primaryRegion, !isUsual && exposedStates[state]];
+    return notes.some(Boolean) ? ` (${notes.filter(Boolean).join("; ")})` : "";
+  };
+  const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];
+  return {
+    Seen: distinct(places.length > 0 ? places : sightings.map(({ name }) => name)),
+    How: distinct(sightings.map(({ how }) => how)),
+    When: isoTime(Math.max(...sightings.map(({ at }) => at))),
+    StillIn: holders.flatMap((each) =>
+      placesIn(each.name, each.parts, digests).map((place) => place + noteOf(each)),
+    ),
+    Rotation: distinct(holders.map(({ rotation: state }) => state)),
+  };
+}
+
+function loginRow({ Name = "", Knows = "", Rotation = "" }: Row): Row {
+  const [Seen, StillIn] = [[String(Name)], [String(Knows)]];
+  return { Seen, How: ["read"], When: "", StillIn, Rotation: [String(Rotation)] };
 }
 
 async function rotation(
   inquiry: Inquiry,
-  { seen: { target: secretId = "" }, version }: Exposure,
+  { name: secretId, secret: version }: Exposure,
   { rotate, dryRun }: OffboardOptions,
 ): Promise<string> {
   if (version.primaryRegion === undefined) {

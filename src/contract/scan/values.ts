@@ -1,5 +1,6 @@
 // The values that a scan looks for, and the secrets that hold each. They exist only in memory.
-import { fieldsOf, sensitivityOf, type Sensitivity } from "../sensitive.ts";
+import { sensitivityOf, type Sensitivity } from "../sensitive.ts";
+import { partsOf } from "../value-parts.ts";
 import type { Value } from "../undo/values.ts";
 
 /** One character for each byte. Unlike an array, it can be the key of a map. */
@@ -42,18 +43,14 @@ export class KnownValues {
     { secretString, secretBinary }: Value,
     sensitivity: Sensitivity = sensitivityOf(),
   ): void {
-    const put = (value: ByteString, field?: string): void => {
-      if (this.#includesPlain || sensitivity(field, value) === "sensitive") {
-        this.#put(value, field === undefined ? origin : { ...origin, field });
-      } else this.plainCount += 1;
-    };
     const whole = byteString(secretBinary ?? secretString ?? "");
-    put(whole);
-    for (const [field, text] of fieldsOf((secretString ?? textOf(whole)).replace(/^\ufeff/, ""))) {
-      const value = byteString(text);
-      if (isSearchable(value) && !this.#ignoredFields.includes(field)) {
-        put(value, field || undefined);
-      }
+    const text = secretString ?? textOf(whole);
+    for (const { value: part, field, kind } of partsOf(text, undefined, sensitivity)) {
+      const value = part === text ? whole : byteString(part);
+      const isIgnored = field !== undefined && this.#ignoredFields.includes(field);
+      if (part !== text && (isIgnored || !isSearchable(value))) continue;
+      if (!this.#includesPlain && kind !== "sensitive") this.plainCount += 1;
+      else this.#put(value, field === undefined ? origin : { ...origin, field });
     }
   }
 
@@ -69,8 +66,10 @@ export class KnownValues {
     const trimmed = value.replace(/\r?\n$/, "");
     const key = isSearchable(value) === isSearchable(trimmed) ? trimmed : value;
     const origins = this.origins.get(key);
+    const isNew = ({ secret, label, field }: Origin): boolean =>
+      secret !== origin.secret || label !== origin.label || field !== origin.field;
     if (origins === undefined) this.origins.set(key, [origin]);
-    else origins.push(origin);
+    else if (isNew(origins.at(-1) ?? origin)) origins.push(origin);
     this.#count += 1;
     this.#bytes += key.length;
   }

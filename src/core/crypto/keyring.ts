@@ -80,6 +80,10 @@ interface OpenedVersion extends Omit<ValueHome, "arn"> {
 /** Cache capacity. At least half this many entries are retained: see `LruCache`. */
 const maxCachedOpeners = 32_768;
 
+export interface PartDigester extends Disposable {
+  digest(scope: string, bytes: Uint8Array): string;
+}
+
 export class Keyring implements Disposable {
   readonly #home: KeyringHome;
   readonly #keys: OpenKeys;
@@ -181,6 +185,23 @@ export class Keyring implements Disposable {
     const context = contextOf(purposes.fingerprint, [home.name, home.versionId, home.kind]);
     const hmac = createHmac("sha256", this.#keys.fingerprintKey.reveal());
     return Uint8Array.from(hmac.update(context).update(u32be(value.length)).update(value).digest());
+  }
+
+  /** Digests that are equal for equal parts of values, in every region that has the shared key. */
+  partDigester(
+    shared: { readonly id: string; readonly sealedKey: Uint8Array } | undefined,
+  ): PartDigester {
+    const opened = shared && this.openSessionKey(shared.id, shared.sealedKey);
+    const key = opened ?? this.#keys.fingerprintKey;
+    return {
+      digest: (scope, bytes) => {
+        const hmac = createHmac("sha256", key.reveal()).update(
+          contextOf(purposes.valuePart, [scope]),
+        );
+        return hmac.update(bytes).digest("base64url").slice(0, 12);
+      },
+      [Symbol.dispose]: () => opened?.[Symbol.dispose](),
+    };
   }
 
   /**

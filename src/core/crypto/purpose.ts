@@ -47,6 +47,8 @@ export const purposes = {
   secretValue: "secret-value",
   /** The fingerprint key digests one value: HMAC. */
   fingerprint: "fingerprint",
+  /** The shared session key, or else the fingerprint key, digests a part of a value: HMAC. */
+  valuePart: "value-part",
   /** The fingerprint key derives the identifier that a secret's replicas share: HMAC. */
   secretFamily: "secret-family",
   /** The page token key encrypts a pagination cursor. */

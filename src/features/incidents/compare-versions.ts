@@ -1,42 +1,143 @@
-// CompareVersions: whether the values that a person saw are still in use.
-import { homeRegionOf } from "../../core/secrets/placement.ts";
+// CompareVersions and FindCopies: whether what a person saw is still in use, in its own secret and
+// in any other. The first returns keyed digests of what was seen, and the second looks for them.
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { referencesIn } from "../../contract/environment/links.ts";
 import type { VersionState } from "../../contract/incidents/activity.ts";
-import type { SecretRecord } from "../../core/secrets/secret.ts";
-import type { ServiceDeps } from "../../core/services/deps.ts";
+import { parseLeaseVersion } from "../../contract/leases.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
+import { absoluteId, folderOf } from "../../contract/references.ts";
+import { secretNameIn } from "../../base/arn.ts";
+import { historyOf } from "../../core/machine/history-records.ts";
+import { labelsBefore } from "../../core/secrets/history-entry.ts";
+import { hasStoredValue } from "../../core/secrets/owning-service.ts";
+import { homeRegionOf } from "../../core/secrets/placement.ts";
+import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
+import { trustedSessionKey } from "../../core/services/authorization/session-key.ts";
+import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
+import { mayRead, valueOf, type StoredPart } from "../../core/services/exposure/stored-parts.ts";
 import { versionState } from "../../core/services/exposure/version-state.ts";
-import { mayDescribe } from "../../core/services/listing/visible-secrets.ts";
-import type { Handler } from "../../core/services/operation-call.ts";
-import { WorkSlices } from "../../core/services/work-slices.ts";
+import { mayDescribe, nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
+import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
+import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { resourceNamed } from "../../core/services/secrets/find-secret.ts";
+import { WorkSlices } from "../../core/services/work-slices.ts";
+import { recordsIn } from "../../core/storage/codecs/record-table.ts";
+
+type Compared = NonNullable<ResponseOf<"CompareVersions">["versions"]>[number];
+
+/** Regions that share identities have one key, so a copy in another region is found too. */
+function digesterOf({ keys, group, identity }: ServiceDeps) {
+  const shared = trustedSessionKey(recordsIn(group.view));
+  const digester = requireKeyring(keys).partDigester(shared);
+  return Object.assign(digester, { keyId: shared?.id ?? identity.region });
+}
+
+function summaryOf(secret: SecretRecord) {
+  return {
+    primaryRegion: homeRegionOf(secret),
+    hasRotation: secret.rotation?.isEnabled === true,
+    isDeleted: secret.deletion !== undefined,
+  };
+}
 
 export const compareVersions: Handler<"CompareVersions"> = async (call, request) => {
   const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
-  const versions = [];
-  for (const { name, versionId, seenDate } of request.versions ?? []) {
+  using digester = digesterOf(call.deps);
+  const versions: Compared[] = [];
+  for (const { name, versionId, seenDate = 0 } of request.versions ?? []) {
     if (slices.isOver()) await slices.rest();
     const { secret, resource } = resourceNamed(call.deps, name);
+    const isGone = secret?.versions.has(versionId) !== true && !parseLeaseVersion(versionId);
     if (!mayDescribe(call, resource)) versions.push({ state: "denied" });
-    else if (secret === undefined) versions.push({ state: "absent" });
+    else if (secret === undefined) versions.push({ state: "absent", isGone });
     else {
       versions.push({
         state: stateOfSeen(call.deps, secret, { versionId, seenDate }),
-        primaryRegion: homeRegionOf(secret),
-        hasRotation: secret.rotation?.isEnabled === true,
-        isDeleted: secret.deletion !== undefined,
+        ...summaryOf(secret),
+        ...(isGone ? { isGone } : contentOf(call, secret, { versionId, seenDate, digester })),
       });
     }
   }
-  return { versions };
+  return { versions, digestKey: digester.keyId };
 };
 
+interface Seen {
+  readonly versionId: string;
+  readonly seenDate: number;
+}
+
 /** A version that was lost probably had much in common with the one before it. */
-function stateOfSeen(
-  deps: ServiceDeps,
-  secret: SecretRecord,
-  { versionId, seenDate = 0 }: { versionId: string; seenDate: number | undefined },
-): VersionState {
+function stateOfSeen(deps: ServiceDeps, secret: SecretRecord, seen: Seen): VersionState {
+  const { versionId, seenDate } = seen;
   if (secret.versions.has(versionId)) return versionState(deps, secret, versionId);
   const [before] = [...secret.versions].findLast(([, each]) => each.createdAt <= seenDate) ?? [];
   const state = before === undefined ? "replaced" : versionState(deps, secret, before);
   return state === "replaced" || state === "plain" ? state : "unknown";
 }
+
+function contentOf(
+  call: OperationCall,
+  secret: SecretRecord,
+  { versionId, seenDate, digester }: Seen & { readonly digester: ReturnType<typeof digesterOf> },
+): Compared {
+  if (!hasStoredValue(secret)) return { isOpened: true };
+  const value = valueOf(call.deps, secret, versionId);
+  if (value === undefined) return { isGone: true };
+  if (!mayRead(call, secret, versionId)) return {};
+  const references = referencesIn(value.text ?? "").flatMap((each) => {
+    const name = secretNameIn(absoluteId(each.secretId, folderOf(secret.name)));
+    const target = call.deps.group.view.secret(name, "once");
+    if (target === undefined || !hasStoredValue(target)) return [];
+    const { entries } = historyOf(call.deps.group.view, target);
+    const later = entries.filter(({ at }) => at > seenDate);
+    const labels = labelsBefore(target.labels, later);
+    const id = each.versionId ?? labels.get(each.versionStage ?? currentLabel);
+    return id === undefined ? [] : [{ name, versionId: id, field: each.key }];
+  });
+  return { isOpened: true, parts: value.parts.map((part) => viewOf(part, digester)), references };
+}
+
+function viewOf(part: StoredPart, digester: ReturnType<typeof digesterOf>) {
+  const { field, hasParts, kind } = part;
+  const digest = digester.digest(part.scope, part.bytes);
+  return { digest, field: field?.slice(0, 256), hasParts, isPlain: kind === "plain" };
+}
+
+/** A page ends at the first of these. */
+const page = { secrets: 10_000, parts: 5_000, ms: 2_000 };
+
+export const findCopies: Handler<"FindCopies"> = async (call, request) => {
+  const { clock, group } = call.deps;
+  using digester = digesterOf(call.deps);
+  if (request.digestKey !== digester.keyId) throw refuseCall("region_identities_differ", {});
+  const wanted = new Set(request.digests);
+  const listing = { operation: "FindCopies", query: "" } as const;
+  const after = openPosition(call, listing, request.nextToken) as number | undefined;
+  const range = { direction: "ascending", after, limit: page.secrets } as const;
+  const names = await group.view.namesByOrder(range);
+  const slices = new WorkSlices(clock, call.caller.deadlineMs);
+  const [endMs, isVisible] = [clock.monotonicMs() + page.ms, nameVisibleTo(call)];
+  const copies: NonNullable<ResponseOf<"FindCopies">["copies"]>[number][] = [];
+  const undecryptable: string[] = [];
+  let [scanned, found, isPartial] = [0, 0, false];
+  for (const { name } of names) {
+    if (slices.isOver()) await slices.rest();
+    if (scanned > 0 && (found > page.parts || clock.monotonicMs() > endMs)) break;
+    scanned += 1;
+    const secret = group.view.secret(name, "once");
+    const versionId = secret?.labels.get(currentLabel);
+    if (secret === undefined || versionId === undefined || !hasStoredValue(secret)) continue;
+    const value = valueOf(call.deps, secret, versionId);
+    if (value === undefined && isVisible(name)) undecryptable.push(name);
+    else if (value === undefined || !mayRead(call, secret)) isPartial = true;
+    else {
+      const all = value.parts.map((part) => viewOf(part, digester));
+      const parts = all.filter(({ digest }) => wanted.has(digest));
+      if (parts.length > 0) copies.push({ name, ...summaryOf(secret), parts });
+      found += parts.length;
+    }
+  }
+  const isLast = scanned === names.length && names.length < page.secrets;
+  const nextToken = isLast ? undefined : sealPosition(call, listing, names[scanned - 1]?.order);
+  return { copies, undecryptable, isPartial, scanned, nextToken };
+};

@@ -20,7 +20,8 @@ const secretsByChange: ExposureSource = async (deps, at, cursor) => {
   const range = { index: "changed", prefix: "", direction: "ascending", after } as const;
   const page = await deps.group.view.indexed({ ...range, limit: maxExamined });
   const last = page[maxExamined - 1];
-  const exposures = (await exposedSecrets(deps, at, page)).filter(({ kind }) => kind !== "plain");
+  const found = await exposedSecrets(deps, at, { names: page, isReadable: () => true });
+  const exposures = found.exposures.filter(({ kind }) => kind !== "plain");
   return { exposures, next: last && JSON.stringify(last) };
 };
 

@@ -1,24 +1,22 @@
 // What the keys from before `server restore --new-keys` reveal, and has not been changed since.
 // Nothing is stored for an item, so one that returns by a rollback or from a replica is listed too.
-import { hasSameBytes } from "../../base/bytes.ts";
 import { optionalTime } from "../../base/ids.ts";
-import { RefusedError } from "../../contract/errors/errors.ts";
+import { someOf } from "../../contract/incidents/credentials.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { recordsIn, type RecordTable } from "../../core/storage/codecs/record-table.ts";
 import { signOnClients } from "../../core/services/access/sign-on-clients.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
-import { keySearch } from "../../core/services/keys/find-key.ts";
-import { decryptingMaterial } from "../../core/services/keys/key-material-of.ts";
 import type { Handler } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
-import { isExposedValue, valueDigests } from "../../core/services/exposure/exposed-values.ts";
+import { isExposedPart, partDigest } from "../../core/services/exposure/exposed-values.ts";
 import {
   keyReplacement,
   revealedUntil,
   wasRevealed,
 } from "../../core/services/exposure/key-replacement.ts";
-import { isPlain, versionState } from "../../core/services/exposure/version-state.ts";
+import { mayRead, valueOf, type StoredPart } from "../../core/services/exposure/stored-parts.ts";
+import { versionState } from "../../core/services/exposure/version-state.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { isBootstrapToken } from "../../core/access/principal.ts";
 import { kindOf } from "../../core/services/extensions.ts";
@@ -30,11 +28,15 @@ interface Exposure {
   readonly name: string;
   readonly principal?: string;
   readonly active?: boolean;
+  readonly parts?: readonly { digest: string; field: string | undefined; hasParts: boolean }[];
 }
 
 export interface ExposurePage {
   readonly exposures: readonly Exposure[];
   readonly next: string | undefined;
+  readonly undecryptable?: readonly string[];
+  /** Whether a secret was not compared with the others. */
+  readonly isPartial?: boolean;
 }
 
 /** Examines one page. `at` is the time of the replacement. */
@@ -45,6 +47,7 @@ export type ExposureSource = (
 ) => Promise<ExposurePage>;
 
 export const maxExamined = 1_000;
+const maxShownParts = 10;
 /** Before every version. */
 const never = -1;
 
@@ -89,20 +92,33 @@ export const credentialSources: readonly ExposureSource[] = [
   }),
 ];
 
-const secretsByOrder: ExposureSource = async (deps, at, after) => {
-  const range = { direction: "ascending", after: Number(after ?? 0), limit: maxExamined } as const;
-  const page = await deps.group.view.namesByOrder(range);
-  const next = page[maxExamined - 1]?.order.toString();
-  return { exposures: await exposedSecrets(deps, at, page), next };
-};
+function secretsByOrder(isReadable: (secret: SecretRecord) => boolean): ExposureSource {
+  return async (deps, at, after) => {
+    const range = {
+      direction: "ascending",
+      after: Number(after ?? 0),
+      limit: maxExamined,
+    } as const;
+    const names = await deps.group.view.namesByOrder(range);
+    const next = names[maxExamined - 1]?.order.toString();
+    return { ...(await exposedSecrets(deps, at, { names, isReadable })), next };
+  };
+}
+
+interface Examined {
+  readonly names: readonly { readonly name: string }[];
+  /** Only such a secret is compared with other secrets. */
+  readonly isReadable: (secret: SecretRecord) => boolean;
+}
 
 export async function exposedSecrets(
   deps: ServiceDeps,
   at: number,
-  names: readonly { readonly name: string }[],
-): Promise<readonly Exposure[]> {
+  { names, isReadable }: Examined,
+): Promise<Omit<ExposurePage, "next">> {
   const slices = new WorkSlices(deps.clock, Infinity);
-  const exposures: Exposure[] = [];
+  const [exposures, undecryptable] = [[] as Exposure[], [] as string[]];
+  let isPartial = false;
   for (const { name } of names) {
     if (slices.isOver()) await slices.rest();
     const secret = deps.group.view.secret(name, "once");
@@ -111,47 +127,51 @@ export async function exposedSecrets(
     const isRevealed = wasRevealed(deps.group.view, secret);
     const produced = isRevealed ? kindOf(deps, secret)?.exposureOf(secret) : undefined;
     if (produced !== undefined) exposures.push({ kind: produced, name });
-    else if (hasStoredValue(secret)) {
-      const kind = await oldValueKind(deps, isRevealed ? at : never, secret);
-      if (kind !== undefined) {
-        exposures.push({ kind: isPlain(deps, secret) ? "plain" : kind, name });
-      }
+    if (produced !== undefined || !hasStoredValue(secret)) continue;
+    const value = valueOf(deps, secret, secret.labels.get(currentLabel));
+    if (value === undefined) {
+      undecryptable.push(name);
+      exposures.push({ kind: "secret", name });
+      continue;
     }
+    const reach = { at: isRevealed ? at : never, isReadable: isReadable(secret) };
+    const exposure = await exposureOf(deps, secret, value.parts, reach);
+    if (exposure !== undefined) exposures.push(exposure);
+    isPartial ||= !reach.isReadable && exposure?.kind !== "secret";
   }
-  return exposures;
+  return { exposures, undecryptable, isPartial };
 }
 
-/** Whether the current version is old, has the value of one, or kept a part of the last two. */
-async function oldValueKind(
+/** What the current value has of those that were written until `at`. */
+async function exposureOf(
   deps: ServiceDeps,
-  at: number,
   secret: SecretRecord,
-): Promise<"secret" | "plain" | undefined> {
-  const { name, arn, labels, versions } = secret;
-  const versionId = labels.get(currentLabel) ?? "";
-  const current = versions.get(versionId);
-  if (current === undefined) return undefined;
-  if (current.createdAt <= at) return "secret";
-  const old = [...versions].filter(([, { createdAt }]) => createdAt <= at);
-  const sealed = deps.group.view.sealedValue(name, versionId, "once");
-  if (sealed === undefined) return undefined;
-  const { kind } = sealed;
-  try {
-    const states = old.slice(-2).map(([id]) => versionState(deps, secret, id));
-    if (states.some((state) => state !== "replaced" && state !== "plain")) return "secret";
-    const keyring = requireKeyring(deps.keys);
-    const under = decryptingMaterial(keySearch(deps), keyring, current.keyRef);
-    using value = keyring.openValueOnce({ arn, versionId, kind }, sealed, under);
-    const isOld = old.some(([id, { fingerprint }]) =>
-      hasSameBytes(fingerprint, keyring.fingerprint({ name, versionId: id, kind }, value)),
-    );
-    const isKnown = isOld || (await isExposedValue(deps, valueDigests(keyring, secret, value)));
-    return isKnown ? "secret" : states.find((state) => state === "plain");
-  } catch (error) {
-    // The key is disabled or the node is sealed, so the value cannot be shown to differ.
-    if (error instanceof RefusedError) return "secret";
-    throw error;
+  parts: readonly StoredPart[],
+  { at, isReadable }: { readonly at: number; readonly isReadable: boolean },
+): Promise<Exposure | undefined> {
+  const old = [...secret.versions].filter(([, { createdAt }]) => createdAt <= at).map(([id]) => id);
+  const isOld = old.includes(secret.labels.get(currentLabel) ?? "");
+  const known: StoredPart[] = [];
+  for (const part of parts) {
+    if (isOld || (isReadable && (await isExposedPart(deps, secret, part)))) known.push(part);
   }
+  // The records cover the current value. An old one may also be pending, or the other user's.
+  const states = isOld
+    ? []
+    : old.slice(isReadable ? -2 : 0).map((id) => versionState(deps, secret, id));
+  const sensitive = known.filter(({ kind }) => kind === "sensitive");
+  const isSecret =
+    sensitive.length > 0 || states.some((each) => !/^(?:replaced|plain)$/.test(each));
+  if (!isSecret && known.length === 0 && !states.includes("plain")) return undefined;
+  const shown = (isReadable ? sensitive.slice(0, maxShownParts) : []).map((part) => {
+    const { field, hasParts } = part;
+    return {
+      digest: partDigest(requireKeyring(deps.keys), part),
+      field: field?.slice(0, 256),
+      hasParts,
+    };
+  });
+  return { kind: isSecret ? "secret" : "plain", name: secret.name, parts: shown };
 }
 
 export const listExposures: Handler<"ListExposures"> = async (call, request) => {
@@ -163,9 +183,12 @@ export const listExposures: Handler<"ListExposures"> = async (call, request) => 
   const gap = pendingRecordId(call.deps.group.view) && unrecordedValues;
   const response = { keysReplacedAt: optionalTime(at), exposures: [] as Exposure[], gap };
   if (at === undefined) return response;
-  for (const [index, source] of [...credentialSources, secretsByOrder].entries()) {
+  const secrets = secretsByOrder((secret) => mayRead(call, secret));
+  for (const [index, source] of [...credentialSources, secrets].entries()) {
     if (index < first) continue;
-    const { exposures, next } = await source(call.deps, at, index === first ? after : undefined);
+    const page = await source(call.deps, at, index === first ? after : undefined);
+    const { exposures, next } = page;
+    response.gap ??= gapOf(page);
     response.exposures.push(...exposures.filter(({ kind }) => includePlain || kind !== "plain"));
     if (next !== undefined) {
       return { ...response, nextToken: sealPosition(call, listing, [index, next]) };
@@ -173,3 +196,10 @@ export const listExposures: Handler<"ListExposures"> = async (call, request) => 
   }
   return response;
 };
+
+function gapOf({ undecryptable = [], isPartial }: ExposurePage): string | undefined {
+  if (undecryptable.length > 0) {
+    return `These cannot be decrypted, so they could not be compared: ${someOf(undecryptable)}.`;
+  }
+  return isPartial ? "Copies were not searched in the secrets that you may not read." : undefined;
+}

@@ -1,5 +1,6 @@
 // A restore with new keys records the values that the former keys reveal. A region that only hears
-// of the theft has no such step, so its leader records them from its own copies.
+// of the theft has no such step, so its leader records them from its own copies. So does one that
+// was restored by release 0.4.0, which recorded fewer parts of each value.
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { RecordWrite } from "../../core/machine/change-records.ts";
 import { supports } from "../../core/machine/feature-level.ts";
@@ -15,9 +16,13 @@ import {
 } from "../../core/services/background-job.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import { exposedValueWrites, recordExposed } from "../../core/services/exposure/exposed-values.ts";
+import {
+  exposedValueWrites,
+  recordedId,
+  recordExposed,
+} from "../../core/services/exposure/exposed-values.ts";
 import { keyReplacement, wasRevealed } from "../../core/services/exposure/key-replacement.ts";
-import { openVersion } from "../../core/services/exposure/version-state.ts";
+import { openVersion } from "../../core/services/exposure/stored-parts.ts";
 import { keySearch, keyWithId } from "../../core/services/keys/find-key.ts";
 import { materialWithRef } from "../../core/services/keys/key-material-of.ts";
 import { sharedSecrets } from "../../core/services/walk-secrets.ts";
@@ -33,9 +38,9 @@ export const unrecordedValues =
 
 /** The ID of the record that ends the work; undefined if there is none to do. */
 export function pendingRecordId(view: StateView): string | undefined {
-  const { region, at } = keyReplacement(view) ?? {};
-  const id = `recorded ${at}`;
-  return region && readRecord(view, table, id) === undefined ? id : undefined;
+  const at = keyReplacement(view)?.at;
+  const isPending = at !== undefined && readRecord(view, table, recordedId(at)) === undefined;
+  return isPending ? recordedId(at) : undefined;
 }
 
 export function startRecordingStolenValues(deps: ServiceJobDeps): BackgroundJob {

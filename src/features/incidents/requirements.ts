@@ -47,6 +47,8 @@ export const incidentRequirements: RequirementTable<
   SummarizeAudit: onRegion,
   // Each secret also needs DescribeSecret, and is reported as denied without it.
   CompareVersions: onRegion,
+  // It searches only the secrets that the caller may read.
+  FindCopies: onRegion,
   TracePermissions: (scope, { who }) => [onEntity(scope, targetOf(scope, who))],
   *Offboard(scope, { who, dryRun }) {
     const target = targetOf(scope, who);

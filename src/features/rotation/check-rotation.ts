@@ -1,5 +1,6 @@
 // CheckRotation: a dry run in which the rotation function tests what a rotation will need.
 import { refuseCall } from "../../contract/errors/errors.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { findLiveSecret } from "../../core/services/secrets/find-secret.ts";
 import { callWith, type Handler, type HandlersFor } from "../../core/services/operation-call.ts";
@@ -14,6 +15,7 @@ import {
   type RotationFunction,
 } from "./functions/rotation-function.ts";
 import { HostedSecrets, inNameOf } from "./hosted-secrets.ts";
+import { remainingCopies, type CopyFinding } from "./remaining-copies.ts";
 
 export type FunctionAt = (place: FunctionPlace) => RotationFunction;
 
@@ -26,6 +28,7 @@ export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotatio
   let underWay = 0;
   const checkRotation: Handler<"CheckRotation"> = async (call, given) => {
     const secret = findLiveSecret(call, given.secretId);
+    if (given.copiesOnly === true) return resultOf(await remainingCopies(call, secret));
     const request = { rotationLambdaArn: resolveFunctionName(call.deps, given.rotationLambdaArn) };
     const functionArn = request.rotationLambdaArn ?? secret.rotation?.functionArn;
     if (functionArn === undefined) throw refuseCall("rotation_not_configured", {});
@@ -51,16 +54,20 @@ export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotatio
     try {
       const check = { secretArn: arn, signal, secrets, metadata: metadataOf(secret) };
       const findings = await findingsOf(functionAt, place, check);
-      return {
-        passed: findings.every(({ verdict }) => verdict !== "fails"),
-        complete: findings.every(({ verdict }) => verdict === "works"),
-        findings,
-      };
+      return resultOf([...findings, ...(await remainingCopies(call, secret))]);
     } finally {
       underWay -= 1;
     }
   };
   return { CheckRotation: checkRotation };
+}
+
+function resultOf(findings: readonly CopyFinding[]): ResponseOf<"CheckRotation"> {
+  return {
+    passed: findings.every(({ verdict }) => verdict !== "fails"),
+    complete: findings.every(({ verdict }) => verdict === "works"),
+    findings,
+  };
 }
 
 /** Rejects a name that did not resolve to an ARN: no function has that name. */

@@ -3,8 +3,11 @@ import { hex } from "../../base/bytes.ts";
 import { epochMs } from "../../base/ids.ts";
 import { OpenError } from "../../core/crypto/open-error.ts";
 import type { KeyringRecord } from "../../core/keys/keyring-record.ts";
-import { labelledVersions } from "../../core/secrets/labels.ts";
-import { exposedValueIds, valueDigests } from "../../core/services/exposure/exposed-values.ts";
+import {
+  exposedValueIds,
+  recordedId,
+  valueDigests,
+} from "../../core/services/exposure/exposed-values.ts";
 import { revocationId, keyReplacementId } from "../../core/services/regions/revocation-records.ts";
 import { BackupError } from "../../core/storage/backups/backup-format.ts";
 import {
@@ -126,7 +129,7 @@ async function convertSecret({ key, payload }: SnapshotRow, run: Run): Promise<S
   const versions = new Map(secret.versions);
   const byRowKey = new Map([...versions].map((entry) => [valueRowKey(name, entry[0]), entry]));
   const rows: SnapshotRow[] = [];
-  const labelled = labelledVersions(secret.labels);
+  const recorded = new Set<string>();
   for (let left = versions.size; left > 0; left -= 1) {
     const next = await run.values.next();
     if (next.done === true) throw mismatch();
@@ -136,9 +139,9 @@ async function convertSecret({ key, payload }: SnapshotRow, run: Run): Promise<S
       { name, arn, versionId },
       decodeValue(next.value.payload),
       (plaintext) => {
-        const digests = valueDigests(run.keys.to, secret, plaintext).slice(
-          0,
-          labelled.has(versionId) ? undefined : 1,
+        // A part that many versions share is recorded for the first.
+        const digests = valueDigests(run.keys.to, secret, plaintext).filter(
+          (digest) => !recorded.has(digest) && recorded.add(digest),
         );
         const ids = exposedValueIds(digests, name, versionId);
         rows.push(...ids.map((id) => recordRow(recordTables.exposedValue, id, {})));
@@ -166,6 +169,7 @@ function* addedRecords(run: Run): Generator<SnapshotRow> {
   const former = { publicKey: hex(keys.from.auditSigner.publicKey), heads };
   const formerAuditKeys = [former, ...run.formerAuditKeys];
   yield recordRow(recordTables.keyReplacement, keyReplacementId, { at, formerAuditKeys });
+  yield recordRow(recordTables.exposedValue, recordedId(at), {});
   if (linkedRegions.size === 0) return;
   const holder = [...linkedRegions].join(" ");
   const revocation = { kind: "keys-replaced", subject: run.keyring.sealId, holder, count: 1, at };

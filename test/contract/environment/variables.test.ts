@@ -6,7 +6,7 @@ import { parseDotenv } from "../../../src/base/dotenv.ts";
 import { Resolver } from "../../../src/client/resolver.ts";
 import { changesFor, type Wanted } from "../../../src/contract/environment/changes.ts";
 import { importedDotenv } from "../../../src/contract/environment/imported.ts";
-import { looksLikeSetting } from "../../../src/contract/environment/settings.ts";
+import { looksLikeSetting } from "../../../src/contract/obvious-settings.ts";
 import {
   folderNamed,
   originOf,

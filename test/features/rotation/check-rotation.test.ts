@@ -59,7 +59,7 @@ describe("CheckRotation", () => {
     const anew = await node.call("CheckRotation", { secretId: "db", rotationLambdaArn }, operator);
 
     assert.deepEqual([asItIs.passed, anew.passed], [true, false]);
-    assert.match(anew.findings?.at(-1)?.sentence ?? "", /masterarn cannot be used/);
+    assert.match(JSON.stringify(anew.findings), /masterarn cannot be used/);
   });
 
   it("takes a function by its listed name, and says when there is none of that name", async () => {
@@ -81,7 +81,7 @@ describe("CheckRotation", () => {
     const node = await serviceNode();
     const login = { engine: "mongo", host: "127.0.0.1", port: server.port, ssl: false };
     const rows = [
-      ["random-value", { password: "first" }, [true, true]],
+      ["random-value", { password: "other" }, [true, true]],
       ["random-value", { passwordLength: 3 }, [false, false]],
       ["random-value", undefined, [false, false]],
       ["mongodb-single-user", { ...login, username: "app", password: "first" }, [true, false]],
@@ -93,6 +93,34 @@ describe("CheckRotation", () => {
       const result = await node.call("CheckRotation", { secretId: name, rotationLambdaArn });
       assert.deepEqual([result.passed, result.complete], expected, name);
     }
+  });
+
+  it("names each copy of the password in the secret and in its folder", async () => {
+    const node = await serviceNode();
+    const url = "postgres://app:first-password@db/shop";
+    const values = {
+      "shop/db": JSON.stringify({ password: "first-password", url }),
+      "shop/DATABASE_URL": url,
+      "shop/REFERENCE": "postgres://app:{{holdfast:./db#password}}@db/shop",
+      "other/DATABASE_URL": url,
+    };
+    for (const [at, [name, secretString]] of Object.entries(values).entries()) {
+      await node.call("CreateSecret", { name, clientRequestToken: token(at), secretString });
+    }
+    const statements = [
+      { Effect: "Allow", Action: "*", NotResource: "arn:aws:secretsmanager:*:*:secret:*URL*" },
+    ];
+    const { principal } = await addUser(node, "limited", { statements });
+    const request = { secretId: "shop/db", rotationLambdaArn: "random-value" };
+
+    const whole = await node.call("CheckRotation", request);
+    const limited = await node.call("CheckRotation", request, principal);
+
+    const places = ({ findings = [] }: typeof whole) =>
+      findings.filter(({ copy }) => copy).map(({ sentence = "" }) => sentence.split(" ")[0]);
+    assert.deepEqual([whole.passed, places(whole)], [false, ["shop/db#url", "shop/DATABASE_URL"]]);
+    assert.deepEqual(places(limited), ["shop/db#url"]);
+    assert.match(JSON.stringify(limited.findings), /Copies of the credential may be missed/);
   });
 
   it("fails for an external function that accepts no connection", async () => {

@@ -159,7 +159,7 @@ describe("a region under new keys", () => {
 
   it("lists a kept field of any name, unless it is a connection's or marked as plain", async () => {
     const value = (password: string) =>
-      JSON.stringify({ host: "h", ssl_private_key: "k", password });
+      JSON.stringify({ host: "h", ssl_private_key: "key", password });
     await put(regions.america, "db", value("old"));
     regions.fleet.clock.advance(10);
     const region = await restore();
@@ -179,7 +179,7 @@ describe("a region under new keys", () => {
         [[], undefined],
       );
       const { exposures } = await region.call("ListExposures", { includePlain: true });
-      assert.deepEqual(exposures, [{ kind: "plain", name: "db" }]);
+      assert.deepEqual(exposures, [{ kind: "plain", name: "db", parts: [] }]);
     }
   });
 

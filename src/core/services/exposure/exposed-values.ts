@@ -1,6 +1,6 @@
 // Keyed digests of the values that former keys reveal. They recognize such a value in a later
 // version: adopted from an orphan, written again after its version is gone, or under another name.
-import { hex, utf8 } from "../../../base/bytes.ts";
+import { hex } from "../../../base/bytes.ts";
 import { Plaintext } from "../../../base/plaintext.ts";
 import { digestOf } from "../../crypto/digest.ts";
 import type { Keyring } from "../../crypto/keyring.ts";
@@ -13,13 +13,12 @@ import { propose, type ProposingCall } from "../operation-call.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { readRecord } from "../../storage/codecs/record-table.ts";
 import { keyReplacement, revealedUntil } from "./key-replacement.ts";
-import { sensitiveFields } from "./version-state.ts";
+import { partsIn, type StoredPart } from "./stored-parts.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 const { exposedValue: table } = recordTables;
-/** Two secrets may have the same shorter value by chance. */
-const minSharedBytes = 16;
-const maxFields = 16;
+/** Release 0.4.0 recorded a shorter value for its own secret only. */
+const formerSharedBytes = 16;
 
 type Named = Pick<SecretRecord, "name" | "tags">;
 
@@ -30,20 +29,22 @@ interface WrittenValue {
   readonly writtenAt: number;
 }
 
-/** Of the whole value, and of each of its sensitive fields. */
+/** The first is that of the whole value, unless it has references. */
 export function valueDigests(keyring: Keyring, secret: Named, value: Plaintext): readonly string[] {
-  const fields = sensitiveFields(secret, value.reveal()).slice(0, maxFields).map(utf8);
-  return [withoutLineEnd(value.reveal()), ...fields].map((bytes) => {
-    using part = Plaintext.take(bytes);
-    const name = bytes.length < minSharedBytes ? secret.name : "";
-    return hex(keyring.fingerprint({ name, versionId: "", kind: "string" }, part)).slice(0, 32);
-  });
+  return partsIn(secret, value.reveal()).map((part) => partDigest(keyring, part));
 }
 
-/** Returns a copy. */
-function withoutLineEnd(bytes: Uint8Array): Uint8Array {
-  const last = bytes.findLastIndex((byte) => byte !== 0x0a && byte !== 0x0d);
-  return Uint8Array.from(bytes.subarray(0, last + 1));
+export function partDigest(keyring: Keyring, { bytes, scope }: StoredPart): string {
+  using part = Plaintext.take(Uint8Array.from(bytes));
+  return hex(keyring.fingerprint({ name: scope, versionId: "", kind: "string" }, part)).slice(
+    0,
+    32,
+  );
+}
+
+/** Of the record that says that the parts of all values which were stolen at `at` are recorded. */
+export function recordedId(at: number): string {
+  return `parts ${at}`;
 }
 
 function versionDigest(name: string, versionId: string): string {
@@ -69,12 +70,17 @@ export function firstWrittenAt(
   return readRecord(view, table, `version ${versionDigest(name, versionId)}`)?.writtenAt;
 }
 
-export async function isExposedValue(
+export async function isExposedPart(
   deps: ServiceDeps,
-  digests: readonly string[],
+  { name }: Named,
+  part: StoredPart,
 ): Promise<boolean> {
   const until = revealedUntil(deps) ?? -1;
-  for (const digest of digests) {
+  for (const scope of new Set([
+    part.scope,
+    part.bytes.length < formerSharedBytes ? name : part.scope,
+  ])) {
+    const digest = partDigest(requireKeyring(deps.keys), { ...part, scope });
     for await (const { content } of recordsOf(deps.group.view, table.name, `${digest} `)) {
       if ((table.decode(content).writtenAt ?? 0) <= until) return true;
     }

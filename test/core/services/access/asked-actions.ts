@@ -53,6 +53,7 @@ const exceptions: Partial<Record<CallName, Row>> = {
   ListUnusedSecrets: ["secretsmanager:ListSecrets", "nothing"],
   SummarizeAudit: ["holdfast:SearchAudit", "nothing"],
   CompareVersions: ["holdfast:SearchAudit", "nothing"],
+  FindCopies: ["holdfast:SearchAudit", "nothing"],
   TracePermissions: ["holdfast:TestAccess", "nothing"],
   CallRegion: ["holdfast:CallRegion", "unless denied"],
   LintPolicy: ["holdfast:LintPolicy", "anybody"],

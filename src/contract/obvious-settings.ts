@@ -27,6 +27,19 @@ export function looksLikeSetting(name: string, text: string): boolean {
   return value !== "" && settingName.test(name) && isPlainWords(value);
 }
 
+export function suggestsCredential(name: string): boolean {
+  return credentialName.test(name) || /^sig$/i.test(name);
+}
+
+/** Whether a word of a longer text is a credential by its look, and no name, path or version. */
+export function looksGenerated(word: string): boolean {
+  if (word.length < 12 || /^[a-z\d.-]+\.[a-z]{2,12}$/.test(word)) return false;
+  const isMixed = (run: string): boolean => /\d[a-z]|[a-z]\d{5}/i.test(run) && /[a-z]/i.test(run);
+  return word
+    .split(/[^a-z\d]/i)
+    .some((run) => run.length >= 20 || (run.length >= 8 && isMixed(run)));
+}
+
 /** Such as `eu-west-1`, `/api/v2` or `Acme Shop`, but nothing that looks generated. */
 function isPlainWords(text: string): boolean {
   const word = /^(?:\p{Lu}?\p{Ll}{0,14}|[A-Z]{2,4})\d{0,3}$/u;

@@ -1,0 +1,197 @@
+// Finds the secrets that still hold something which a person has seen. Every region is checked,
+// because a secret may have moved, a replica may be behind, and a copy may be anywhere.
+import type { ComparedVersion, ValuePart } from "../../generated/public-contract.ts";
+import { pagesOf } from "../pages.ts";
+import { maxDepth } from "../references.ts";
+import { exposedStates, valueReads, valueWrites } from "./activity.ts";
+import { someOf } from "./credentials.ts";
+import { batchesOf, type Inquiry, type RegionActivity } from "./inquiry.ts";
+
+/** A version that the person has seen. */
+export interface Sighting {
+  readonly name: string;
+  readonly versionId: string;
+  readonly how: "read" | "written" | "read through a reference";
+  readonly at: number;
+  readonly region: string;
+  /** A reference shows only this key. */
+  readonly field?: string | undefined;
+}
+
+export interface Exposure {
+  readonly name: string;
+  readonly state: keyof typeof exposedStates;
+  readonly secret: Pick<ComparedVersion, "primaryRegion" | "hasRotation" | "isDeleted">;
+  readonly seen: Sighting;
+  readonly parts: readonly ValuePart[];
+}
+
+export interface KnownValues {
+  /** By name. */
+  readonly exposures: readonly Exposure[];
+  /** By digest: where that part was last seen. */
+  readonly sources: ReadonlyMap<string, readonly [Sighting, ValuePart]>;
+}
+
+const urgency = Object.keys(exposedStates);
+/** What fits a call that is relayed to another region. */
+const maxDigests = 25_000;
+
+export async function knownValues(
+  inquiry: Inquiry,
+  activities: readonly RegionActivity[],
+): Promise<KnownValues> {
+  const search = new Search(inquiry);
+  let sightings = activities.flatMap(sightingIn);
+  for (let depth = 0; depth <= maxDepth && sightings.length > 0; depth += 1) {
+    sightings = await search.compare(sightings);
+  }
+  await search.findCopies();
+  const { exposures, sources } = search;
+  return {
+    exposures: [...exposures.keys()].sort().flatMap((key) => exposures.get(key) ?? []),
+    sources,
+  };
+}
+
+function sightingIn({
+  target: name = "",
+  id,
+  operation = "",
+  ...rest
+}: RegionActivity): Sighting[] {
+  if (!id || ![...valueReads, ...valueWrites].includes(operation)) return [];
+  const how = valueReads.includes(operation) ? "read" : "written";
+  return [{ name, versionId: id, how, at: rest.lastDate, region: rest.region }];
+}
+
+class Search {
+  readonly exposures = new Map<string, Exposure>();
+  readonly sources = new Map<string, readonly [Sighting, ValuePart]>();
+  readonly #inquiry: Inquiry;
+  /** The key of each region's digests, and the digests under each key. */
+  readonly #keys = new Map<string, string | undefined>();
+  readonly #digests = new Map<string | undefined, Set<string>>();
+  readonly #followed = new Set<string>();
+  readonly #unopened = { gone: new Set<string>(), closed: new Set<string>() };
+
+  constructor(inquiry: Inquiry) {
+    this.#inquiry = inquiry;
+  }
+
+  /** Returns what the references in these versions showed. */
+  async compare(sightings: readonly Sighting[]): Promise<Sighting[]> {
+    const results = new Map<Sighting, ComparedVersion[]>(sightings.map((each) => [each, []]));
+    await this.#inquiry.inEachRegion(async (region) => {
+      for (const batch of batchesOf(sightings, 100)) {
+        const versions = batch.map(({ name, versionId, at }) => ({
+          name,
+          versionId,
+          seenDate: at,
+        }));
+        const compared = await this.#inquiry.call(region, "CompareVersions", { versions });
+        this.#keys.set(region, compared.digestKey);
+        for (const [at, seen] of batch.entries()) {
+          const version = compared.versions[at] ?? { parts: [], references: [] };
+          results.get(seen)?.push(version);
+          this.#note(seen, version, compared.digestKey);
+        }
+      }
+    });
+    return [...results].flatMap(([seen, versions]) => {
+      const opened = versions.find(({ isOpened }) => isOpened);
+      const isGone = versions.every((each) => each.isGone);
+      if (opened === undefined) this.#unopened[isGone ? "gone" : "closed"].add(seen.name);
+      return seen.how === "written" ? [] : this.#referredTo(seen, opened);
+    });
+  }
+
+  #referredTo(seen: Sighting, version: ComparedVersion | undefined): Sighting[] {
+    return (version?.references ?? []).flatMap(({ name = "", versionId = "", field }) => {
+      const key = [name, versionId, field].join(" ");
+      if (this.#followed.has(key)) return [];
+      this.#followed.add(key);
+      return [{ ...seen, name, versionId, field, how: "read through a reference" } as const];
+    });
+  }
+
+  #note(seen: Sighting, version: ComparedVersion, key: string | undefined): void {
+    const digests = this.#digests.get(key) ?? new Set();
+    this.#digests.set(key, digests);
+    for (const part of version.parts) {
+      if (seen.field !== undefined && part.field !== seen.field) continue;
+      digests.add(part.digest ?? "");
+      const [earlier] = this.sources.get(part.digest ?? "") ?? [];
+      if (earlier === undefined || seen.how !== "read through a reference") {
+        this.sources.set(part.digest ?? "", [seen, part]);
+      }
+    }
+    // The state is that of the whole version, and the search for copies finds a single key.
+    if (seen.field !== undefined && version.state !== "previous") return;
+    const state = version.state as Exposure["state"];
+    this.#add({ name: seen.name, state, secret: version, seen, parts: [] });
+  }
+
+  #add(exposure: Exposure): void {
+    const rank = ({ state }: Exposure): number => urgency.indexOf(state);
+    if (rank(exposure) < 0) return;
+    const key = [exposure.name, exposure.secret.primaryRegion].join(" ");
+    const known = this.exposures.get(key) ?? exposure;
+    const parts = [...new Set([...known.parts, ...exposure.parts])];
+    this.exposures.set(key, { ...(rank(exposure) <= rank(known) ? exposure : known), parts });
+  }
+
+  async findCopies(): Promise<void> {
+    const { problems } = this.#inquiry;
+    const { gone, closed } = this.#unopened;
+    if (gone.size > 0) {
+      problems.add(
+        `They saw a version that is gone or cannot be decrypted, so its value may still be in use: ${someOf(gone)}. If you have replaced it, choose a later start of the period.`,
+      );
+    }
+    if (closed.size > 0) {
+      problems.add(`Copies were not searched, because you may not read ${someOf(closed)}.`);
+    }
+    if (new Set(this.#keys.values()).size > 1) {
+      problems.add(
+        "Copies between regions were not searched, because they have no common key. Upgrade them, or try again.",
+      );
+    }
+    await this.#inquiry.inEachRegion(async (region) => {
+      const digestKey = this.#keys.get(region);
+      if (digestKey === undefined) return;
+      for (const digests of batchesOf([...(this.#digests.get(digestKey) ?? [])], maxDigests)) {
+        await this.#searchIn(region, { digestKey, digests });
+      }
+    });
+  }
+
+  async #searchIn(
+    region: string,
+    request: { readonly digestKey: string; readonly digests: readonly string[] },
+  ): Promise<void> {
+    const inquiry = this.#inquiry;
+    const undecryptable: string[] = [];
+    const pages = pagesOf((nextToken) =>
+      inquiry.call(region, "FindCopies", { ...request, nextToken }),
+    );
+    for await (const page of pages) {
+      inquiry.advance("secrets", page.scanned ?? 0);
+      undecryptable.push(...page.undecryptable);
+      if (page.isPartial === true) {
+        inquiry.problems.add("Copies were not searched in the secrets that you may not read.");
+      }
+      for (const { name = "", parts: all, ...secret } of page.copies) {
+        const sensitive = all.filter(({ isPlain }) => isPlain !== true);
+        const parts = sensitive.length > 0 ? sensitive : all;
+        const [seen] = this.sources.get(parts.at(-1)?.digest ?? "") ?? [];
+        const state = sensitive.length === 0 ? "plain" : seen?.name === name ? "partial" : "copy";
+        if (seen !== undefined) this.#add({ name, state, secret, seen, parts });
+      }
+    }
+    if (undecryptable.length === 0) return;
+    inquiry.problems.add(
+      `${region}: These cannot be decrypted, and may hold a copy: ${someOf(undecryptable)}.`,
+    );
+  }
+}

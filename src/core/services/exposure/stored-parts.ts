@@ -1,0 +1,97 @@
+// The parts of stored values (contract/value-parts.ts), as the comparisons of exposure need them.
+import { textOf, utf8 } from "../../../base/bytes.ts";
+import type { Plaintext } from "../../../base/plaintext.ts";
+import { markFor } from "../../../contract/environment/variables.ts";
+import { RefusedError } from "../../../contract/errors/errors.ts";
+import { looksLikeSetting } from "../../../contract/obvious-settings.ts";
+import { markIn, sensitivityOf } from "../../../contract/sensitive.ts";
+import { partsOf, type Part } from "../../../contract/value-parts.ts";
+import type { SecretRecord } from "../../secrets/secret.ts";
+import { requireKeyring, type ServiceDeps } from "../deps.ts";
+import { keySearch } from "../keys/find-key.ts";
+import { decryptingMaterial } from "../keys/key-material-of.ts";
+import type { OperationCall } from "../operation-call.ts";
+import { isMet, required } from "../requirements.ts";
+import { secretRequirements } from "../secrets/requirements.ts";
+
+export interface StoredPart extends Part {
+  readonly bytes: Uint8Array;
+  /** Parts are the same credential only if this is equal too. Empty: anywhere. */
+  readonly scope: string;
+}
+
+type Named = Pick<SecretRecord, "name" | "tags">;
+
+/** Two secrets may have the same shorter value by chance. */
+const minSharedBytes = 8;
+
+/** Without the fields that describe a connection. */
+export function partsIn({ name, tags }: Named, content: Uint8Array): StoredPart[] {
+  // A final newline is an accident of how the value was stored.
+  const whole = content.subarray(0, content.findLastIndex((at) => at !== 0x0a && at !== 0x0d) + 1);
+  const text = textOf(whole);
+  const sensitivity = sensitivityOf(markFor({ name, mark: markIn(tags), value: text }));
+  const scoped = (part: Part, bytes: Uint8Array): StoredPart => {
+    const word = part.field ?? name.slice(name.lastIndexOf("/") + 1);
+    const shared = bytes.length < minSharedBytes ? word : "";
+    return { ...part, bytes, scope: looksLikeSetting(word, part.value) ? name : shared };
+  };
+  if (text === undefined) {
+    const value = Buffer.from(whole).toString("base64");
+    const part = { value, field: undefined, kind: sensitivity(undefined), hasParts: false };
+    return [scoped(part, Uint8Array.from(whole))];
+  }
+  return partsOf(text, undefined, sensitivity)
+    .filter(({ kind, value }) => kind !== "connection" && value !== "")
+    .map((part) => scoped(part, utf8(part.value)));
+}
+
+/** Throws `decryption_failed` if the version's key is disabled or destroyed. */
+export function openVersion(
+  deps: ServiceDeps,
+  secret: SecretRecord,
+  versionId: string,
+): Plaintext | undefined {
+  const version = secret.versions.get(versionId);
+  const stored = version && deps.group.view.sealedValue(secret.name, versionId, "once");
+  if (version === undefined || stored === undefined) return undefined;
+  const keyring = requireKeyring(deps.keys);
+  const under = decryptingMaterial(keySearch(deps), keyring, version.keyRef);
+  return keyring.openValueOnce({ arn: secret.arn, versionId, kind: stored.kind }, stored, under);
+}
+
+export interface OpenedValue {
+  /** Undefined for a binary value. */
+  readonly text: string | undefined;
+  readonly parts: readonly StoredPart[];
+}
+
+/** A version that does not exist has no parts. Undefined if it cannot be decrypted. */
+export function valueOf(
+  deps: ServiceDeps,
+  secret: SecretRecord,
+  versionId = "",
+): OpenedValue | undefined {
+  try {
+    using opened = openVersion(deps, secret, versionId);
+    if (opened === undefined) return { text: undefined, parts: [] };
+    return { text: textOf(opened.reveal()), parts: partsIn(secret, opened.reveal()) };
+  } catch (error) {
+    if (error instanceof RefusedError && error.refusal.code === "decryption_failed") {
+      return undefined;
+    }
+    throw error;
+  }
+}
+
+/** A comparison with a value that the caller may not read would confirm their guesses. */
+export function mayRead(call: OperationCall, { arn }: SecretRecord, versionId?: string): boolean {
+  const request = { secretId: arn, versionId };
+  try {
+    return isMet(call, required(secretRequirements, call, "GetSecretValue", request));
+  } catch (error) {
+    // Its key is unusable.
+    if (error instanceof RefusedError) return false;
+    throw error;
+  }
+}
