@@ -78,6 +78,18 @@ export function secretNameIn(secretId: string): string {
   return tail === undefined ? secretId : (completeTail.exec(tail)?.[1] ?? tail);
 }
 
+/**
+ * The same, for an ARN that may lack its suffix: that of `shop/api-backup` must not name
+ * `shop/api`. `arnOf` looks a secret up by name. An ARN of no secret gives a name of none.
+ */
+export function exactNameIn(secretId: string, arnOf: (name: string) => string | undefined): string {
+  const name = secretNameIn(secretId);
+  if (name === secretId) return name;
+  const [, , , , account = "", , tail = ""] = secretId.split(":");
+  const [, , , , own, , ownTail] = arnOf(name)?.split(":") ?? [];
+  return own === account && ownTail === tail ? name : tail;
+}
+
 /** The name in a rotation function's name or ARN. */
 export function functionNameIn(id: string): string {
   return id.replace(/^arn:.*:function:/, "");

@@ -667,7 +667,7 @@ export const publicRows: {
 
   // People
   ListPeople: { kind: "read", on: "*", audit: ["who"] },
-  ReassignAddress: { kind: "write", on: "arn", audit: ["who", "subject"], since: 15 },
+  ReassignAddress: { kind: "write", on: "arn", audit: ["who", "subject", "samePerson"], since: 15 },
 
   // Incidents
   ListSecretAccess: { kind: "read", on: "secret", audit: ["secretId", "action"], isRelayed: true },

@@ -47,7 +47,7 @@ function hasReference(text: string): boolean {
 }
 
 function innerParts(value: string): readonly Inner[] {
-  if (/^[\w+/.-]*=*$/.test(value)) return [];
+  if (/^[\w+/.-]*=*$/.test(value)) return basicPassword(value);
   const text = value.replace(/^\ufeff/, "");
   if (/^\s*[{["]/.test(text) && isJson(text)) return jsonFields(text);
   const blocks: Inner[] = [];
@@ -59,6 +59,13 @@ function innerParts(value: string): readonly Inner[] {
   const lines = rest.split(/\r?\n/).filter((line) => line.trim() !== "");
   const found = [...blocks, ...lines.flatMap((line) => partsOfLine(line.trim(), lines.length))];
   return found.filter(([each]) => each.length > 1);
+}
+
+/** HTTP's Basic authentication and Docker's logins hold `user:password` in base64. */
+function basicPassword(word: string): Inner[] {
+  if (word.length % 4 !== 0 || !/^[A-Za-z\d+/]{14,1024}={0,2}$/.test(word)) return [];
+  const [, password] = /^[\w.@-]{1,128}:([!-~]{8,})$/.exec(atob(word)) ?? [];
+  return password === undefined ? [] : [[password]];
 }
 
 /** Its strings at any depth, and the numbers that are not obviously settings. */

@@ -14,10 +14,9 @@ import { coreChecks } from "../core/health/leader-checks.ts";
 import type { ReceivedRequest } from "../core/consensus/raft-group.ts";
 import { isSealProposal, serveSealProposal } from "../core/services/unsealing/seal-change.ts";
 
-export const core = defineFeature({
+const feature = defineFeature({
   name: "core",
   requirements: coreRequirements,
-  tables: recordTables,
   start(node: AssembledNode) {
     const {
       configuration: { nodeId, firstStartFile },
@@ -47,3 +46,5 @@ export const core = defineFeature({
     };
   },
 });
+
+export const core = { ...feature, tables: recordTables };

@@ -76,7 +76,7 @@ describe("the incident runbooks", () => {
     );
     assert.match(
       await follow(first, credential, `ID=${ci.tokenId}`),
-      /GetSecretValue .*user\/ci[^]*Secrets to change\n[^]*secret:prod\/stripe-\?{6}/,
+      /GetSecretValue .*user\/ci[^]*Credentials to change[^]*prod\/stripe/,
     );
     assert.equal((await ci.read()).code, 1);
 

@@ -168,7 +168,7 @@ export const credentialCommands = [
     .option("--thumbprint <sha1>", "a certificate to trust for discovery; repeatable", collect)
     .addOptions(trustOptions)
     .addOptions(signOnOptions)
-    .call(async (client, name: string, options: ProviderOptions & SignOnOptions) => {
+    .call(async (client, name: string, options: ProviderOptions & SignOnOptions, self: Command) => {
       const signOn = await signOnRequest(options);
       const keys = await read(options.keys, "the keys");
       const authorities = await read(options.authorities, "the CA bundle");
@@ -183,7 +183,18 @@ export const credentialCommands = [
         thumbprints: options.thumbprint,
         trustAddresses: options.trustAddresses,
       };
+      const before =
+        signOn?.enabled === true
+          ? await client.describeIdentityProvider({ provider }).catch(() => undefined)
+          : undefined;
       const message = await client.putIdentityProvider({ provider, authorities, ...tokens });
+      if ((before?.provider?.audience ?? audience) !== audience) {
+        const remedy = quotedCommand("access reassign", { provider: name });
+        printWarning(
+          `With a new client ID, some providers give everyone a new subject. If people then lose their access, run ${remedy}.`,
+          self,
+        );
+      }
       if (signOn !== undefined) await client.setSingleSignOn({ provider, ...signOn });
       if (signOn?.enabled === true) {
         const example = commandLine(

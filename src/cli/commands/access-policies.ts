@@ -7,7 +7,7 @@ import { collectTag, command, group, type KeyValue } from "../core/command.ts";
 import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
 import { unlessDenied, UsageError } from "../core/errors.ts";
 import { inFile, printWarnings, readText } from "../core/input.ts";
-import { reply } from "../core/output.ts";
+import { printWarning, reply } from "../core/output.ts";
 import { lintCommand } from "./access-policy-lint.ts";
 import { parseYaml } from "../../base/yaml-text.ts";
 
@@ -60,9 +60,10 @@ export const policyCommands = [
     command(`access policy ${verb}`, `${verb} a policy`, "read-payments")
       .argument(...policyArgument)
       .addOption(ofOption)
-      .call(async (client, policyName: string, { of: holder }: { of?: string }) =>
-        reply(`${method}Response`, await client.access(method, { policyName, holder })),
-      ),
+      .call(async (client, policyName: string, { of: holder }: { of?: string }, self: Command) => {
+        const request = { policyName, holder, ...(verb === "delete" && { reportRemaining: true }) };
+        return reply(`${method}Response`, withWarnings(await client.access(method, request), self));
+      }),
   ),
 
   ...(
@@ -78,9 +79,10 @@ export const policyCommands = [
     )
       .argument(...policyArgument)
       .argument("<holder>", "user/<name>, role/<name> or group/<name>")
-      .call(async (client, policyName: string, holder: string) => {
+      .call(async (client, policyName: string, holder: string, ...[, self]: [object, Command]) => {
         if (verb === "detach") await unlessDenied(client.describePolicy({ policyName }));
-        const message = await client.access(method, { policyName, holder });
+        const request = { policyName, holder, ...(verb === "detach" && { reportRemaining: true }) };
+        const message = withWarnings(await client.access(method, request), self);
         return reply(`${method}Response`, message, `${holder} ${state} the policy ${policyName}.`);
       }),
   ),
@@ -195,4 +197,11 @@ function isExpectation(entry: unknown): entry is Expectation {
     typeof expect === "string" &&
     /^(?:allow|deny)$/i.test(expect)
   );
+}
+
+/** Prints them. */
+export function withWarnings<Message extends object>(message: Message, self: Command): Message {
+  const { warnings = [] } = message as { readonly warnings?: readonly string[] };
+  for (const warning of warnings) printWarning(warning, self);
+  return message;
 }

@@ -20,7 +20,7 @@ import { reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { endPersonSessions, idOf, inlinePolicy } from "./access-credentials.ts";
 import { pathOption } from "./access-managed-policies.ts";
-import { principalArgument } from "./access-policies.ts";
+import { principalArgument, withWarnings } from "./access-policies.ts";
 
 interface Settings {
   readonly tag?: KeyValue[];
@@ -165,10 +165,15 @@ export const principalCommands = [
     command(`access group ${verb}`, description, "payments user/alice")
       .argument("<group>", "the group's name")
       .argument(...principalArgument)
-      .call(async (client, name: string, principal: string) => {
+      .call(async (client, name: string, principal: string, ...[, self]: [object, Command]) => {
         const id = idOf("group", name);
         if (verb === "remove") await requireHolder(client, id);
-        const message = await client.access(method, { group: id, principal });
+        const request = {
+          group: id,
+          principal,
+          ...(verb === "remove" && { reportRemaining: true }),
+        };
+        const message = withWarnings(await client.access(method, request), self);
         return reply(`${method}Response`, message, `${principal} ${state} ${id}.`);
       }),
   ),

@@ -100,18 +100,16 @@ async function inOtherRegions(client: HoldfastClient, isCounted: (each: Exposure
   };
   const countIn = async (region: string): Promise<void> => {
     let count = 0;
-    const pages = pagesOf(async (nextToken) => {
-      const request = JSON.stringify({ nextToken, includePlain: true });
-      const { response = "{}" } = await client.callRegion({
-        region,
-        operation: "ListExposures",
-        request,
-      });
-      return JSON.parse(response) as Partial<ListExposuresResponse>;
-    });
+    const { callInRegion } = await import("../../contract/incidents/inquiry.ts");
+    const pages = pagesOf((nextToken) =>
+      callInRegion(client.callRegion.bind(client), region, "ListExposures", {
+        nextToken,
+        includePlain: true,
+      }),
+    );
     let gap: string | undefined;
     for await (const page of pages) {
-      count += page.exposures?.filter(isCounted).length ?? 0;
+      count += page.exposures.filter(isCounted).length;
       gap ??= page.gap;
     }
     if (gap !== undefined) gaps.push(`${region}: ${gap}`);

@@ -5,7 +5,7 @@ import { leaseService, parseLeaseVersion } from "../../contract/leases.ts";
 import { requireHolder } from "../core/bare-names.ts";
 import { command, secretArgument, wholeNumber } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
-import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
+import { CommandFailure, isCallError, unlessDenied, UsageError } from "../core/errors.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
 import { partialListWarning } from "../core/partial-list.ts";
 import { seconds } from "../core/time.ts";
@@ -200,6 +200,15 @@ async function revoke(
     secret === undefined
       ? await forEachLeased(client, leaseId, revokeIn)
       : { results: [await revokeIn(secret)], gaps: [] };
+  if (who !== undefined && secret === undefined && gaps.length === 0) {
+    gaps.push(
+      ...(await loginsElsewhere(
+        client,
+        who,
+        results.map(({ Secret }) => Secret),
+      )),
+    );
+  }
   const isUnmatched = results.every(({ Revoked }) => Revoked === 0);
   if (isUnmatched && found.isUnknown) {
     gaps.push(`This region knows no ${who}. Check the name with ${quotedCommand("lease list")}.`);
@@ -218,6 +227,7 @@ async function revoke(
   return {
     json: { Secrets: results, Complete },
     columns: ["Secrets", "Secret", "Revoked", "Pending", "Problem"],
+    ...(results.length === 0 && { text: "This region has no leased secret." }),
     verdict: {
       findings: open.filter(({ Pending }) => Pending > 0).length,
       gaps: [
@@ -229,6 +239,37 @@ async function revoke(
     },
     isFailure: open.length > 0,
   };
+}
+
+/** A linked region may have leased secrets of which this one has no replica. */
+async function loginsElsewhere(
+  client: HoldfastClient,
+  who: string,
+  handled: readonly string[],
+): Promise<string[]> {
+  const { callInRegion } = await import("../../contract/incidents/inquiry.ts");
+  const { regions = [], identityRegions = [] } = (await unlessDenied(client.listRegions({}))) ?? {};
+  const others = regions.filter(
+    ({ region = "", clusterId }) => clusterId && identityRegions.includes(region),
+  );
+  const found = others.map(async ({ region = "" }) => {
+    const remedy = `Run this command in ${region} too.`;
+    try {
+      const send = client.callRegion.bind(client);
+      const { leasedSecrets: held } = await callInRegion(send, region, "Offboard", {
+        who,
+        dryRun: true,
+      });
+      const names = held.map(({ name = "" }) => name).filter((name) => !handled.includes(name));
+      return names.map((name) => `${region} has a login of ${name}. ${remedy}`);
+    } catch (error) {
+      if (!isCallError(error)) throw error;
+      return [
+        `${region} could not be asked for leased secrets that only it has: ${error.message} ${remedy}`,
+      ];
+    }
+  });
+  return (await Promise.all(found)).flat();
 }
 
 /** For every leased secret, or for that of `leaseId`. A failure is a gap, and stops no other. */

@@ -1,6 +1,5 @@
 // `holdfast region switchover`, `failover` and `failback`: they change secrets' primary region.
 import { Option, type Command } from "commander";
-import { secretNameIn } from "../../base/arn.ts";
 import { printErr, oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import {
@@ -42,7 +41,7 @@ export const regionTimeout = { deadlineMs: 20_000 };
 
 const moveOptions = [
   new Option("--prefix <prefix>", "only secrets whose names start with this"),
-  new Option("--secret <secret>", "only this secret").argParser(secretNameIn).conflicts("prefix"),
+  new Option("--secret <secret>", "only this secret").conflicts("prefix"),
   ...planOptions,
   new Option("--wait <duration>", "how long to wait for completion")
     .argParser(seconds)

@@ -39,7 +39,10 @@ export const commands = [
   )
     .argument("<variable>", "it holds a database's URL or password")
     .option("--every <days>", "the interval; 30 days by default", days)
-    .option("--superuser <secret>", "a login that may create users; two users then alternate")
+    .option(
+      "--superuser <secret>",
+      "JSON with the host, port, username and password of a user who creates users; two users then alternate",
+    )
     .addOption(
       new Option("--engine <engine>", "the database, if no variable says so").choices(engineNames),
     )
@@ -208,7 +211,7 @@ export async function warnOfCopies(
     const checks = [{ action: "holdfast:CheckRotation", resource: secretId }];
     if ((await client.checkPermissions({ checks })).allowed[0] !== true) return;
     const { findings } = await client.checkRotation({ secretId, copiesOnly: true });
-    for (const { sentence = "" } of findings.filter(({ copy }) => copy)) {
+    for (const { sentence = "" } of findings.filter(({ copy, region }) => copy ?? region)) {
       printWarning(sentence, self);
     }
   } catch (error) {

@@ -43,7 +43,12 @@ export async function setUpRotation(
     Notes: plan.notes,
   };
   await requireRights(session, plan);
-  if (options.dryRun === true) return { json: { ...json, DryRun: true }, text: lines.join("\n") };
+  if (options.dryRun === true) {
+    return {
+      json: { ...json, DryRun: true },
+      text: lines.join("\n") || `${name} already follows ${plan.login}.`,
+    };
+  }
   if (lines.length > 0) {
     printErr(`${lines.join("\n")}\n`);
     await confirm(options, "yes");
@@ -115,9 +120,7 @@ function outcomeLines(
     return [`The check failed, so no variable was changed.${advice}`];
   }
   if (outcome === "has copies") {
-    return [
-      `No rotation is scheduled while a copy is left. Use {{holdfast:${login}#password}} there, and run this again.`,
-    ];
+    return ["No rotation is scheduled while a copy is left. Replace it, and run this again."];
   }
   const undo = [
     commandLine("rotation cancel", login),

@@ -80,7 +80,7 @@ export interface CommandTable {
   "access aws-credentials": [[], never, never];
   "access whoami": [[], never, never];
   "access people": [[Word?], never, never];
-  "access reassign": [[Word?, Word?], never, never];
+  "access reassign": [[Word?, Word?], "provider", "samePerson" | "dryRun" | "yes"];
   "access who-can": [[Word?], "action", "localOnly"];
   "access offboard": [[Word?], "since" | "archive", "dryRun" | "failIfAny" | "rotate" | "includePlain" | "localOnly"];
   "access reinstate": [[...Word[]], never, never];

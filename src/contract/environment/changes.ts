@@ -327,7 +327,9 @@ function droppedReferences(before: Content | undefined, after: Content | undefin
   const idsIn = (value: Content | undefined): string[] =>
     typeof value === "string" ? referencesIn(value).map(({ secretId }) => secretId) : [];
   const dropped = new Set(idsIn(before).filter((id) => !idsIn(after).includes(id)));
-  return dropped.size > 0 && `no longer refers to ${[...dropped].join(", ")}`;
+  return (
+    dropped.size > 0 && `no longer refers to ${[...dropped].join(", ")}, and will miss its changes`
+  );
 }
 
 function changeBetween(before: FolderSecret | undefined, after: FolderSecret): SecretChange {

@@ -1,4 +1,5 @@
 // What a promotion wants in the destination, for `changesFor`.
+import { addressIn } from "../connection-text.ts";
 import type { Wanted } from "./changes.ts";
 import { referencesInto, withRelativeReferences } from "./links.ts";
 import { isSetting, type Variable } from "./variables.ts";
@@ -20,6 +21,11 @@ export function promoted(variable: Variable, from: string): Wanted | { readonly 
   const notes = referencesInto(value, from).map(
     (name) => `its reference to ${name} becomes ./${name.slice(from.length)}`,
   );
+  if (relative.includes("holdfast:./") && addressIn(relative.replaceAll(/\{\{.*?\}\}/g, "x"))) {
+    notes.push(
+      "it keeps the source's host and database, with the destination's values for its references",
+    );
+  }
   // A host or a mode of the source is often wrong in the destination.
   const shown = key === undefined && isSetting(variable) ? [`= ${relative.slice(0, 80)}`] : [];
   return { ...common, value: relative, notes: [...shown, ...notes] };

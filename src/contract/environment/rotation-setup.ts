@@ -55,7 +55,7 @@ export function rotationPlan(
   if (source !== prefix) return { problem: `${name} comes from the shared folder ${source}` };
   if (!values.has(name)) return { problem: `${name} needs a secret that is outside or unreadable` };
   const found = loginOf(name, values);
-  const existing = secrets.find((each) => isLoginWith(each, found.password));
+  const existing = storedLogin(secrets, found);
   const fields = fieldsOf(existing, found, choices);
   if ("problem" in fields) return { ...fields, problem: `${name} ${fields.problem}` };
   const word = existing?.name.slice(prefix.length) ?? loginName(name, variables);
@@ -89,11 +89,29 @@ function parsed({ value }: FolderSecret): Login {
   return JSON.parse(String(value)) as Login;
 }
 
-function isLoginWith(secret: FolderSecret, password: string | undefined): boolean {
+/** An import or an undo may have put back a password from before a rotation. */
+function storedLogin(
+  secrets: readonly FolderSecret[],
+  found: FoundLogin,
+): FolderSecret | undefined {
+  const logins = secrets.filter((each) => loginField(each, "host"));
+  return (
+    logins.find((each) => isSameContent(loginField(each, "password"), found.password)) ??
+    logins.find((each) => each.isRotated === true && isOfUser(each, found))
+  );
+}
+
+/** Undefined unless the secret is a login. */
+function loginField(secret: FolderSecret, key: string): string | undefined {
   const fields = typeof secret.value === "string" ? jsonFields(secret.value) : undefined;
-  if (fields === undefined || !hasVariables(secret)) return false;
-  const isComplete = ["host", "username"].every((key) => fields.has(key));
-  return isComplete && isSameContent(plainValue(fields.get("password") ?? '""'), password);
+  const json = hasVariables(secret) && fields?.has("username") ? fields.get(key) : undefined;
+  return json && plainValue(json);
+}
+
+function isOfUser(secret: FolderSecret, { host, username }: FoundLogin): boolean {
+  const user = (name = ""): string => name.replace(/_clone$/, "");
+  const isSameUser = user(loginField(secret, "username")) === user(username);
+  return host !== undefined && loginField(secret, "host") === host && isSameUser;
 }
 
 function fieldsOf(

@@ -14,7 +14,7 @@ const requestDenials = {
   own: "You made this request, so another person must decide it",
   limited:
     "Leave this request to another approver, or have a narrower one made. A Deny or a boundary keeps a part of what it asks for from you",
-  requester: "Reject this request. The rule no longer lets its requester ask for this",
+  requester: "Reject this request. Its requester could no longer make it",
   twice: "You have approved this request already",
 };
 

@@ -145,6 +145,13 @@ export const regionErrors = {
     ({ region, reason }) =>
       `The primary region ${region} did not confirm the new version, and the orphan is kept: ${reason}`,
   ),
+  orphan_login_failed: error<{ name: string; untried?: string }>(
+    invalidState,
+    ({ name, untried }) =>
+      untried === undefined
+        ? `${name} is rotated, and its database rejects the orphan's password. Delete the orphan, or adopt it under another label.`
+        : `${name} is rotated, and the orphan's value could not be tried (${untried}). If you know that it works, adopt it with the label AWSCURRENT.`,
+  ),
   orphan_not_found: error(
     notFound,
     `There is no such orphan in this region. ${quotedCommand("region orphans list")} shows them, in the ` +

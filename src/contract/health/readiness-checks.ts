@@ -73,6 +73,11 @@ export const readiness = {
     summary: "Errors in TO that stop applications now or after a restart",
     fixes: [["to", commandLine("doctor")]],
   },
+  clock_differs: {
+    summary:
+      "Clocks that differ from that of FROM, so that signed requests, sessions and expiry would fail",
+    fixes: [["to", "synchronize the clocks of both regions, as with NTP"]],
+  },
   no_replica: {
     names: secrets,
     summary: "Secrets with no replica in TO",

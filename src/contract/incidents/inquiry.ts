@@ -106,7 +106,12 @@ export class Inquiry {
     if (codeOf(error) === undefined) throw error;
     const isOlder = codeOf(error) === "unknown_operation";
     const cause = isOlder ? "It runs an earlier release: upgrade it." : (error as Error).message;
-    this.problems.add(`${subject}: ${cause}`);
+    const isLost = /unreachable|identities_differ/.test(codeOf(error) ?? "");
+    const advice =
+      isLost && !this.#options.readArchive
+        ? " If it is lost, add its audit log with --archive."
+        : "";
+    this.problems.add(`${subject}: ${cause}${advice}`);
   }
 
   /** The matching activity in the audit logs of all nodes and regions. */
@@ -151,13 +156,9 @@ export class Inquiry {
       if (this.nearest === "") this.#regions = localOnly ? regions.slice(0, 1) : regions;
       return response;
     }
-    const relayed = { region, operation, request: JSON.stringify(request) };
-    const { response } = (await call("CallRegion", relayed as never)) as Response<"CallRegion">;
-    return withAllLists(
-      messageShapes,
-      `${operation}Response`,
-      JSON.parse(response ?? "") as object,
-    );
+    const send = (relayed: object) =>
+      call("CallRegion", relayed as never) as Promise<Response<"CallRegion">>;
+    return callInRegion(send, region, operation, request as never);
   }
 
   /** Access may have been revoked by now, so an unreadable archive must not lose the report. */
@@ -206,4 +207,19 @@ export function codeOf(error: unknown): string | undefined {
 
 export function* batchesOf<Item>(items: readonly Item[], size: number): Generator<readonly Item[]> {
   for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
+}
+
+/** Every relayed call goes through here: an earlier release's response may lack a list. */
+export async function callInRegion<Name extends PublicOperationName>(
+  send: (relayed: Request<"CallRegion">) => Promise<Response<"CallRegion">>,
+  region: string,
+  operation: Name,
+  request: Request<Name>,
+): Promise<Response<Name>> {
+  const { response = "{}" } = await send({ region, operation, request: JSON.stringify(request) });
+  return withAllLists(
+    messageShapes,
+    `${operation}Response`,
+    JSON.parse(response) as object,
+  ) as Response<Name>;
 }

@@ -72,6 +72,8 @@ class Search {
   /** The key of each region's digests, and the digests under each key. */
   readonly #keys = new Map<string, string | undefined>();
   readonly #digests = new Map<string | undefined, Set<string>>();
+  /** By digest and name. */
+  readonly #seenIn = new Map<string, readonly [Sighting, ValuePart]>();
   readonly #followed = new Set<string>();
   readonly #unopened = { gone: new Set<string>(), closed: new Set<string>() };
 
@@ -121,9 +123,11 @@ class Search {
     for (const part of version.parts) {
       if (seen.field !== undefined && part.field !== seen.field) continue;
       digests.add(part.digest ?? "");
-      const [earlier] = this.sources.get(part.digest ?? "") ?? [];
+      const digest = part.digest ?? "";
+      this.#seenIn.set(`${digest} ${seen.name}`, [seen, part]);
+      const [earlier] = this.sources.get(digest) ?? [];
       if (earlier === undefined || seen.how !== "read through a reference") {
-        this.sources.set(part.digest ?? "", [seen, part]);
+        this.sources.set(digest, [seen, part]);
       }
     }
     // The state is that of the whole version, and the search for copies finds a single key.
@@ -139,6 +143,14 @@ class Search {
     const known = this.exposures.get(key) ?? exposure;
     const parts = [...new Set([...known.parts, ...exposure.parts])];
     this.exposures.set(key, { ...(rank(exposure) <= rank(known) ? exposure : known), parts });
+  }
+
+  /** A secret that still holds a part is a better source than one that was changed. */
+  #preferSource(name: string, parts: readonly ValuePart[]): void {
+    for (const { digest = "" } of parts) {
+      const own = this.#seenIn.get(`${digest} ${name}`);
+      if (own !== undefined) this.sources.set(digest, own);
+    }
   }
 
   async findCopies(): Promise<void> {
@@ -184,6 +196,7 @@ class Search {
       for (const { name = "", parts: all, ...secret } of page.copies) {
         const sensitive = all.filter(({ isPlain }) => isPlain !== true);
         const parts = sensitive.length > 0 ? sensitive : all;
+        this.#preferSource(name, parts);
         const [seen] = this.sources.get(parts.at(-1)?.digest ?? "") ?? [];
         const state = sensitive.length === 0 ? "plain" : seen?.name === name ? "partial" : "copy";
         if (seen !== undefined) this.#add({ name, state, secret, seen, parts });

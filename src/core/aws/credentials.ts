@@ -3,8 +3,8 @@
 // role. All but plain keys come from AWS's own providers, which load on first use.
 import { readFileSync, statSync, type Stats } from "node:fs";
 import { devNull, homedir } from "node:os";
-import { join } from "node:path";
 import { OutboundAgent } from "../../base/outbound-http.ts";
+import { disputedLine } from "./profile-lines.ts";
 import { decodeText, maxFileBytes, readFailure } from "../../base/text-file.ts";
 
 export interface AwsCredentials {
@@ -91,46 +91,58 @@ function clientConfig({ region, ca }: CredentialSources): {
 
 type ProfileSources = Pick<CredentialSources, "variable" | "file">;
 
-/** A file that was named is the only source. Anything but a regular file counts as empty. */
-function profileFiles({ variable, file }: ProfileSources) {
-  const folder = join(variable("HOME") ?? homedir(), ".aws");
-  const credentials =
-    file ?? variable("AWS_SHARED_CREDENTIALS_FILE") ?? join(folder, "credentials");
-  const config = variable("AWS_CONFIG_FILE") ?? join(folder, "config");
-  return {
+/**
+ * Hands the SDK the text of each file, because it takes neither UTF-16 nor keys in upper case,
+ * which AWS's command line does. A file that was named is the only source.
+ */
+async function profileFiles({ variable, file }: ProfileSources) {
+  const home = variable("HOME") ?? homedir();
+  const pathOf = (name: string, usual: string): string =>
+    (variable(name) ?? `~/.aws/${usual}`).replace(/^~(?=\/)/, () => home);
+  const named = file ?? pathOf("AWS_SHARED_CREDENTIALS_FILE", "credentials");
+  // The SDK would take an unusable file for empty, and wait for a pipe.
+  const isRead = file !== undefined || (named !== devNull && statOf(named) !== undefined);
+  const config = pathOf("AWS_CONFIG_FILE", "config");
+  const files = {
     profile: variable(...profileVariables) ?? "default",
-    named: credentials,
-    filepath: regularOrNull(credentials),
-    configFilepath: file === undefined ? regularOrNull(config) : devNull,
+    filepath: isRead ? named : devNull,
+    configFilepath: file === undefined && statOf(config)?.isFile() === true ? config : devNull,
     ignoreCache: true,
   };
-}
-
-function regularOrNull(path: string): string {
-  return statOf(path)?.isFile() === true ? path : devNull;
-}
-
-type Profile = Readonly<Record<string, string | undefined>>;
-
-/**
- * AWS's reader takes neither UTF-16 nor keys in upper case, which AWS's command line does. So it is
- * handed the decoded text, which `fromIni` then uses too.
- */
-async function readProfile(sources: ProfileSources): Promise<Profile | undefined> {
-  const files = profileFiles(sources);
   const paths = [files.filepath, files.configFilepath].filter((path) => path !== devNull);
-  if (paths.length === 0) return undefined;
+  if (paths.length === 0) return { named, files, profile: undefined };
   const { externalDataInterceptor, parseKnownFiles } = await import("@smithy/core/config");
-  for (const path of paths) {
+  const texts = paths.map((path) => {
     const text = readSmallFile(path).replace(/^[ \t]*\w+[ \t]*=/gm, (key) => key.toLowerCase());
     externalDataInterceptor.interceptFile(path, text);
+    return text;
+  });
+  const profiles = await parseKnownFiles(files);
+  const used = new Set([files.profile]);
+  for (const name of used) used.add(profiles[name]?.["source_profile"] ?? name);
+  for (const [at, text] of texts.entries()) {
+    const line = disputedLine(text, (name) => used.has(name));
+    if (line === undefined) continue;
+    throw new CredentialsError(
+      `AWS's tools disagree on line ${line} of ${paths[at]}. Write [NAME] or KEY = VALUE there, with nothing around it`,
+    );
   }
-  return (await parseKnownFiles(files))[files.profile];
+  return { named, files, profile: profiles[files.profile] };
 }
 
-/** Such as `region`. */
-export async function profileSettings(sources: ProfileSources): Promise<Profile> {
-  return (await readProfile(sources)) ?? {};
+/** As AWS's SDK finds them in the profile, also in its `services` section. */
+export async function profileLocation(
+  sources: ProfileSources,
+): Promise<{ readonly region?: string | undefined; readonly endpoint?: string | undefined }> {
+  const { files, profile } = await profileFiles(sources);
+  if (profile === undefined) return {};
+  const { loadSharedConfigFiles, NODE_REGION_CONFIG_OPTIONS } = await import("@smithy/core/config");
+  const { configFile } = await loadSharedConfigFiles(files);
+  const ofS3 = configFile[`services.${profile["services"]}`]?.["s3.endpoint_url"];
+  return {
+    region: NODE_REGION_CONFIG_OPTIONS.configFileSelector(profile),
+    endpoint: ofS3 ?? profile["endpoint_url"],
+  };
 }
 
 /** A profile with one of these has credentials, or else is an error. */
@@ -139,10 +151,7 @@ const credentialSettings = /^(aws_access_key_id|role_arn|credential_process|sso_
 /** A file that was named must have credentials, and a profile that was named must exist. */
 async function fromProfile(sources: CredentialSources): Promise<AwsCredentials | undefined> {
   const { variable, file } = sources;
-  const { named, ...files } = profileFiles(sources);
-  // Says why a file is unusable, which AWS's reader would take for empty.
-  if (file !== undefined || (named !== devNull && statOf(named))) readSmallFile(named);
-  const profile = await readProfile(sources);
+  const { named, files, profile } = await profileFiles(sources);
   if (Object.keys(profile ?? {}).some((key) => credentialSettings.test(key))) {
     const { fromIni } = await import("@aws-sdk/credential-provider-ini");
     return fromIni({ ...files, clientConfig: clientConfig(sources) })();

@@ -25,6 +25,7 @@ import type { RouteHandler } from "../transport/https/listen.ts";
 import type { StoredTable } from "../storage/codecs/record-table.ts";
 import type { FindConditions } from "../services/conditions.ts";
 import type { RequirementTable, PendingRequirements } from "../services/requirements.ts";
+import type { StateKind, storedState } from "../../contract/stored-state.ts";
 import type { CheckOf } from "../../contract/health/checks.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 
@@ -53,6 +54,7 @@ export interface Running {
   /** By owning service. */
   readonly secretKinds?: Readonly<Record<string, SecretKind>>;
   readonly holdings?: Holdings;
+  readonly isPrimaryIn?: Extensions["primaries"][number];
   /** Further fields of `Status`, of `/healthz`, and of the report that the health checks read. */
   readonly status?: () => Partial<StatusResponse>;
   readonly health?: () => Partial<NodeHealth>;
@@ -91,6 +93,7 @@ export interface Feature<Node = never> {
   readonly requirements?: Partial<Extensions["requirements"]>;
   readonly tables?: Readonly<Record<string, StoredTable>>;
   readonly conditions?: FindConditions;
+  readonly watchAccess?: Extensions["watchAccess"][number];
   /** Synchronous, so that no job or call runs before every feature has started. */
   readonly start: (node: Node) => Running;
 }
@@ -107,13 +110,19 @@ type Serving<Names> = Implemented<
 > &
   Implemented<"streams", Names & StreamName, Record<Names & StreamName, Stream>>;
 
+type UnsharedKind = {
+  [Kind in StateKind]: (typeof storedState)[Kind]["scope"] extends "identities" ? never : Kind;
+}[StateKind];
+
 /** Keeps the feature's own types, and does not compile if one of its operations has no handler. */
 export function defineFeature<
   Node,
   Started extends Running & Serving<Names>,
   Names extends Served = never,
 >(
-  feature: Omit<Feature, "requirements" | "start"> & {
+  feature: Omit<Feature, "requirements" | "start" | "tables"> & {
+    /** Only the core's tables replicate with the identities. */
+    readonly tables?: Readonly<Record<string, StoredTable<UnsharedKind>>>;
     readonly requirements?: RequirementTable<Names, PendingRequirements>;
     readonly start: (node: Node) => Started;
   },
@@ -147,14 +156,24 @@ export function extensionsOf(features: readonly Feature[]): Extensions {
     ...features.flatMap((each) => Object.entries(each.requirements ?? {})),
   ]) as Extensions["requirements"];
   const conditions = features.flatMap((each) => each.conditions ?? []);
-  return { requirements, conditions, secretKinds: new Map(), holdings: [], checks: [] };
+  const watchAccess = features.flatMap((each) => each.watchAccess ?? []);
+  return {
+    requirements,
+    conditions,
+    watchAccess,
+    secretKinds: new Map(),
+    holdings: [],
+    primaries: [],
+    checks: [],
+  };
 }
 
 export function extend(
   extensions: Extensions,
-  { secretKinds = {}, holdings, checks }: Running,
+  { secretKinds = {}, holdings, isPrimaryIn, checks }: Running,
 ): void {
   for (const [owner, kind] of Object.entries(secretKinds)) extensions.secretKinds.set(owner, kind);
   if (holdings !== undefined) extensions.holdings.push(holdings);
+  if (isPrimaryIn !== undefined) extensions.primaries.push(isPrimaryIn);
   if (checks !== undefined) extensions.checks.push(checks);
 }

@@ -21,6 +21,8 @@ export interface Extensions {
   /** By owning service. */
   readonly secretKinds: Map<string, SecretKind>;
   readonly holdings: Holdings[];
+  readonly primaries: IsPrimaryIn[];
+  readonly watchAccess: readonly WatchAccess[];
   readonly checks: Checks[];
 }
 
@@ -48,6 +50,12 @@ export interface SecretKind {
 export function kindOf({ extensions }: ServiceDeps, secret: SecretRecord): SecretKind | undefined {
   return extensions.secretKinds.get(owningServiceOf(secret) ?? "");
 }
+
+/** Asks another region whether it has taken the secret over. Undefined if it does not respond. */
+export type IsPrimaryIn = (region: string, name: string) => Promise<boolean | undefined>;
+
+/** Called before a change. Its result, called after it, names other ways to what was lost. */
+export type WatchAccess = (call: OperationCall, holder: string) => () => Promise<readonly string[]>;
 
 /** Credentials that a feature has issued to a caller, and that work outside the region. */
 export interface Holdings {

@@ -11,7 +11,7 @@ import {
   awsCredentials,
   CredentialsError,
   isMetadataDisabled,
-  profileSettings,
+  profileLocation,
   readSmallFile,
   variablesOf,
   type AwsCredentials,
@@ -356,7 +356,7 @@ export async function resolveS3Access(
     ? undefined
     : "the instance role is off (backup.instanceRole); the keys of admin.env do not count for S3";
   try {
-    const profile = await profileSettings({ variable, file: settings.credentialsFile });
+    const profile = await profileLocation({ variable, file: settings.credentialsFile });
     const { endpoint, region } = locationOf(settings, variable, profile);
     const ca = caFile === undefined ? undefined : readSmallFile(caFile);
     const renew = (): Promise<AwsCredentials> =>
@@ -370,13 +370,13 @@ export async function resolveS3Access(
 function locationOf(
   settings: S3Settings,
   variable: CredentialSources["variable"],
-  profile: Environment,
+  profile: Awaited<ReturnType<typeof profileLocation>>,
 ): Pick<S3Access, "endpoint" | "region"> {
   const endpoint = settings.endpoint ?? variable("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
   const region = settings.region ?? variable("AWS_REGION", "AWS_DEFAULT_REGION");
   return {
-    endpoint: endpointOf(endpoint ?? profile["endpoint_url"]),
-    region: region ?? profile["region"] ?? "us-east-1",
+    endpoint: endpointOf(endpoint ?? profile.endpoint),
+    region: region ?? profile.region ?? "us-east-1",
   };
 }
 

@@ -6,6 +6,7 @@ import { handlersIn } from "../../core/services/handlers-in.ts";
 import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
 import { grantRequirements } from "./requirements.ts";
 import { accessEvents } from "./access-events.ts";
+import { watchAccess } from "./watch-access.ts";
 import { startGrantSweep } from "./sweep.ts";
 
 export const grantHandlers = handlersIn(accessRequests, approvalRules, manageGrants);
@@ -14,6 +15,7 @@ export const grants = defineFeature({
   name: "grants",
   requirements: grantRequirements,
   conditions: accessEvents,
+  watchAccess,
   start(node: NodeParts) {
     const sweep = startGrantSweep(node);
     return { handlers: grantHandlers, close: () => sweep.close() };

@@ -149,7 +149,7 @@ class Limits {
     return ownDenies(giver).some((each) => {
       if (shared.has(each) || !couldHoldFor(each, giver.question)) return false;
       const isReached = reachIn(each, this.#folder, giver.question) !== "none";
-      return actionsOfLevel(this.#level).some(
+      return this.#actionsUnder(each).some(
         (action) => covers(giver, each, action) && (isReached || mayReachOther(each, action)),
       );
     });
@@ -203,6 +203,19 @@ class Limits {
     return false;
   }
 
+  /** Those of the level to which the Deny could apply. Only `manage` can force a deletion. */
+  #actionsUnder({ statement }: CompiledStatement): readonly string[] {
+    const isOfForce = statement.conditions.some(
+      ({ key, operator, values, whenMissing, quantifier }) =>
+        key.toLowerCase() === "secretsmanager:forcedeletewithoutrecovery" &&
+        ["Bool", "StringEquals"].includes(operator) &&
+        whenMissing !== "holds" &&
+        quantifier !== "for_all_values" &&
+        values.every((value) => value.toLowerCase() === "true"),
+    );
+    return isOfForce && this.#level !== "manage" ? [] : actionsOfLevel(this.#level);
+  }
+
   /** The giver's boundary, unless it limits the receiver in the same way. */
   #ownBoundary(): AttachedPolicy | undefined {
     const { boundary } = this.#giver.policies;
@@ -229,7 +242,7 @@ class Limits {
       return (
         !isShared &&
         denies(each, giver) &&
-        actionsOfLevel(this.#level).some((action) => covers(giver, each, action))
+        this.#actionsUnder(each).some((action) => covers(giver, each, action))
       );
     });
   }

@@ -86,12 +86,22 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
         ? `This replaces a wider or longer grant of ${each.level} to ${holder}.`
         : `${holder} also keeps a grant of ${each.level} that does not expire.`,
     );
-  const unmatched = await unmatchedHolders(call, [holderName(call, request.holder)]);
+  const lowered = earlier.filter(
+    (each) => isReplacedBy(each, grant) && rankOf(each.level) > rankOf(level),
+  );
+  const revoked = {
+    holder: holderName(call, request.holder),
+    prefix,
+    grants: lowered,
+    keeps: level,
+  };
+  const unmatched = await unmatchedHolders(call, [revoked.holder]);
   return {
     grant: view,
     warnings: [
       ...unmatched,
       ...notes,
+      ...(lowered.length > 0 ? await remainingAccess(call, revoked) : []),
       ...namesakeGrants(call, holder, prefix),
       ...(await warningsFor(call, holder, grant)),
     ],

@@ -1,5 +1,6 @@
 // What is left after access to a folder is taken away: each way in which the holder still reaches
 // it, with the command that closes that way. A message names only what the caller may see.
+import { actionsOfLevel } from "../../core/access/grant-policy.ts";
 import { overlaps, prefixText, secretOf } from "../../core/access/grant-scope.ts";
 import type { Principal } from "../../core/access/principal.ts";
 import { prefixesOf } from "../../core/access/statement-prefixes.ts";
@@ -37,6 +38,8 @@ export interface Revoked {
   readonly holder: string;
   readonly prefix: string;
   readonly grants?: readonly Grant[];
+  /** The level that the holder is meant to keep. */
+  readonly keeps?: string;
 }
 
 /** The strongest first, as a way is reported once. */
@@ -47,6 +50,7 @@ const probes = [
   ["change", "UpdateSecretVersionStage"],
   ["change the policy of", "PutResourcePolicy"],
   ["delete", "DeleteSecret"],
+  ["manage", "RemoveRegionsFromReplication"],
   ["list", "DescribeSecret"],
 ] as const;
 
@@ -209,7 +213,9 @@ class Search {
 
   /** A way without a source is the secret's resource policy. */
   #waysTo(caller: Principal, secretId: string, sources: readonly AllowSource[]): readonly Way[] {
+    const kept = actionsOfLevel(this.#revoked.keeps ?? "");
     return probes.flatMap(([verb, operation]) => {
+      if (kept.includes(`secretsmanager:${operation}`)) return [];
       const steps = predict(this.#call.deps, caller, (call) =>
         required(secretRequirements, call, operation, { secretId, secretString: "value" }),
       );

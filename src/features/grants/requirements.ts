@@ -7,11 +7,7 @@ import {
   federatedPersonOf,
   type Principal,
 } from "../../core/access/principal.ts";
-import {
-  refuseCall,
-  type ErrorDetailsByCode,
-  type RefusedError,
-} from "../../contract/errors/errors.ts";
+import { refuseCall, type ErrorDetailsByCode, RefusedError } from "../../contract/errors/errors.ts";
 import type { OperationOf, RequestOf } from "../../contract/operations.ts";
 import type { AccessRequest, ApprovalRule, Grant } from "../../generated/record-types.ts";
 import { toChangePolicy, toGrantAll } from "../../core/services/access/delegation.ts";
@@ -25,6 +21,7 @@ import {
 } from "../../core/services/authorization/grant-holders.ts";
 import { isNamedBy, personNamed } from "../../core/services/authorization/persons.ts";
 import { callersNamed } from "../../core/services/prediction/callers.ts";
+import { predict } from "../../core/services/prediction/predict.ts";
 import {
   isMet,
   own,
@@ -239,12 +236,30 @@ async function isBeyond(scope: Scope, { prefix, level, holder }: AccessRequest):
   return isCircumvention(scope, { prefix, except, level, to: soleCaller(scope, holder?.name) });
 }
 
-/** Whether the requester has left the groups that the request's rule names. */
-function hasLostRule(scope: Scope, { holder, prefix, level, ruleId }: AccessRequest): boolean {
-  const rule = rulesFor(scope.records, prefix, level).rules.find(({ id }) => id === ruleId);
-  const requester = soleCaller(scope, holder?.name);
-  if (rule === undefined || requester === undefined) return false;
-  return !isAmong(rule.requesters, holderIdsOf(scope.records, requester));
+/** By the requirements of the request itself, for the requester as they would sign in now. */
+function couldRequest(scope: Scope, { holder, prefix, level, ruleId }: AccessRequest): boolean {
+  const { deps, records } = scope;
+  const person = personNamed(records, holder?.name ?? "");
+  // Release 0.3.0 kept no record of a person's groups.
+  if (person !== undefined && person.grantee === undefined) return true;
+  if (person?.grantee?.signOn?.isRejected === true) return false;
+  const rule = rulesFor(records, prefix, level).rules.find(({ id }) => id === ruleId);
+  const RequestAccess = (asking: Scope): Iterable<Requirement> =>
+    toRequestIf(asking, prefix, () => {
+      const ids = holderIdsOf(records, asking.caller.principal);
+      if (rule !== undefined && !isAmong(rule.requesters, ids)) throw denied("no_rule");
+      requireAllOf(asking, { prefix, level });
+    });
+  return callersNamed(deps, holder?.name ?? "").some((requester) => {
+    try {
+      return predict(deps, requester, (call) =>
+        required({ RequestAccess }, call, "RequestAccess", {}),
+      );
+    } catch (error) {
+      if (error instanceof RefusedError) return false;
+      throw error;
+    }
+  });
 }
 
 /** As if the caller had not approved yet. */
@@ -303,7 +318,7 @@ export const grantRequirements: RequirementTable<OperationOf<"Grants">, PendingR
       const found = findRequest(scope.records, request.id ?? "");
       const { approvals = [] } = found ?? {};
       if (approvals.some((step) => isByCaller(scope, step))) throw denied("twice");
-      if (found !== undefined && hasLostRule(scope, found)) throw denied("requester");
+      if (found !== undefined && !couldRequest(scope, found)) throw denied("requester");
     })();
   },
   RejectAccessRequest: (scope, { id }) => toDecide(scope, id),

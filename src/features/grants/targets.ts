@@ -1,5 +1,6 @@
 // Whether a name without a final slash means a folder or one secret.
-import { secretNameIn } from "../../base/arn.ts";
+import { exactNameIn, secretNameIn } from "../../base/arn.ts";
+import { invalid } from "../../core/services/access/provider-check.ts";
 import { prefixText, secretPrefix } from "../../core/access/grant-scope.ts";
 import { requireSupport, supports } from "../../core/machine/feature-level.ts";
 import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
@@ -35,10 +36,18 @@ export function targetOf(
   return target;
 }
 
+/** Throws `validation_failed` for an ARN of another account. */
+function nameIn({ deps: { group, identity } }: Deps, text: string): string {
+  if (secretNameIn(text) !== text && text.split(":")[4] !== identity.account) {
+    throw invalid("prefix", "not be an ARN of another account");
+  }
+  return exactNameIn(text, (name) => group.view.secret(name)?.arn);
+}
+
 async function resolve(call: CallerInState, text: string): Promise<Target> {
   const { deps } = call;
   const { view } = deps.group;
-  const name = secretNameIn(text);
+  const name = nameIn(call, text);
   const folder = parsePrefix(name);
   if (name !== text) {
     requireSupport(view, "narrowGrants");
@@ -77,7 +86,8 @@ export function revokedPrefix(
   records: RecordReader,
   { holder, prefix: text }: { readonly holder?: string | undefined; readonly prefix: string },
 ): string {
-  const name = secretNameIn(text);
+  const names = [nameIn(call, text), secretNameIn(text)] as const;
+  const name = names[names.some((each) => call.deps.group.view.secret(each)) ? 0 : 1];
   const folder = parsePrefix(name);
   if (name !== text) return secretPrefix(name);
   if (holder === undefined || prefixText(folder) === name) return folder;

@@ -6,7 +6,7 @@ import type { VersionState } from "../../contract/incidents/activity.ts";
 import { parseLeaseVersion } from "../../contract/leases.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { absoluteId, folderOf } from "../../contract/references.ts";
-import { secretNameIn } from "../../base/arn.ts";
+import { exactNameIn } from "../../base/arn.ts";
 import { historyOf } from "../../core/machine/history-records.ts";
 import { labelsBefore } from "../../core/secrets/history-entry.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
@@ -85,7 +85,10 @@ function contentOf(
   if (value === undefined) return { isGone: true };
   if (!mayRead(call, secret, versionId)) return {};
   const references = referencesIn(value.text ?? "").flatMap((each) => {
-    const name = secretNameIn(absoluteId(each.secretId, folderOf(secret.name)));
+    const name = exactNameIn(
+      absoluteId(each.secretId, folderOf(secret.name)),
+      (found) => call.deps.group.view.secret(found, "once")?.arn,
+    );
     const target = call.deps.group.view.secret(name, "once");
     if (target === undefined || !hasStoredValue(target)) return [];
     const { entries } = historyOf(call.deps.group.view, target);

@@ -1,6 +1,10 @@
 // What an offboarding does not remove, each with the command that does.
 import type { Holding } from "../../generated/public-contract.ts";
-import type { IdentityProvider, Person } from "../../generated/record-types.ts";
+import { prefixText } from "../../core/access/grant-scope.ts";
+import { holdersNamed } from "../../core/services/authorization/grant-holders.ts";
+import { commandWithout } from "../../core/services/regions/access-changes.ts";
+import { mayOnFolder } from "../grants/folders.ts";
+import type { ApprovalRule, IdentityProvider, Person } from "../../generated/record-types.ts";
 import { maySeePeople } from "../../core/services/access/unmatched-names.ts";
 import { allOf, contentsOf } from "../../core/services/all-records.ts";
 import {
@@ -43,8 +47,30 @@ export async function leftBehind(
     ...(await otherAccounts(call, who)),
     ...webhooks,
     ...given,
+    ...(await strandedRules(call, who)),
   ];
   return { remaining, isPartial };
+}
+
+/** The rules under which too few others could approve. A group may have enough members. */
+async function strandedRules(call: OperationCall, who: Who): Promise<Holding[]> {
+  const { records } = call.deps.access.known;
+  const ids = new Set(holdersNamed(records, who.holder).map(({ id }) => id));
+  const isStranded = ({ approvers, required }: ApprovalRule): boolean => {
+    const others = approvers.filter(({ id }) => !ids.has(id));
+    const hasGroup = others.some(({ name }) => /^(?:[^/]+:)?group\/|^role\//.test(name));
+    return others.length < Math.min(required, approvers.length) && !hasGroup;
+  };
+  const all = await allOf(call.deps.group.view, recordTables.approvalRules);
+  return all.flatMap(([{ prefix, rules }]) =>
+    rules
+      .filter((rule) => isStranded(rule) && mayOnFolder(call, "ListApprovalRules", prefix))
+      .map((rule) => ({
+        kind: "approval rule without enough approvers",
+        name: `${rule.level} ${prefixText(prefix)}`,
+        command: commandWithout(records, prefixText(prefix), rule, ids),
+      })),
+  );
 }
 
 function usersOf({ signOn, tokenUse }: Person): readonly string[] {

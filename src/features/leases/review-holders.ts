@@ -7,6 +7,7 @@ import type { SecretRecord } from "../../core/secrets/secret.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { grantsToRead, mayReadAt } from "./lease-access.ts";
 import { holderText } from "./lease-names.ts";
+import { hasWayIn } from "../../core/services/prediction/callers.ts";
 import { predict } from "../../core/services/prediction/predict.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
 import { required } from "../../core/services/requirements.ts";
@@ -25,7 +26,8 @@ export function accessOf(deps: ServiceDeps, secret: SecretRecord, lease: Lease):
   if (lease.reader === undefined) return predictedAccess(deps, secret, lease);
   const stored = utf8(lease.reader);
   const reader = { principal: decodePrincipal(stored), ...decodeOrigin(stored) };
-  const mayRead = mayReadAt(deps, reader, secret, deps.clock.now());
+  const mayRead =
+    mayReadAt(deps, reader, secret, deps.clock.now()) && hasWayIn(deps, reader.principal);
   return { mayRead, grantEnds: grantEndsOf(deps, secret, reader.principal) };
 }
 

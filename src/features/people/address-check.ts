@@ -8,11 +8,16 @@ import { addressEntry, ownerOf } from "../../core/services/authorization/persons
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { Checks } from "../../core/services/extensions.ts";
+import { predecessorOf } from "./manage-people.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 async function addressProblems(deps: ServiceDeps): Promise<Problem[]> {
   if (!supports(deps.group.view, "people")) return [];
-  return [...(await trustedByDefault(deps)), ...(await disputed(deps))];
+  return [
+    ...(await trustedByDefault(deps)),
+    ...(await disputed(deps)),
+    ...(await newSubjects(deps)),
+  ];
 }
 
 /** Only a provider that may name people by address: one with sign-ins, or with such a binding. */
@@ -52,6 +57,22 @@ async function disputed({ group, access }: ServiceDeps): Promise<Problem[]> {
       `Run ${quotedCommand("access people")}, which shows the address of the other as taken. Check its grants, and then name the owner with ${quotedCommand("access reassign")}.`,
     ),
   ];
+}
+
+/** Entra ID gives everyone another subject for another client ID. */
+async function newSubjects({ group, access: { known } }: ServiceDeps): Promise<Problem[]> {
+  const counts = new Map<string, number>();
+  for await (const [person] of contentsOf(group.view, recordTables.person)) {
+    const provider = known.identityProviderAt(person.issuer);
+    if (provider === undefined || predecessorOf(known, provider, person) === undefined) continue;
+    counts.set(provider.name, (counts.get(provider.name) ?? 0) + 1);
+  }
+  return Array.from(counts, ([provider, count]) =>
+    warningOf(
+      `People who have signed in with a new subject since ${provider} was changed, and so have lost their address and their access: ${count}.`,
+      `If they are the same people, run ${quotedCommand("access reassign", { provider })}.`,
+    ),
+  );
 }
 
 export const addressChecks: Checks<"addresses"> = async ({ deps }) => ({

@@ -1,6 +1,6 @@
 // The people who have signed in, and which of them an address names.
-import * as managePeople from "./manage-people.ts";
-import { handlersIn } from "../../core/services/handlers-in.ts";
+import { listPeople } from "./manage-people.ts";
+import { reassignAddress } from "./reassign-address.ts";
 import { notePeople } from "./note-people.ts";
 import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
 import { grants } from "../grants/feature.ts";
@@ -9,7 +9,11 @@ import { startReport } from "../../core/services/jobs/node-jobs.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import { addressChecks } from "./address-check.ts";
 
-export const peopleHandlers = { ...handlersIn(managePeople), NotePeople: notePeople };
+export const peopleHandlers = {
+  ListPeople: listPeople,
+  ReassignAddress: reassignAddress,
+  NotePeople: notePeople,
+};
 
 export const people = defineFeature({
   name: "people",

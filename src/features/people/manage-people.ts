@@ -1,40 +1,31 @@
-// ListPeople and ReassignAddress.
-import { prefixText, secretOf } from "../../core/access/grant-scope.ts";
-import { foldedAddress, personId } from "../../core/access/principal.ts";
-import { shellWord } from "../../base/env-file.ts";
+// ListPeople.
 import { optionalTime } from "../../base/ids.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { Grant, IdentityProvider, Person } from "../../generated/record-types.ts";
 import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
-import { changeAccess } from "../../core/services/access/change-access.ts";
 import { invalid } from "../../core/services/access/provider-check.ts";
-import { setPersonState } from "../../core/services/access/revocations.ts";
 import { nobodyNamed } from "../../core/services/access/unmatched-names.ts";
 import { allOf, readPage } from "../../core/services/all-records.ts";
-import { holderNamed, holderNamesOf } from "../../core/services/authorization/grant-holders.ts";
+import { holderNamesOf } from "../../core/services/authorization/grant-holders.ts";
 import type { KnownPrincipals } from "../../core/services/authorization/known-principals.ts";
 import {
   addressEntry,
   addressOf,
   issuerOf,
+  namesakes,
   ownerOf,
   personForm,
-  personHolder,
   personNamed,
-  personRecord,
   shownPerson,
   type NamedPerson,
 } from "../../core/services/authorization/persons.ts";
-import type { PlannedRecords } from "../../core/services/change-records.ts";
 import { notFound } from "../../core/services/entity-names.ts";
-import { folderResource, isInForce } from "../grants/folders.ts";
+import { isInForce } from "../grants/folders.ts";
 import { maySeeGrant } from "../grants/given-grants.ts";
 import { grantView } from "../grants/manage-grants.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { callersOfPerson } from "../../core/services/prediction/callers.ts";
-import { mergePerson } from "./merge-persons.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { commandLine } from "../../contract/commands/remedy.ts";
 
 type PersonView = NonNullable<ResponseOf<"ListPeople">["people"]>[number];
 
@@ -60,7 +51,7 @@ export const listPeople: Handler<"ListPeople"> = async (call, { who, nextToken }
 };
 
 /** Throws `validation_failed` and `entity_not_found`. */
-function needPerson(records: RecordReader, who: string): NamedPerson {
+export function needPerson(records: RecordReader, who: string): NamedPerson {
   const provider = personForm.exec(who)?.[1];
   if (provider === undefined) throw invalid("who", "be PROVIDER:person/NAME");
   const named = personNamed(records, who);
@@ -91,6 +82,7 @@ function personViews(call: OperationCall): (provider: IdentityProvider, of: Pers
       addressState,
       ...signInView(provider, person),
       isOffboarded,
+      formerSubject: predecessorOf(known, provider, person)?.subject,
       grants: [...holders].flatMap((holder) =>
         known
           .grantsOf(holder)
@@ -99,6 +91,26 @@ function personViews(call: OperationCall): (provider: IdentityProvider, of: Pers
       ),
     };
   };
+}
+
+/**
+ * The account that was probably the same person's before the provider was changed: it owns their
+ * address, it has not signed in since, and nobody else has claimed the address.
+ */
+export function predecessorOf(
+  known: KnownPrincipals,
+  provider: IdentityProvider,
+  person: Person,
+): Person | undefined {
+  const { address = "", addressState } = addressView(known, person);
+  const owner =
+    addressState === "taken" ? ownerOf(known.records, person.issuer, address) : undefined;
+  if (owner === undefined || known.isPersonDisabled(owner)) return undefined;
+  const [only, other] = namesakes(known.records, person.issuer, address).filter(
+    (each) => (signInView(provider, each).lastSignInDate ?? 0) >= provider.changedAt,
+  );
+  const isDecided = (addressEntry(owner, address)?.assignedAt ?? 0) >= provider.changedAt;
+  return only?.subject === person.subject && other === undefined && !isDecided ? owner : undefined;
 }
 
 function addressView(known: KnownPrincipals, person: Person): PersonView {
@@ -121,77 +133,4 @@ function signInView(provider: IdentityProvider, { signOn, tokenUse }: Person): P
     lastSignInDate: optionalTime(latest?.at),
     principal: latest?.isRejected ? undefined : latest?.principal,
   };
-}
-
-export const reassignAddress: Handler<"ReassignAddress"> = async (call, request) => ({
-  warnings: await changeAccess(call, (records, { now }) => {
-    const [named, subject] = [needPerson(records, request.who), foldedAddress(request.subject)];
-    const { provider, issuer, name } = named;
-    const former = ownerOf(records, issuer, name);
-    const isKnown = personRecord(records, { issuer, subject }) !== undefined;
-    assignAddress(records, named, subject, now);
-    const losing = former?.subject === subject ? undefined : former;
-    // The former owner stays offboarded under their subject.
-    if (losing && call.deps.access.known.isPersonDisabled(losing)) {
-      setPersonState(records, personId({ issuer, subject: foldedAddress(name) }), "enabled", now);
-    }
-    const to = personHolder(provider, subject);
-    const from = losing && personHolder(provider, losing.subject);
-    return [
-      ...(isKnown ? [] : [`Nobody has signed in as ${to}.`]),
-      ...grantsOf(call, records, personHolder(provider, name)).map(
-        (grant) =>
-          `The grant ${terms(grant)} was made to the address, and applies to ${to} from their next sign-in.`,
-      ),
-      ...(from === undefined ? [] : grantsOf(call, records, from)).map(
-        (grant) =>
-          `The grant ${terms(grant)} stays with ${from}. To repeat it: ${grantCommand(call, to, grant)}`,
-      ),
-    ];
-  }),
-});
-
-/** The latest assignment wins, whatever the clock of an earlier one said. */
-function assignAddress(
-  records: PlannedRecords,
-  { issuer, name }: NamedPerson,
-  subject: string,
-  now: number,
-): void {
-  const owner = ownerOf(records, issuer, name);
-  if (!name.includes("@") && owner?.subject === name) {
-    throw invalid("who", "name a person by an address, and not by their subject");
-  }
-  const [former, own] = [owner, personRecord(records, { issuer, subject })].map(
-    (each) => each && addressEntry(each, name),
-  );
-  const entry = own ?? { address: foldedAddress(name), usedAt: 0, isVerified: false };
-  const assignedAt = Math.max(now, (former?.assignedAt ?? 0) + 1);
-  mergePerson(records, { issuer, subject, addresses: [{ ...entry, assignedAt }] });
-}
-
-function terms({ level, prefix }: Grant): string {
-  return `${level} ${shellWord(prefixText(prefix))}`;
-}
-
-/** The name of a secret may have become that of a folder, and its ARN has not. */
-function grantCommand(
-  call: OperationCall,
-  to: string,
-  { level, prefix, expiresAt }: Grant,
-): string {
-  const target = secretOf(prefix) ? folderResource(call, prefix).arn : prefixText(prefix);
-  const seconds = expiresAt && Math.ceil((expiresAt - call.deps.clock.now()) / 1_000);
-  return commandLine("access grant", to, level, target, {
-    for: seconds ? `${seconds}s` : undefined,
-  });
-}
-
-/** Those that are stored under exactly this name, as far as the caller may see them. */
-function grantsOf(call: OperationCall, records: RecordReader, name: string): readonly Grant[] {
-  const { id = "" } = holderNamed(records, name) ?? {};
-  return (records.get(recordTables.grants, id)?.grants ?? []).filter(
-    (each) =>
-      !each.isRequested && isInForce(each, call.deps.clock.now()) && maySeeGrant(call, each, ""),
-  );
 }

@@ -13,6 +13,7 @@ import { RegionProtection } from "./protection/region-protection.ts";
 import { RegionLinks } from "./sending/region-links.ts";
 import { regionHandlers, listRegions } from "./operations/region-handlers.ts";
 import { protectionHandlers } from "./operations/protection-handlers.ts";
+import { RemotePrimaries } from "./primary-states.ts";
 import { callRegion } from "./relayed-calls.ts";
 import { identityHandlers } from "./operations/identity-handlers.ts";
 import { listenerHandlers, startAnnouncing } from "./receiving/announce-listener.ts";
@@ -56,11 +57,12 @@ export const replication = defineFeature({
     const links = new RegionLinks({ ...linkDeps, onRound: protection.poll.bind(protection) });
     const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
       wire.ask(ticket, "join", request);
+    const primaries = new RemotePrimaries(wire);
     const routes: PortRoute[] = [];
     const opened: Record<"close", () => Promise<void>>[] = [];
     return {
       handlers: {
-        ...regionHandlers({ service, links, wire, join }),
+        ...regionHandlers({ service, links, wire, join, ...node.providedBy(rotation) }),
         ...protectionHandlers(protection),
         CallRegion: callRegion(wire),
         ...identityHandlers,
@@ -68,6 +70,7 @@ export const replication = defineFeature({
       },
       checks: replicationChecks({ list: listRegions({ service, links }), protection }),
       metrics: regionMetrics({ services, links, protection, clock }),
+      isPrimaryIn: (region, name) => primaries.isPrimaryIn(services.group.view, region, name),
       provides: { wire, routes },
       async listen() {
         const served = {

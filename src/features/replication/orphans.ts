@@ -57,11 +57,14 @@ export function orphansOf(
   { successor, now }: { readonly successor: Successor; readonly now: EpochMs },
 ): readonly RecordWrite[] {
   const { arn, name, placement = firstPlacement(arn) } = secret;
+  const run = secret.rotation?.run;
   if (!hasStoredValue(secret) && lostOnlyPeriods(secret, placement, successor)) return [];
   const versions = (hasStoredValue(secret) ? [...secret.versions] : []).flatMap(
     ([versionId, version]): RecordWrite[] => {
       const { written = placement, createdAt } = version;
       const isKnown = isKnownTo(successor.placement, version.written);
+      // The test of a rotation has a copy of the current value, which is deleted afterwards.
+      if (run?.purpose === "test" && run.versionId === versionId) return [];
       if (isKnown && !isForgotten(successor, versionId, { version, now })) return [];
       const value = view.sealedValue(name, versionId);
       const labels = [...labelsOn(secret.labels, versionId)];
@@ -168,18 +171,12 @@ export async function storeOrphans(
   call: ProposingCall,
   orphans: readonly RecordWrite[],
 ): Promise<void> {
-  let batch: RecordWrite[] = [];
-  let bytes = 0;
-  const write = async (): Promise<void> => {
-    if (batch.length === 0) return;
-    await propose(call, { kind: "change_records", expected: [], writes: batch });
-    batch = [];
-    bytes = 0;
-  };
-  for (const orphan of orphans) {
-    batch.push(orphan);
-    bytes += orphan.content?.length ?? 0;
-    if (bytes > maxOrphanBytes) await write();
+  let [start, bytes] = [0, 0];
+  for (const [at, { content }] of orphans.entries()) {
+    bytes += content?.length ?? 0;
+    if (bytes <= maxOrphanBytes && at < orphans.length - 1) continue;
+    const writes = orphans.slice(start, at + 1);
+    await propose(call, { kind: "change_records", expected: [], writes });
+    [start, bytes] = [at + 1, 0];
   }
-  await write();
 }

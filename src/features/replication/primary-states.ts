@@ -68,12 +68,19 @@ export class RemotePrimaries {
     const states = new Map<string, PrimaryState>();
     if (held.size === 0) return states;
     const calls = [...held].map(async ([region, secrets]) => {
-      for (const [name, state] of await this.#call(view, region, [...secrets])) {
+      for (const [name, state] of (await this.#call(view, region, [...secrets])) ?? []) {
         states.set(name, state);
       }
     });
     await Promise.race([Promise.all(calls), pause(timeoutMs, undefined, { ref: false })]);
     return states;
+  }
+
+  /** Undefined if the region does not respond. */
+  async isPrimaryIn(view: StateView, region: string, name: string): Promise<boolean | undefined> {
+    const late = pause(timeoutMs, undefined, { ref: false });
+    const claims = await Promise.race([this.#call(view, region, [name]), late]);
+    return claims && claims.length > 0;
   }
 
   async #call(view: StateView, region: string, primaryOf: string[]) {
@@ -88,7 +95,7 @@ export class RemotePrimaries {
         .map((field) => [textOr(field.name), stateFrom(field)] as const);
     } catch (error) {
       if (!isLinkError(error)) throw error;
-      return [];
+      return undefined;
     } finally {
       this.#awaited.delete(region);
     }

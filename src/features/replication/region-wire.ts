@@ -58,37 +58,27 @@ export function isLinkError(error: unknown): boolean {
 
 /** The request and the response of each call. */
 const calls = {
-  join: [internal.RegionJoin, internal.RegionCard],
-  trust: [internal.RegionTrust, internal.RegionTrustAnswer],
-  offer: [internal.RegionOffer, internal.RegionOfferAnswer],
-  deliver: [internal.RegionParcel, internal.RegionParcelAnswer],
-  compare: [internal.RegionDigests, internal.RegionDigestsAnswer],
-  relay: [internal.RelayedCall, internal.RelayedResponse],
-  reads: [internal.RegionReads, internal.RegionReadsAnswer],
-  readiness: [internal.RegionReadiness, internal.RegionReadinessAnswer],
-  rules: [internal.RegionRules, internal.RegionRulesAnswer],
-  survey: [internal.RegionSurvey, internal.RegionSurveyAnswer],
-  fetch: [internal.RegionFetch, internal.RegionFetchAnswer],
+  join: ["RegionJoin", "RegionCard"],
+  trust: ["RegionTrust", "RegionTrustAnswer"],
+  offer: ["RegionOffer", "RegionOfferAnswer"],
+  deliver: ["RegionParcel", "RegionParcelAnswer"],
+  compare: ["RegionDigests", "RegionDigestsAnswer"],
+  relay: ["RelayedCall", "RelayedResponse"],
+  reads: ["RegionReads", "RegionReadsAnswer"],
+  readiness: ["RegionReadiness", "RegionReadinessAnswer"],
+  rules: ["RegionRules", "RegionRulesAnswer"],
+  survey: ["RegionSurvey", "RegionSurveyAnswer"],
+  fetch: ["RegionFetch", "RegionFetchAnswer"],
 } as const;
 
 export type LinkCall = keyof typeof calls;
 
-export interface LinkMessages {
-  readonly join: [Fields<"RegionJoin">, Fields<"RegionCard">];
-  readonly trust: [Fields<"RegionTrust">, Fields<"RegionTrustAnswer">];
-  readonly offer: [Fields<"RegionOffer">, Fields<"RegionOfferAnswer">];
-  readonly deliver: [Fields<"RegionParcel">, Fields<"RegionParcelAnswer">];
-  readonly compare: [Fields<"RegionDigests">, Fields<"RegionDigestsAnswer">];
-  readonly relay: [Fields<"RelayedCall">, Fields<"RelayedResponse">];
-  readonly reads: [Fields<"RegionReads">, Fields<"RegionReadsAnswer">];
-  readonly readiness: [Fields<"RegionReadiness">, Fields<"RegionReadinessAnswer">];
-  readonly rules: [Fields<"RegionRules">, Fields<"RegionRulesAnswer">];
-  readonly survey: [Fields<"RegionSurvey">, Fields<"RegionSurveyAnswer">];
-  readonly fetch: [Fields<"RegionFetch">, Fields<"RegionFetchAnswer">];
-}
+export type LinkRequest<Call extends LinkCall> = Fields<(typeof calls)[Call][0]>;
+export type LinkResponse<Call extends LinkCall> = Fields<(typeof calls)[Call][1]>;
 
-export type LinkRequest<Call extends LinkCall> = LinkMessages[Call][0];
-export type LinkResponse<Call extends LinkCall> = LinkMessages[Call][1];
+function codecOf(call: LinkCall, part: 0 | 1): Codec<object> {
+  return internal[calls[call][part]];
+}
 
 export function linkCallNamed(text: string): LinkCall | undefined {
   return Object.hasOwn(calls, text) ? (text as LinkCall) : undefined;
@@ -98,8 +88,7 @@ export function encodeLinkRequest<Call extends LinkCall>(
   call: Call,
   request: LinkRequest<Call>,
 ): Uint8Array {
-  const [codec]: readonly [Codec<object>, Codec<object>] = calls[call];
-  return encodeAs(codec, request);
+  return encodeAs(codecOf(call, 0), request);
 }
 
 /** Throws `MalformedBytesError`, as `decodeLinkResponse` does. */
@@ -107,22 +96,21 @@ export function decodeLinkRequest<Call extends LinkCall>(
   call: Call,
   bytes: Uint8Array,
 ): LinkRequest<Call> {
-  return decodeAs(calls[call][0] as Codec<object>, bytes, "another region's request");
+  return decodeAs(codecOf(call, 0), bytes, "another region's request") as LinkRequest<Call>;
 }
 
 export function encodeLinkResponse<Call extends LinkCall>(
   call: Call,
   response: LinkResponse<Call>,
 ): Uint8Array {
-  const [, codec]: readonly [Codec<object>, Codec<object>] = calls[call];
-  return encodeAs(codec, response);
+  return encodeAs(codecOf(call, 1), response);
 }
 
 export function decodeLinkResponse<Call extends LinkCall>(
   call: Call,
   bytes: Uint8Array,
 ): LinkResponse<Call> {
-  return decodeAs(calls[call][1] as Codec<object>, bytes, "another region's answer");
+  return decodeAs(codecOf(call, 1), bytes, "another region's answer") as LinkResponse<Call>;
 }
 
 export type ItemAnswer = Fields<"ItemAnswer">;

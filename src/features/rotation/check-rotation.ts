@@ -3,7 +3,12 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { findLiveSecret } from "../../core/services/secrets/find-secret.ts";
-import { callWith, type Handler, type HandlersFor } from "../../core/services/operation-call.ts";
+import {
+  callWith,
+  type Handler,
+  type HandlersFor,
+  type OperationCall,
+} from "../../core/services/operation-call.ts";
 import {
   findRotationFunction,
   resolveFunctionName,
@@ -15,6 +20,7 @@ import {
   type RotationFunction,
 } from "./functions/rotation-function.ts";
 import { HostedSecrets, inNameOf } from "./hosted-secrets.ts";
+import { askStandbys, doubtText } from "./standbys.ts";
 import { remainingCopies, type CopyFinding } from "./remaining-copies.ts";
 
 export type FunctionAt = (place: FunctionPlace) => RotationFunction;
@@ -28,7 +34,7 @@ export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotatio
   let underWay = 0;
   const checkRotation: Handler<"CheckRotation"> = async (call, given) => {
     const secret = findLiveSecret(call, given.secretId);
-    if (given.copiesOnly === true) return resultOf(await remainingCopies(call, secret));
+    if (given.copiesOnly === true) return resultOf(await surroundings(call, secret));
     const request = { rotationLambdaArn: resolveFunctionName(call.deps, given.rotationLambdaArn) };
     const functionArn = request.rotationLambdaArn ?? secret.rotation?.functionArn;
     if (functionArn === undefined) throw refuseCall("rotation_not_configured", {});
@@ -54,12 +60,26 @@ export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotatio
     try {
       const check = { secretArn: arn, signal, secrets, metadata: metadataOf(secret) };
       const findings = await findingsOf(functionAt, place, check);
-      return resultOf([...findings, ...(await remainingCopies(call, secret))]);
+      return resultOf([...findings, ...(await surroundings(call, secret))]);
     } finally {
       underWay -= 1;
     }
   };
   return { CheckRotation: checkRotation };
+}
+
+/** What a rotation would break outside its target. */
+async function surroundings(call: OperationCall, secret: SecretRecord): Promise<CopyFinding[]> {
+  const [copies, doubt] = await Promise.all([
+    remainingCopies(call, secret),
+    askStandbys(call.deps, secret),
+  ]);
+  if (doubt === undefined) return [...copies];
+  const sentence = `${doubtText(doubt)}. Scheduled rotations wait, because one here would break the password there.`;
+  return [
+    ...copies,
+    { verdict: doubt.isPrimary ? "fails" : "untried", region: doubt.region, sentence },
+  ];
 }
 
 function resultOf(findings: readonly CopyFinding[]): ResponseOf<"CheckRotation"> {

@@ -2,6 +2,7 @@
 import type { Checks } from "../../core/services/extensions.ts";
 import { notChecked, type Problem, errorOf, warningOf } from "../../contract/health/finding.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
+import { waitProblems, type Doubt } from "./standbys.ts";
 import { troubledRotations } from "./operations/rotation-counts.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { unfinishedVersion } from "../../core/secrets/rotation.ts";
@@ -16,10 +17,20 @@ import { hourMs } from "../../core/secrets/rotation-window.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
-export const rotationChecks: Checks<"rotations" | "deadlines"> = async ({ deps }) => ({
-  rotations: [await failedRotations(deps), "No rotation has failed."],
-  deadlines: [await overdueRotations(deps), "No rotation is overdue."],
-});
+export function rotationChecks(scheduler: {
+  readonly waiting: ReadonlyMap<string, Doubt>;
+}): Checks<"rotations" | "deadlines"> {
+  return async ({ deps }) => {
+    const { waiting } = scheduler;
+    const overdue = (await overdueRotations(deps)).filter(
+      ({ secret = "" }) => !waiting.has(secret),
+    );
+    return {
+      rotations: [await failedRotations(deps), "No rotation has failed."],
+      deadlines: [[...waitProblems(waiting), ...overdue], "No rotation is overdue."],
+    };
+  };
+}
 
 /** At most this many rotations get their own finding; the rest share one. */
 const maxNamed = 5;
@@ -57,7 +68,7 @@ async function overdueRotations({ group: { view }, clock }: ServiceDeps): Promis
     const dueBy = new Date(view.secret(name, "once")?.rotation?.dueBy ?? 0).toISOString();
     return warningOf(
       `The rotation of ${name} was due by ${dueBy}.`,
-      `Fix what ${quotedCommand("rotation show", name)} reports, then run "${nextAttempt(view, name)}".`,
+      `Fix what ${quotedCommand("rotation show", name)} reports, then run ${nextAttempt(view, name)}.`,
     );
   };
   return firstOf(overdue, describe, "are overdue");

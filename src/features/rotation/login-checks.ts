@@ -1,7 +1,7 @@
-// After a restore or a failover, a rotated secret may hold a password that its target has replaced.
-// The leader tries each login. It repairs a rejected one by a rotation through the superuser, and
-// leaves a follow-up for what it cannot try or repair.
-import { RefusedError } from "../../contract/errors/errors.ts";
+// After a restore, a failover or a conflict, a rotated secret may hold a password that its target
+// has replaced. The leader tries each login. It repairs a rejected one by a rotation through the
+// superuser, and leaves a follow-up for what it cannot try or repair.
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { FollowUp } from "../../generated/record-types.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { sharedSecrets } from "../../core/services/walk-secrets.ts";
@@ -96,7 +96,8 @@ export class LoginChecks {
   async #noteSecrets(request: FollowUp): Promise<number> {
     const { view } = this.#host.services.group;
     const found: SecretRecord[] = [];
-    for await (const secret of sharedSecrets(view, isRotatedHere, { after: request.after })) {
+    for await (const secret of sharedSecrets(view, isRotated, { after: request.after })) {
+      if (isReplica(secret) && !(await hasOrphans(view, secret))) continue;
       if (found.push(secret) === batchSize) break;
     }
     await changeRecords(ownCall(this.#host), (records) => {
@@ -128,7 +129,9 @@ export class LoginChecks {
     const { group, clock } = this.#host.services;
     const { secret: name = "", repairAt = 0 } = followUp;
     const secret = group.view.secret(name, "once");
-    if (secret === undefined || !isOpen(secret, followUp)) return this.#store(name, undefined);
+    if (secret === undefined) return this.#store(name, undefined);
+    const isOrphaned = await hasOrphans(group.view, secret);
+    if (!isOpen(secret, { ...followUp, isOrphaned })) return this.#store(name, undefined);
     if (awaitsRelink(group.view, secret) || secret.rotation?.run?.state === "running") return;
     // A former primary that has acknowledged this one runs no rotation of its own.
     const isDue = repairAt <= clock.now() || pendingRegions(secret).length === 0;
@@ -143,12 +146,30 @@ export class LoginChecks {
     await this.#store(name, {
       ...followUp,
       isUnderWay: mayRepair,
-      ...adviceFor(name, { ...login, mayRepair }),
+      ...adviceFor(name, { ...login, mayRepair, isOrphaned }),
     });
     if (mayRepair && isDue) await this.#repair(secret);
   }
 
-  async #try({ name, arn, rotation }: SecretRecord): Promise<LoginState> {
+  /**
+   * Throws `orphan_login_failed` unless the value may get the label. One that cannot be tried
+   * becomes current only if the caller names that label.
+   */
+  async requireLogin(
+    secret: SecretRecord,
+    value: string,
+    label: string | undefined,
+  ): Promise<void> {
+    if ((label ?? currentLabel) !== currentLabel) return;
+    const { verdict, reason } = await this.#try(secret, value);
+    const isUnknown = verdict === "untried" || verdict === "unreachable";
+    if (verdict === "works" || (isUnknown && label !== undefined)) return;
+    const why = isUnknown ? (reason ?? "its rotation function cannot try a value") : undefined;
+    throw refuseCall("orphan_login_failed", { name: secret.name, ...(why && { untried: why }) });
+  }
+
+  /** Whether the target accepts `value`, or else the current one. */
+  async #try({ name, arn, rotation }: SecretRecord, value?: string): Promise<LoginState> {
     const host = this.#host;
     if (rotation === undefined) return { verdict: "works" };
     const secrets = new HostedSecrets({
@@ -159,7 +180,7 @@ export class LoginChecks {
     });
     try {
       const call = { secretArn: arn, secrets, signal: this.#ending.signal };
-      return (await functionOf(host, rotation).tryCurrent?.(call)) ?? { verdict: "untried" };
+      return (await functionOf(host, rotation).tryCurrent?.(call, value)) ?? { verdict: "untried" };
     } catch (error) {
       if (!(error instanceof RotationError || error instanceof RefusedError)) throw error;
       return { verdict: "unreachable", reason: error.message };
@@ -212,17 +233,30 @@ function isRepairable(view: QueryView, secret: SecretRecord): boolean {
 }
 
 /** A secret that has moved keeps its error here, where it is known, until it has another value. */
-function isOpen(secret: SecretRecord, { isError }: FollowUp): boolean {
-  return isRotatedHere(secret) || (isError && isReplica(secret) && secret.deletion === undefined);
+function isOpen(
+  secret: SecretRecord,
+  state: Readonly<Record<"isError" | "isOrphaned", boolean>>,
+): boolean {
+  return isRotated(secret) && (!isReplica(secret) || state.isError || state.isOrphaned);
 }
 
-function isRotatedHere(secret: SecretRecord): boolean {
-  return secret.rotation !== undefined && secret.deletion === undefined && !isReplica(secret);
+function isRotated(secret: SecretRecord): boolean {
+  return secret.rotation !== undefined && secret.deletion === undefined;
+}
+
+async function hasOrphans(view: QueryView, { name }: SecretRecord): Promise<boolean> {
+  const range = { table: recordTables.orphan.name, prefix: `${name} `, after: undefined, limit: 1 };
+  return (await view.records(range)).length > 0;
 }
 
 function adviceFor(
   name: string,
-  { verdict, reason = "", mayRepair }: LoginState & { readonly mayRepair: boolean },
+  {
+    verdict,
+    reason = "",
+    mayRepair,
+    isOrphaned,
+  }: LoginState & Readonly<Record<"mayRepair" | "isOrphaned", boolean>>,
 ): Pick<FollowUp, "message" | "remedy" | "isError"> {
   const rotate = quotedCommand("secret rotate", name);
   if (verdict === "untried") {
@@ -239,6 +273,6 @@ function adviceFor(
   }
   const remedy = mayRepair
     ? `The leader repairs it through the superuser, after a failover within ten minutes. To do that now, run ${rotate}.`
-    : `Set a new password in the database, and store it with ${quotedCommand("secret edit", name)}.`;
+    : `${isOrphaned ? `Adopt the orphan that has the password, from ${quotedCommand("region orphans list")}. Or set` : "Set"} a new password in the database, and store it with ${quotedCommand("secret edit", name)}.`;
   return { message: `${name} holds a password that its database rejects.`, remedy, isError: true };
 }

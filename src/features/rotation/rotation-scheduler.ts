@@ -3,9 +3,12 @@
 // the last one stopped, and secrets that are not due cost nothing.
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { IndexPlace } from "../../core/machine/state-view.ts";
-import type { SecretTarget } from "../../core/secrets/secret.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { isReplica } from "../../core/secrets/placement.ts";
+import { rotationDueAt } from "../../core/secrets/rotation.ts";
 import { countRotations, type RotationCounts } from "./operations/rotation-counts.ts";
 import { ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
+import { askStandbys, standbysOf, type Doubt } from "./standbys.ts";
 import { isPostponed, LoginChecks } from "./login-checks.ts";
 import { targetPlace, Turns, maxTurns, type TargetPlace } from "./turns.ts";
 import { BackgroundJob, type JobDeps } from "../../core/services/background-job.ts";
@@ -34,6 +37,11 @@ export class RotationScheduler {
   /** Targets of waiting secrets, by name. Cached so that a scan need not decrypt them again. */
   readonly #places = new Map<string, TargetPlace>();
 
+  readonly #waiting = new Map<string, Doubt>();
+  /** When to ask each region again that did not respond. */
+  readonly #silent = new Map<string, number>();
+  #leaderSince = 0;
+
   /** Aborted when this node loses leadership or closes. */
   #office: AbortController | undefined;
   #seenRevision = -1;
@@ -41,31 +49,33 @@ export class RotationScheduler {
   #goOnAfter: IndexPlace | undefined;
   #counted: { readonly atMs: number; readonly counts: RotationCounts } | undefined;
   readonly #job: BackgroundJob;
-  readonly #logins: LoginChecks;
+  readonly logins: LoginChecks;
 
   constructor(deps: RotationSchedulerDeps & Pick<JobDeps, "jobs">) {
     this.#deps = deps;
     // `poll` wakes the job. It counts rotations even while it may not start any.
     const pace = { firstMs: 0, retryMs: restMs, maxRetryMs: restMs };
     this.#job = new BackgroundJob(deps, { name: "rotation", round: () => this.#round(), ...pace });
-    this.#logins = new LoginChecks(deps);
+    this.logins = new LoginChecks(deps);
   }
 
   /** Called whenever an entry was applied or leadership may have changed. Cheap. */
   poll(): void {
     const { group } = this.#deps.services;
-    this.#logins.poll();
+    this.logins.poll();
     const isLeading = group.leadership().kind === "leader";
     if (!isLeading) {
       this.#office?.abort();
       this.#office = undefined;
       this.#places.clear();
+      this.#waiting.clear();
       this.#goOnAfter = undefined;
       return;
     }
     // Every change to a rotation writes a record, and so advances this revision.
     const revision = group.view.counters().recordRevision ?? 0;
     if (this.#office !== undefined && revision === this.#seenRevision) return;
+    if (this.#office === undefined) this.#leaderSince = group.stateTime();
     this.#office ??= new AbortController();
     this.#seenRevision = revision;
     this.#job.runIn(0);
@@ -76,9 +86,21 @@ export class RotationScheduler {
     return this.#office === undefined ? undefined : this.#counted?.counts;
   }
 
+  /** The due rotations that wait for another region, by the secret's name. */
+  get waiting(): ReadonlyMap<string, Doubt> {
+    const { group } = this.#deps.services;
+    for (const name of this.#waiting.keys()) {
+      const secret = group.view.secret(name, "once");
+      const isDue =
+        secret && !isReplica(secret) && (rotationDueAt(secret) ?? Infinity) <= group.stateTime();
+      if (!isDue || secret.deletion !== undefined) this.#waiting.delete(name);
+    }
+    return this.#waiting;
+  }
+
   /** Resolves when no attempt is in progress any more. */
   async close(): Promise<void> {
-    const closing = Promise.all([this.#job.close(), this.#logins.close()]);
+    const closing = Promise.all([this.#job.close(), this.logins.close()]);
     this.#office?.abort();
     await closing;
     await this.#turns.allEnded();
@@ -88,7 +110,8 @@ export class RotationScheduler {
     const signal = this.#office?.signal;
     if (signal === undefined || signal.aborted) return this.#idle(Infinity);
     await this.#count();
-    return this.#beginDue(signal);
+    const nextMs = await this.#beginDue(signal);
+    return this.waiting.size > 0 ? Math.min(nextMs, restMs) : nextMs;
   }
 
   #idle(nextMs: number): number {
@@ -137,26 +160,53 @@ export class RotationScheduler {
   #beginInTurn(name: string, signal: AbortSignal): void {
     const secret = this.#deps.services.group.view.secret(name);
     if (secret === undefined || isPostponed(this.#deps.services.group.view, secret)) return;
+    const nowMs = this.#deps.services.clock.monotonicMs();
+    const standbys = this.#mustAsk(secret)
+      ? standbysOf(this.#deps.services.group.view, secret)
+      : [];
+    const region = standbys.find((each) => (this.#silent.get(each) ?? 0) > nowMs);
+    if (region !== undefined) {
+      this.#waiting.set(name, { region, isPrimary: false });
+      return;
+    }
     const place = this.#places.get(name) ?? targetPlace(ownCall(this.#deps), secret);
     if (place === undefined || this.#turns.hasOneFor(place)) this.#begin(secret, place, signal);
     else this.#places.set(name, place);
   }
 
-  #begin({ name, arn }: SecretTarget, place: TargetPlace | undefined, signal: AbortSignal): void {
+  /** Not for a caller's request to this leader, nor once the target may have the new value. */
+  #mustAsk({ rotation }: SecretRecord): boolean {
+    const { state, purpose, toldAt, at = 0 } = rotation?.run ?? {};
+    return state !== "running" || (purpose === "rotation" && !toldAt && at < this.#leaderSince);
+  }
+
+  /** Resolves with the milliseconds until the next scan. */
+  async #run(secret: SecretRecord, signal: AbortSignal): Promise<number> {
+    const { services } = this.#deps;
+    const { name, arn } = secret;
+    const doubt = this.#mustAsk(secret) ? await askStandbys(services, secret) : undefined;
+    if (doubt === undefined) {
+      this.#waiting.delete(name);
+      await runRotation(this.#deps, { name, arn }, signal);
+      return 0;
+    }
+    this.#waiting.set(name, doubt);
+    if (doubt.isPrimary) return restMs;
+    this.#silent.set(doubt.region, services.clock.monotonicMs() + restMs);
+    return 0;
+  }
+
+  #begin(secret: SecretRecord, place: TargetPlace | undefined, signal: AbortSignal): void {
+    const { name } = secret;
     const ended = (nextCheckMs: number): void => {
       this.#turns.end(name);
       this.#job.runIn(nextCheckMs);
     };
-    const run = runRotation(this.#deps, { name, arn }, signal).then(
-      () => {
-        ended(0);
-      },
-      (error: unknown) => {
-        // A `RefusedError`, such as for lost leadership, is not fatal: the leader will retry.
-        if (!(error instanceof RefusedError)) this.#deps.onFatal(error);
-        ended(restMs);
-      },
-    );
+    const run = this.#run(secret, signal).then(ended, (error: unknown) => {
+      // A `RefusedError`, such as for lost leadership, is not fatal: the leader will retry.
+      if (!(error instanceof RefusedError)) this.#deps.onFatal(error);
+      ended(restMs);
+    });
     this.#places.delete(name);
     this.#turns.begin(name, { place, ended: run });
   }

@@ -152,7 +152,10 @@ async function recordRejection(
   own: PersonNames,
   signIn: Omit<PersonSignIn, "principal">,
 ): Promise<void> {
-  const principal = deps.access.known.person(own)?.signOn?.principal;
+  const { known } = deps.access;
+  // The provider may have given them a new subject, which an administrator can then find.
+  const isTaken = own.claimed?.some((each) => known.ownerOfName(own.issuer, each) !== undefined);
+  const principal = known.person(own)?.signOn?.principal ?? (isTaken ? "" : undefined);
   if (principal === undefined) return;
   await record(deps, sightingOf(own, "signOn", { ...signIn, principal, isRejected: true }));
 }

@@ -180,10 +180,6 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
     ...noPerson,
     unmatched: { person: "there is nobody to be near to" },
   }),
-  "access reassign": use("company:person/dana@example.com s1", {
-    ...noPerson,
-    unmatched: { person: "there is nobody to be near to" },
-  }),
   "access who-can": use("shop/plain"),
   "access offboard": use("user/leaver", {
     before: ["access create user/leaver"],
@@ -216,6 +212,9 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   ]),
   "access provider show": use("github"),
   "access provider update": use("github --add-audience other"),
+  "access reassign": use("--provider github --dry-run", {
+    unmatched: { person: "there is nobody to be near to" },
+  }),
   "access provider list": use(""),
   "access provider bind": use("github role/deployer --claim sub=deploy"),
   "access provider unbind": use("github role/deployer --id 00000000000000000000", unknownId),

@@ -189,6 +189,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   region_keys_replaced: "InvalidRequestException",
   orphan_without_secret: "ResourceNotFoundException",
   orphan_not_adopted: "InvalidRequestException",
+  orphan_login_failed: "InvalidRequestException",
   orphan_not_found: "ResourceNotFoundException",
   orphan_without_value: "InvalidRequestException",
   watch_ended: ["ServiceUnavailableException", 503],

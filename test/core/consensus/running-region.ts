@@ -239,7 +239,7 @@ export class RunningRegion implements AsyncDisposable {
         this.skewed.add(`${self} of ${member}`);
         notify();
       },
-      clock: this.clockOf(self),
+      clock: withoutStalls(this.clockOf(self), this.tickMs),
       entropy: systemEntropy,
       onForwarded: (request) => {
         this.forwarded.push({ at: self, request });
@@ -348,4 +348,19 @@ async function freePorts(count: number): Promise<readonly number[]> {
   const ports = servers.map((server) => (server.address() as AddressInfo).port);
   await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
   return ports;
+}
+
+/**
+ * The nodes share one event loop, so on a busy machine all of them stall together. The followers
+ * would then find their leader silent, although it had no turn in which to speak.
+ */
+function withoutStalls(clock: Clock, tickMs: number): Clock {
+  let [lastMs, stalledMs] = [clock.monotonicMs(), 0];
+  const monotonicMs = (): number => {
+    const nowMs = clock.monotonicMs();
+    stalledMs += Math.max(0, nowMs - lastMs - 2 * tickMs);
+    lastMs = nowMs;
+    return nowMs - stalledMs;
+  };
+  return { now: () => clock.now(), monotonicMs };
 }

@@ -265,6 +265,26 @@ describe("the settings for S3", () => {
     );
   });
 
+  it("name a line of the profile that AWS's tools would read differently", async () => {
+    await using folder = await temporaryFolder();
+    const keys = (id: string) => `aws_access_key_id = ${id}\naws_secret_access_key = s\n`;
+    const accessWith = (text: string) => {
+      writeFileSync(join(folder.path, "keys"), `[default]\n${keys("user")}${text}`);
+      return resolveS3Access({}, { HOME: folder.path, AWS_SHARED_CREDENTIALS_FILE: "~/keys" });
+    };
+
+    for (const text of [
+      `[prod] (old)\n${keys("prod")}`,
+      "[prod]# live",
+      "region: eu-1",
+      "  role_arn = r",
+    ]) {
+      await assert.rejects(accessWith(text), /disagree on line 4 of /, text);
+    }
+    const harmless = await accessWith("s3 =\n  max_bandwidth = 1\n[other] ; old\nregion: eu-1\n");
+    assert.equal(harmless.accessKeyId, "user");
+  });
+
   it("take a role's credentials, and an instance's only if the section says so", async () => {
     await using aws = await startLoopbackAws();
     await using folder = await temporaryFolder();

@@ -67,6 +67,67 @@ describe("taking access away", () => {
     ]);
   });
 
+  it("names what a lower grant leaves beyond its level", async () => {
+    await t.grant("user/dana", "manage", prefix);
+    await t.grant("group/developers", "manage", prefix);
+
+    const { warnings = [] } = await t.grant("user/dana", "write", prefix);
+
+    assert.deepEqual(commandsOf(warnings).filter(Boolean), [
+      `holdfast access revoke group/developers ${prefix}`,
+    ]);
+  });
+
+  it("names what remains after leaving a group, or losing a policy", async () => {
+    await t.grant("group/developers", "read", prefix);
+    await t.grant("user/dana", "read", "shop/");
+    const [holder, reportRemaining] = ["user/dana", true];
+    const policy = { holder, policyName: "own" };
+
+    const left = await t.node.call("RemoveFromGroup", {
+      principal: holder,
+      group: "group/developers",
+      reportRemaining,
+    });
+    await t.node.call("PutPolicy", { ...policy, policyDocument: policyText(reading) });
+    const deleted = await t.node.call("DeletePolicy", { ...policy, reportRemaining });
+
+    for (const { warnings = [] } of [left, deleted]) {
+      assert.deepEqual(commandsOf(warnings), ["holdfast access revoke user/dana shop/"]);
+    }
+  });
+
+  it("names a rule that an offboarding leaves without an approver", async () => {
+    await t.node.call("PutApprovalRule", { prefix, level: "read", approvers: ["user/lee"] });
+
+    const { remaining = [] } = await t.node.call("Offboard", { who: "user/lee" });
+
+    assert.match(remaining[0]?.command ?? "", /approval set shop\/prod\/ .*--approvers WHO/);
+  });
+
+  it("takes an ARN for exactly its secret", async () => {
+    const start = "arn:aws:secretsmanager:us-east-1:000000000000:secret:";
+    await t.grant("user/dana", "read", `${start}shop/prod/db-backup`);
+
+    await assert.rejects(
+      t.grant("user/dana", "read", `${start.replace("000:", "111:")}shop/dev/db-AAAAAA`),
+    );
+
+    assert.deepEqual(await t.readable(t.dana), []);
+  });
+
+  it("lets a manager who may not force a deletion grant write, and not manage", async () => {
+    const Condition = { Bool: { "secretsmanager:ForceDeleteWithoutRecovery": "true" } };
+    await t.region.putPolicy("user/lee", [
+      { Effect: "Deny", Action: "secretsmanager:DeleteSecret", Resource: "*", Condition },
+    ]);
+    await t.grant("user/lee", "manage", prefix);
+
+    await t.grant("user/dana", "write", prefix, t.lee);
+
+    await assert.rejects(t.grant("user/dana", "manage", prefix, t.lee));
+  });
+
   it("names no way that a Deny closes", async () => {
     await t.grant("group/developers", "read", "shop/");
     await t.region.putPolicy("user/dana", [{ Effect: "Deny", Action: "*", Resource: "*" }]);

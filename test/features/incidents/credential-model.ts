@@ -92,7 +92,7 @@ export class Team {
       ? { restore: () => client.restoreSecret({ secretId }).then(() => (secret.isDeleted = false)) }
       : {
           replace: () => write(this.#fresh()),
-          promote: copied && (() => write(copied)),
+          promote: () => write(copied ?? current),
           reuse: copied && !copied.target && (() => write(this.#fresh(copied.credentials[0]))),
           refer:
             sourceId !== undefined &&

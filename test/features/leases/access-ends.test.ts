@@ -7,7 +7,8 @@ import { MovableClock } from "../../support/movable-clock.ts";
 import { sharedPostgres } from "../../support/postgres-server.ts";
 import { until } from "../../support/waiting.ts";
 import { query, type LeasedLogin } from "./leased-region.ts";
-import { leasingNode, type LeasingNode } from "./leasing-node.ts";
+import { trusting } from "../../core/services/authorization/search/region.ts";
+import { commandsIn, leasingNode, type LeasingNode } from "./leasing-node.ts";
 
 describe("the logins of a holder whose access ends", () => {
   let clock: MovableClock;
@@ -55,6 +56,25 @@ describe("the logins of a holder whose access ends", () => {
   afterEach(async () => {
     await node[Symbol.asyncDispose]();
     await postgres[Symbol.asyncDispose]();
+  });
+
+  it("are reported when the role that they came through no longer trusts the holder", async () => {
+    const [principal, user] = ["role/on-call", "arn:aws:iam::000000000000:user/"];
+    await node.client.createPrincipal({ principal, trustPolicy: trusting(`${user}dana`) });
+    await node.says(0, "access grant role/on-call read app/");
+    const { Token: token } = JSON.parse(
+      await dana.says(0, "access assume-role on-call -o json"),
+    ) as { Token: string };
+    await commandsIn({ ...node.environment, HOLDFAST_TOKEN: token }).login();
+    const lost = async () =>
+      (await node.client.listLeases({ secretId: "app/db" })).leases.map(
+        (each) => each.hasLostAccess,
+      );
+    assert.deepEqual(await lost(), [undefined]);
+
+    await node.client.updatePrincipal({ principal, trustPolicy: trusting(`${user}lead`) });
+
+    assert.deepEqual(await lost(), [true]);
   });
 
   for (const [how, line] of Object.entries({

@@ -51,6 +51,7 @@ describe("a person", () => {
       lastSignInDate: t.node.clock.now(),
       principal: "role/sso-company",
       isOffboarded: false,
+      formerSubject: undefined,
     });
     assert.deepEqual(
       grants.map(({ holder, prefix }) => [holder, prefix]),
@@ -99,6 +100,20 @@ describe("a person", () => {
       "access_request_denied",
       { cause: "requester" },
     );
+  });
+
+  it("is not approved after their sign-in was rejected", async () => {
+    const folder = { prefix: "shop/prod/", level: "read" } as const;
+    await t.node.call("PutApprovalRule", { ...folder, approvers: ["user/lee"], requesters: ["*"] });
+    const wanted = { ...folder, durationSeconds: 60, reason: "An outage" };
+    const id = (await t.node.call("RequestAccess", wanted, await signIn("00u1"))).request?.id ?? "";
+    const approval = () => t.node.call("ApproveAccessRequest", { id }, t.lee);
+
+    await outcomeOf(signIn("00u1", address, { groups: [] }));
+
+    await assertRefused(approval(), "access_request_denied", { cause: "requester" });
+    await signIn("00u1");
+    assert.equal((await approval()).request?.state, "approved");
   });
 
   it("is reported at their offboarding if another provider has their address", async () => {
@@ -312,58 +327,6 @@ describe("a person", () => {
       const { aliases } = await t.node.call("Offboard", { who: "company:person/first" });
 
       assert.deepEqual(aliases, ["company:person/dana.smith@example.com"]);
-    });
-
-    it("that passes to another subject only when it is reassigned", async () => {
-      const first = await signIn("first");
-      await t.grant(dana, "read", "shop/dev2/");
-      assert.deepEqual(await reads("second"), development);
-      assert.equal(await outcomeOf(signIn("third", address, { groups: [] })), "address_taken");
-      assert.deepEqual(
-        (await people(dana)).map((each) => each.addressState),
-        ["verified", "taken"],
-      );
-
-      const { warnings } = await t.node.call("ReassignAddress", { who: dana, subject: "second" });
-
-      assert.match(
-        warnings?.join("\n") ?? "",
-        /shop\/prod\/ was made to the address.*\n.*shop\/dev2\/ stays with company:person\/first/,
-      );
-      assert.deepEqual(await reads("second"), everything);
-      assert.deepEqual(await t.readable(first), ["shop/dev/db", "shop/dev2/db"]);
-    });
-
-    it("whose reassignment offers to repeat a grant on the same terms", async () => {
-      await signIn("first");
-      await t.grant(dana, "read", "shop/dev/db", undefined, 600);
-
-      const { warnings = [] } = await t.node.call("ReassignAddress", { who: dana, subject: "new" });
-
-      assert.match(warnings.join(), /person\/new read arn:\S+:shop\/dev\/db-\w{6} --for 600s/);
-    });
-
-    it("that a new colleague gets from a leaver, who stays offboarded", async () => {
-      await signIn("leaver");
-      await t.node.call("Offboard", { who: dana });
-      assert.equal(await outcomeOf(signIn("new")), "offboarded");
-
-      await t.node.call("ReassignAddress", { who: dana, subject: "new" });
-
-      assert.deepEqual(await reads("new"), development);
-      assert.equal(await outcomeOf(signIn("leaver")), "offboarded");
-    });
-
-    it("that a manager cannot reassign, nor an administrator within a boundary", async () => {
-      await t.grant("user/lee", "manage", "*");
-      const all = policyText({ Effect: "Allow", Action: "*", Resource: "*" });
-      await t.node.call("CreatePolicy", { policyName: "all", policyDocument: all });
-      await t.node.call("AttachPolicy", { holder: "user/dana", policyName: "all" });
-      await t.node.call("UpdatePrincipal", { principal: "user/dana", permissionsBoundary: "all" });
-      const request = { who: dana, subject: "mine" };
-
-      await assertRefused(t.node.call("ReassignAddress", request, t.lee), "access_denied");
-      await assertRefused(t.node.call("ReassignAddress", request, t.dana), "beyond_boundary");
     });
 
     it("that matches a binding only if it names them", async () => {

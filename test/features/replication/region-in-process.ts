@@ -57,6 +57,8 @@ import { addressChecks } from "../../../src/features/people/address-check.ts";
 import { exposureChecks } from "../../../src/features/incidents/exposure-check.ts";
 import { replicationChecks } from "../../../src/features/replication/monitoring/health.ts";
 
+import { RemotePrimaries } from "../../../src/features/replication/primary-states.ts";
+import type { RotationScheduler } from "../../../src/features/rotation/rotation-scheduler.ts";
 import type { FleetInProcess } from "./fleet-in-process.ts";
 
 const account = "000000000000";
@@ -86,6 +88,9 @@ export class RegionInProcess {
   readonly machine: RegionMachine;
   readonly health: RegionHealth;
   readonly leases: Leases;
+  /** Of the last rotation scheduler that a test has run here. */
+  waiting: RotationScheduler["waiting"] = new Map();
+  logins: RotationScheduler["logins"] | undefined;
   readonly #keys: KeyringService;
   readonly #dispatcher: Dispatcher;
   readonly #wire: RegionWire;
@@ -152,11 +157,16 @@ export class RegionInProcess {
       send: (caller, request) => this.#dispatcher.call("IssueLease", caller, request),
     });
     extend(parts.extensions, runningLeases(this.leases));
+    parts.extensions.primaries.push((region, secret) =>
+      new RemotePrimaries(this.#wire).isPrimaryIn(this.group.view, region, secret),
+    );
+    const requireLogin: RotationScheduler["logins"]["requireLogin"] = async (...asked) =>
+      this.logins?.requireLogin(...asked);
     parts.extensions.checks.push(
       coreChecks,
       caChecks,
       shippingChecks,
-      rotationChecks,
+      rotationChecks(this),
       webhookChecks,
       addressChecks,
       exposureChecks,
@@ -165,7 +175,7 @@ export class RegionInProcess {
     this.#dispatcher = new Dispatcher(this.parts, {
       ...serviceHandlers,
       ...rotationHandlers,
-      ...regionHandlers({ service, links: this.links, wire: this.#wire, join }),
+      ...regionHandlers({ service, links: this.links, wire: this.#wire, join, requireLogin }),
       ...protectionHandlers(this.protection),
       ...this.health.handlers,
       ...leaseHandlers(this.leases),

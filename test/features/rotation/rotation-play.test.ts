@@ -4,7 +4,7 @@ import { playRotations } from "./rotation-play.ts";
 
 describe("rotations under whatever can go wrong", () => {
   it("never leave target and secret apart", async () => {
-    const { rotations, failed, faults } = await playRotations({ rotations: 60, seed: 2 });
+    const { rotations, failed, faults } = await playRotations({ rotations: 100, seed: 2 });
 
     assert.ok(failed < rotations / 20, `${failed} failed`);
     assert.equal(faults.size, 11, "everything that can go wrong did");

@@ -6,6 +6,7 @@ import { PlannedRecords } from "../change-records.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
 import { changeAccess } from "./change-access.ts";
+import { lowering } from "./lowered-access.ts";
 import { isUnder, policyArns, referenceTo, type PolicyArns } from "./list-records.ts";
 import { derivedId, entityId, parseEntity, needPrincipal } from "../entity-names.ts";
 import {
@@ -75,9 +76,11 @@ export const addToGroup: Handler<"AddToGroup"> = async (call, request) => {
   return {};
 };
 
-export const removeFromGroup: Handler<"RemoveFromGroup"> = async (call, request) => {
-  await changeMembership(call, request, withoutGroup);
-  return {};
+export const removeFromGroup: Handler<"RemoveFromGroup"> = (call, request) => {
+  const holder = entityId(parseEntity(call.deps.identity.account, "principal", request.principal));
+  return lowering(call, { ...request, holder }, () =>
+    changeMembership(call, request, withoutGroup),
+  );
 };
 
 async function changeMembership(

@@ -10,6 +10,7 @@ import type { Handler } from "../operation-call.ts";
 import { actionCatalog } from "../../../contract/action-catalog.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
 import { changeAccess } from "./change-access.ts";
+import { lowering } from "./lowered-access.ts";
 import { isUnder, kindOf, referenceTo } from "./list-records.ts";
 import {
   derivedId,
@@ -132,7 +133,7 @@ export const listPolicyHolders: Handler<"ListPolicyHolders"> = async (call, requ
 export const deletePolicy: Handler<"DeletePolicy"> = async (call, request) => {
   const { policyName: name } = request;
   const target = policyTarget(call, request) ?? policyNamed(name);
-  await changeAccess(call, (records) => {
+  const plan = (records: PlannedRecords): void => {
     if (target.kind === "policy") {
       const { useCount: uses } = requireChangeable(needPolicy(records, name));
       if (uses > 0) throw refuseCall("entity_in_use", { ...target, uses });
@@ -144,8 +145,8 @@ export const deletePolicy: Handler<"DeletePolicy"> = async (call, request) => {
       if (policies.length < holder.policies.length) return { ...holder, policies };
       throw refuseCall("entity_not_found", { kind: "policy", name });
     });
-  });
-  return {};
+  };
+  return lowering(call, { ...request, holder: entityId(target) }, () => changeAccess(call, plan));
 };
 
 export const attachPolicy: Handler<"AttachPolicy"> = async (call, { policyName, holder }) => {
@@ -156,12 +157,12 @@ export const attachPolicy: Handler<"AttachPolicy"> = async (call, { policyName, 
   return {};
 };
 
-export const detachPolicy: Handler<"DetachPolicy"> = async (call, { policyName, holder }) => {
-  const target = parseEntity(call.deps.identity.account, "holder", holder);
-  await changeAccess(call, (records) => {
-    changeHolder(records, target, (found) => withDetached(records, found, policyName));
-  });
-  return {};
+export const detachPolicy: Handler<"DetachPolicy"> = (call, request) => {
+  const target = parseEntity(call.deps.identity.account, "holder", request.holder);
+  const plan = (records: PlannedRecords): void => {
+    changeHolder(records, target, (found) => withDetached(records, found, request.policyName));
+  };
+  return lowering(call, { ...request, holder: entityId(target) }, () => changeAccess(call, plan));
 };
 
 function needHolder(records: PlannedRecords, target: EntityName): PolicyHolder {

@@ -6,18 +6,20 @@ import { compilePolicy } from "../../access/compiled-policy.ts";
 import { rankOf } from "../../access/grant-policy.ts";
 import { isWithin, withinBoth } from "../../access/policy-overlap.ts";
 import { isReadyMade } from "../../access/ready-made-policies.ts";
-import { digestOf } from "../../crypto/digest.ts";
+import { narrowingOf, shortDigest, type Part } from "../regions/revocation-records.ts";
 import type {
   ApprovalRule,
   ApprovalRules,
   Grant,
   Group,
   HolderGrants,
+  Key,
   PrincipalRecord,
   Revocation,
   SharedPolicy,
   SignOnClients,
 } from "../../../generated/record-types.ts";
+import type { StateView } from "../../machine/state-view.ts";
 import type { RecordPlace } from "../../machine/record-place.ts";
 import type { RecordReader, RecordTable } from "../../storage/codecs/record-table.ts";
 import { rulesFor } from "../authorization/grant-holders.ts";
@@ -43,11 +45,7 @@ import {
   type Holder,
   isDenyingGroup,
 } from "../regions/access-comparison.ts";
-
-export const narrowedKind = "narrowed";
-
-/** A part of a record, such as `group ops`, with what it was if that is a policy. */
-type Part = readonly [name: string, before?: string | undefined];
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 interface Merge {
   readonly records: PlannedRecords;
@@ -227,6 +225,22 @@ const signOn: Narrowable<SignOnClients> = {
   },
 };
 
+/** A key's policy is not merged, because a wrong one could lock everyone out of the key. */
+const keys: Narrowable<Key> = {
+  // PutKeyPolicy records its own.
+  parts: () => [],
+  merge(own, theirs, { records, id }) {
+    if (own === undefined || theirs === undefined || isWithin(own.policy, theirs.policy)) {
+      return own;
+    }
+    putFollowUp(records, `key-policy:${id}`, {
+      message: `A change of the policy of the key ${id} that took access away, such as a Deny, was undone.`,
+      remedy: `Put the policy again with ${quotedCommand("key policy put", id, { file: "FILE" })}.`,
+    });
+    return own;
+  },
+};
+
 function entry<Content>(table: RecordTable<Content>, rules: Narrowable<Content>) {
   return [
     table.name,
@@ -241,15 +255,29 @@ const narrowables = new Map([
   entry(recordTables.grants, grants),
   entry(recordTables.approvalRules, approvalRules),
   entry(recordTables.signOn, signOn),
+  entry(recordTables.key, keys),
 ]);
 
 /** The record that a revocation's `holder` names, if it is in a table that can be narrowed. */
-export function narrowablePlace(holder: string): RecordPlace | undefined {
+function narrowablePlace(holder: string): RecordPlace | undefined {
   const [table = ""] = holder.split(" ");
   return narrowables.has(table) ? { table, id: holder.slice(table.length + 1) } : undefined;
 }
 
-const shortDigest = (text = ""): string => digestOf(text).slice(0, 12);
+/** That record for another region: empty if there is none, and a key without its material. */
+export function narrowedRecord(
+  view: Pick<StateView, "record">,
+  holder: string,
+): (RecordPlace & { readonly content: Uint8Array })[] {
+  const place = narrowablePlace(holder);
+  if (place === undefined) return [];
+  const { content = new Uint8Array() } = view.record(place) ?? {};
+  const { key } = recordTables;
+  const isKey = place.table === key.name && content.length > 0;
+  return [
+    { ...place, content: isKey ? key.encode({ ...key.decode(content), versions: [] }) : content },
+  ];
+}
 
 /** The revocations for a planned write. `before` reads the state without the plan. */
 export function narrowingsIn(
@@ -266,13 +294,7 @@ export function narrowingsIn(
   const holder = `${name} ${id}`;
   return narrowable
     .parts(before.get(table, id), records.get(table, id), records)
-    .map(([part, was]) => ({
-      kind: narrowedKind,
-      subject: `${at}-${shortDigest(holder)} ${shortDigest(was)} ${part}`,
-      holder,
-      count: 1,
-      at,
-    }));
+    .map((part) => narrowingOf(holder, part, at));
 }
 
 /** `theirs`: the other region's records by place, empty where it has none. */

@@ -22,6 +22,10 @@ import { principalsNamedIn } from "../named-principals.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
+import { isWithin } from "../../access/policy-overlap.ts";
+import { supports } from "../../machine/feature-level.ts";
+import { identityHomeId } from "../regions/identity-home.ts";
+import { narrowingOf, putRevocation } from "../regions/revocation-records.ts";
 import { recordsOf } from "../all-records.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 
@@ -131,6 +135,11 @@ export const putKeyPolicy: Handler<"PutKeyPolicy"> = async (call, { keyId, polic
     const policyPrincipals = principalsNamedIn(records, policy, "resource");
     const changed = { ...key, policy, policyPrincipals };
     requireRepairable(call, changed);
+    const isShared = records.get(recordTables.identityHome, identityHomeId) !== undefined;
+    if (isShared && supports(call.deps.group.view, "followUps") && !isWithin(key.policy, policy)) {
+      const holder = `${recordTables.key.name} ${key.id}`;
+      putRevocation(records, narrowingOf(holder, ["policy", key.policy], call.deps.clock.now()));
+    }
     return changed;
   });
   return {};

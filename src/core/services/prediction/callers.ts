@@ -1,6 +1,12 @@
 // The callers that a name stands for, as they would authenticate now.
 import { recordNamed } from "../../access/policy-principal.ts";
-import { foldedAddress, sessionCaller, type Principal } from "../../access/principal.ts";
+import {
+  federatedPersonOf,
+  foldedAddress,
+  recordIdOf,
+  sessionCaller,
+  type Principal,
+} from "../../access/principal.ts";
 import type { IdentityProvider, Person, PrincipalRecord } from "../../../generated/record-types.ts";
 import { maxChainLength, sessionRoleOf } from "../access/manage-sessions.ts";
 import { accessRequirements } from "../access/requirements.ts";
@@ -187,6 +193,34 @@ export async function rolesOpenTo(
     last = next;
   }
   return found;
+}
+
+/** Whether the principal could be had again as it was: by the same sign-in and the same roles. */
+export function hasWayIn(deps: ServiceDeps, principal: Principal): boolean {
+  const { known } = deps.access;
+  const { role, begunBy = [], webIdentity } = principal.session ?? {};
+  const ids = [...begunBy.toReversed().map(({ id }) => id), role?.id ?? recordIdOf(principal.arn)];
+  const chain = ids.flatMap((id) => known.principal(id)?.record ?? []);
+  const [first] = chain;
+  // The configuration file's administrator has no record.
+  if (first === undefined) return true;
+  const person = federatedPersonOf(principal);
+  const provider = person && known.identityProviderAt(person.issuer);
+  const recorded = person && known.person({ ...person, subject: foldedAddress(person.subject) });
+  let callers = [first.kind === "role" ? asSession(deps, first) : asItself(deps, first)];
+  if (webIdentity !== undefined) {
+    const token =
+      provider && asToken(deps, provider, recorded ?? { ...webIdentity, addresses: [] });
+    if (token === undefined || !mayAssume(deps, token, first)) return false;
+  } else if (provider !== undefined && recorded !== undefined) {
+    const isFirst = ({ session, arn }: Principal) =>
+      (session?.role.id ?? recordIdOf(arn)) === entityId(first);
+    callers = callersOfPerson(deps, provider, recorded).filter(isFirst);
+  } else if (provider !== undefined && !boundRecord(deps, provider, entityId(first))) return false;
+  for (const next of chain.slice(1)) {
+    callers = callers.some((each) => mayAssume(deps, each, next)) ? [asSession(deps, next)] : [];
+  }
+  return callers.length > 0;
 }
 
 function mayAssume(deps: ServiceDeps, caller: Principal, role: PrincipalRecord): boolean {

@@ -1,4 +1,5 @@
 // The records of table `revocation`. access/revocations.ts says what each kind means.
+import { digestOf } from "../../crypto/digest.ts";
 import type { Revocation } from "../../../generated/record-types.ts";
 import type { PlannedRecords } from "../change-records.ts";
 import { identityHomeId } from "./identity-home.ts";
@@ -27,4 +28,17 @@ export function putRevocation(records: PlannedRecords, revocation: Revocation): 
   // Rewriting this record is a fence: a transfer prepared without this revocation is rejected.
   const home = records.get(identityHome, identityHomeId);
   if (home !== undefined) records.put(identityHome, identityHomeId, home);
+}
+
+export const narrowedKind = "narrowed";
+
+/** A part of a record, such as `group ops`, with what it was if that is a policy. */
+export type Part = readonly [name: string, before?: string | undefined];
+
+export const shortDigest = (text = ""): string => digestOf(text).slice(0, 12);
+
+/** `holder` is the record's table and ID. access/narrowings.ts applies it. */
+export function narrowingOf(holder: string, [part, was]: Part, at: number): Revocation {
+  const subject = `${at}-${shortDigest(holder)} ${shortDigest(was)} ${part}`;
+  return { kind: narrowedKind, subject, holder, count: 1, at };
 }

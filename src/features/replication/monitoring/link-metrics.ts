@@ -33,42 +33,36 @@ export function regionMetrics(deps: MeasuredLinks): readonly Metric[] {
     (underWay ??= linkMetrics(deps).finally(() => {
       underWay = undefined;
     }));
-  const read = (pick: (link: LinkMetrics) => number | undefined) => async () =>
-    (await linked()).flatMap((link): readonly Sample[] => {
-      const value = pick(link);
-      return value === undefined ? [] : [[{ region: link.region }, value]];
+  const ofLink = (name: string, help: string, pick: (link: LinkMetrics) => number | undefined) =>
+    gauge(`holdfast_region_${name}`, help, {
+      labels: ["region"],
+      read: async () =>
+        (await linked()).flatMap((link): readonly Sample[] => {
+          const value = pick(link);
+          return value === undefined ? [] : [[{ region: link.region }, value]];
+        }),
     });
-  const labels = ["region"];
+  const since = (time: number | undefined) => time && (clock.now() - time) / 1_000;
+  const isReady = ({ findings }: LinkMetrics) => findings && Number(findings.length === 0);
   return [
-    gauge("holdfast_region_owed_secrets", "Secrets pending replication to another region.", {
-      labels,
-      read: read(({ owed }) => owed),
-    }),
-    gauge("holdfast_region_failed_secrets", "Secrets whose replica in another region has failed.", {
-      labels,
-      read: read(({ failed }) => failed),
-    }),
-    gauge("holdfast_region_lag_seconds", "The replication lag to another region.", {
-      labels,
-      read: read(({ behindSince = clock.now() }) => (clock.now() - behindSince) / 1_000),
-    }),
-    gauge(
-      "holdfast_region_silent_seconds",
-      "The time since the last contact with another region.",
-      {
-        labels,
-        read: read(({ heardAt }) =>
-          heardAt === undefined ? undefined : (clock.now() - heardAt) / 1_000,
-        ),
-      },
+    ofLink("owed_secrets", "Secrets pending replication to another region.", ({ owed }) => owed),
+    ofLink(
+      "failed_secrets",
+      "Secrets whose replica in another region has failed.",
+      (link) => link.failed,
     ),
-    gauge(
-      "holdfast_region_ready",
+    ofLink(
+      "lag_seconds",
+      "The replication lag to another region.",
+      (link) => since(link.behindSince) ?? 0,
+    ),
+    ofLink("silent_seconds", "The time since the last contact with another region.", (link) =>
+      since(link.heardAt),
+    ),
+    ofLink(
+      "ready",
       "Whether another region is ready for failover. Warnings do not count.",
-      {
-        labels,
-        read: read(({ findings }) => findings && Number(findings.length === 0)),
-      },
+      isReady,
     ),
     gauge(
       "holdfast_region_readiness_findings",

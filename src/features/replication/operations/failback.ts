@@ -21,7 +21,7 @@ import { sendPurged } from "../purged-records.ts";
 
 export function failBack(wire: RegionWire): Handler<"FailBack"> {
   return async (call, request) => {
-    const options = optionsOf(request);
+    const options = optionsOf(call, request);
     await requireSelection(call, options);
     const isFollower = probing(call, wire);
     const review = await FailbackReview.begin(call, request);
@@ -33,8 +33,11 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
       }
       await isFollower(region);
     }
-    requireSourceIntact(call);
-    const moved = await returnSecrets(call, options, { review, isFollower });
+    // Until this region fails over from a rebuilt source there is nothing to return, and that must
+    // not look like a successful failback.
+    const source = identityHome(call.deps.group.view)?.region;
+    if (source !== undefined) requireNotRebuilt(call, source);
+    const moved = await returnSecrets(call, options, review, isFollower);
     const isConfirmed =
       !movesAll(options) || (await handOverIdentities(call, undefined, isFollower));
     const complete = moved.isComplete && isConfirmed && !(movesAll(options) && review.hasDeletions);
@@ -63,22 +66,11 @@ async function isCatchingUp(
   return identities?.region === call.deps.identity.region;
 }
 
-/**
- * Throws `region_rebuilt` if the identity source was rebuilt. Until this region fails over from it
- * there is nothing to return, and that must not look like a successful failback.
- */
-function requireSourceIntact(call: OperationCall): void {
-  const source = identityHome(call.deps.group.view)?.region;
-  if (source !== undefined) requireNotRebuilt(call, source);
-}
-
 async function returnSecrets(
   call: OperationCall,
   options: MoveOptions,
-  {
-    review,
-    isFollower,
-  }: { readonly review: FailbackReview; readonly isFollower: Handover["requireResponse"] },
+  review: FailbackReview,
+  isFollower: Handover["requireResponse"],
 ): Promise<PrimariesMoved & { readonly to: readonly string[] }> {
   const to = new Set<string>();
   const handover: Handover = {
@@ -90,9 +82,7 @@ async function returnSecrets(
       return before;
     },
     includes: () => true,
-    visit: (secret) => {
-      review.visit(secret);
-    },
+    visit: review.visit.bind(review),
     requireResponse: isFollower,
   };
   const moved = await handOverPrimaries(call, handover, options);

@@ -9,7 +9,6 @@ import type { Handler, OperationCall } from "../../../core/services/operation-ca
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { takeOverIdentities } from "./identity-handlers.ts";
 import { knownRegions, requireEverLinked } from "../known-regions.ts";
-import { isInScope, takeOverPrimaries } from "../move-primaries.ts";
 import { reportedFindings } from "./protection-handlers.ts";
 import type { RegionLinks } from "../sending/region-links.ts";
 import { movesAll, optionsOf, requireSelection } from "./move-request.ts";
@@ -24,7 +23,12 @@ import { putFollowUp, requestLoginChecks } from "../../../core/services/follow-u
 import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
 import { Consultation, type ConsultDeps } from "./consult-regions.ts";
 import { identityHome } from "../identity-source.ts";
-import { rotationPauseMs, type MoveOptions } from "../move-primaries.ts";
+import {
+  isInScope,
+  takeOverPrimaries,
+  rotationPauseMs,
+  type MoveOptions,
+} from "../move-primaries.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
@@ -45,7 +49,7 @@ export function failOver(deps: ConsultDeps & { readonly links: RegionLinks }): H
     const { clock, identity } = call.deps;
     const from = named ?? (await onlyOther(call));
     await requirePrimaryOrKnown(call, from);
-    const options = optionsOf(scope);
+    const options = optionsOf(call, scope);
     const key = JSON.stringify([from, options]);
     const begun =
       underWay?.key === key && clock.monotonicMs() < underWay.untilMs ? underWay : undefined;
@@ -53,7 +57,11 @@ export function failOver(deps: ConsultDeps & { readonly links: RegionLinks }): H
     if (begun !== undefined) underWay = undefined;
     const consultation = begun?.consultation ?? new Consultation(deps, from, options);
     const origin = originOf(call, from);
-    if (movesAll(options) && origin !== identity.region) await recordTakeover(call, origin);
+    if (movesAll(options) && origin !== identity.region) {
+      await changeRecords(call, (records) => {
+        beginTakeover(records, call.deps.group.view, origin);
+      });
+    }
     const moved = (await consultation.advance(call))
       ? await takeOver(call, { from, consultation }, options)
       : { secrets: 0, complete: false, consulted: consultation.reports };
@@ -63,17 +71,11 @@ export function failOver(deps: ConsultDeps & { readonly links: RegionLinks }): H
     const isIdle =
       moved.complete && consultation.reports.every(({ others, newer }) => !others && !newer);
     if (isIdle && moved.secrets === 0) await requireSelection(call, options, identity.region);
-    const losses = lossesOf(call, from, { options, heardAt: deps.links.stateOf(from).heardAt });
+    const losses = lossesOf(call, from, options, deps.links.stateOf(from).heardAt);
     if (moved.secrets > 0 && options.mode === "carry_out") await leaveFollowUps(call, from);
-    const { standsIn } = reportedFindings(call, origin === identity.region ? from : origin);
-    return {
-      region: identity.region,
-      from,
-      ...moved,
-      ...losses,
-      ...reportedFindings(call, from),
-      standsIn,
-    };
+    const { region } = identity;
+    const { standsIn } = reportedFindings(call, origin === region ? from : origin);
+    return { region, from, ...moved, ...losses, ...reportedFindings(call, from), standsIn };
   };
 }
 
@@ -84,12 +86,6 @@ function originOf({ deps }: OperationCall, from: string): string {
   if (decidingRegion(home) === deps.identity.region) return home.before;
   if (decidingRegion(home) !== from) return from;
   return home.before === deps.identity.region && home.expectsReturn === true ? from : home.before;
-}
-
-function recordTakeover(call: OperationCall, origin: string): Promise<void> {
-  return changeRecords(call, (records) => {
-    beginTakeover(records, call.deps.group.view, origin);
-  });
 }
 
 async function takeOver(
@@ -139,18 +135,13 @@ function problemsOf(call: OperationCall, { failures }: Consultation): readonly s
 function lossesOf(
   call: OperationCall,
   from: string,
-  {
-    options,
-    heardAt: heard,
-  }: { readonly options: MoveOptions; readonly heardAt: number | undefined },
+  options: MoveOptions,
+  heard: number | undefined,
 ): Pick<ResponseOf<"FailOver">, "heardAt" | "announced" | "tornBatches"> {
   const { view } = call.deps.group;
   // Contact with a rebuilt region does not show how recent its predecessor's writes here are.
-  const { names, torn, heardAt } = lastContact(
-    view,
-    from,
-    isRebuilt(view, from) ? undefined : heard,
-  );
+  const own = isRebuilt(view, from) ? undefined : heard;
+  const { names, torn, heardAt } = lastContact(view, from, own);
   const isVisible = nameVisibleTo(call);
   return {
     heardAt,

@@ -1,4 +1,5 @@
 // What a switchover, a failover and a failback have in common.
+import { exactNameIn } from "../../../base/arn.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { RequestOf } from "../../../contract/operations.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
@@ -9,7 +10,10 @@ import { isInScope, type MoveOptions } from "../move-primaries.ts";
 import { requireNotRebuilt } from "../peer-gaps.ts";
 import { probe, reached, type RegionWire } from "../region-wire.ts";
 
-export function optionsOf({ prefix = "", name, dryRun }: RequestOf<"FailBack">): MoveOptions {
+export function optionsOf({ deps }: OperationCall, request: RequestOf<"FailBack">): MoveOptions {
+  const { prefix = "", dryRun } = request;
+  const name =
+    request.name && exactNameIn(request.name, (each) => deps.group.view.secret(each)?.arn);
   return { prefix, name, mode: dryRun === true ? "dry_run" : "carry_out" };
 }
 

@@ -34,12 +34,14 @@ import { internal } from "../../../core/storage/codecs/internal-codec.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { decodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
+import type { LoginChecks } from "../../rotation/login-checks.ts";
 import { adoptionWarnings } from "../undone-settings.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
-interface AdoptionDeps {
+export interface AdoptionDeps {
   readonly service: { readonly clusterId: ClusterId };
   readonly wire: RegionWire;
+  readonly requireLogin?: LoginChecks["requireLogin"];
 }
 
 const { orphan: table } = recordTables;
@@ -56,15 +58,8 @@ const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after })
   const found = await call.deps.group.view.records(range);
   return {
     orphans: found.map(({ id, content }) => {
-      const { name, versionId, home, writtenAt, labels } = table.decode(content);
-      return {
-        id: id.trimEnd(),
-        name,
-        versionId,
-        writtenIn: home,
-        writtenAt: epochMs(writtenAt),
-        labels,
-      };
+      const { name, versionId, home: writtenIn, writtenAt: at, labels } = table.decode(content);
+      return { id: id.trimEnd(), name, versionId, writtenIn, writtenAt: epochMs(at), labels };
     }),
     next: found.length < pageSize ? undefined : found.at(-1)?.id,
   };
@@ -111,6 +106,7 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
     const isFree = orphan.versionId !== undefined && !secret.versions.has(orphan.versionId);
     const versionId = isFree ? orphan.versionId : call.deps.entropy.uuid();
     using plaintext = decryptOrphan(call, orphan);
+    await deps.requireLogin?.(secret, textOf(plaintext.reveal()) ?? "", label);
     const warnings = await adoptionWarnings(call.deps.group.view, name);
     if (dryRun === true) return { name, versionId, warnings };
     const value = { kind: kindOf(orphan), plaintext, writtenAt: orphan.writtenAt };

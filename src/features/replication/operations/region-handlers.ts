@@ -2,7 +2,6 @@
 import * as z from "zod";
 import { epochMs, optionalTime } from "../../../base/ids.ts";
 import { describeRefusal, refuseCall } from "../../../contract/errors/errors.ts";
-import type { KnownRegion } from "../../../generated/record-types.ts";
 import type { QueryView, StateView } from "../../../core/machine/state-view.ts";
 import { identityHome } from "../identity-source.ts";
 import {
@@ -16,10 +15,12 @@ import {
 } from "../known-regions.ts";
 import { forgetRegion } from "./forget-region.ts";
 import { undoneChanges } from "../../../core/services/regions/access-changes.ts";
-import { movingHandlers } from "./moving-handlers.ts";
-import { countOrphans, orphanHandlers } from "./orphan-handlers.ts";
+import { failBack } from "./failback.ts";
+import { failOver } from "./failover.ts";
+import { switchOver } from "./switchover.ts";
+import { countOrphans, orphanHandlers, type AdoptionDeps } from "./orphan-handlers.ts";
 import { peeringTokenId } from "../receiving/link-handlers.ts";
-import { type LinkResponse, type LinkRequest, reached, type RegionWire } from "../region-wire.ts";
+import { type LinkResponse, type LinkRequest, reached } from "../region-wire.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
 import type { LinkState, RegionLinks } from "../sending/region-links.ts";
@@ -37,10 +38,9 @@ import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { isMet, own, listing } from "../../../core/services/requirements.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
-export interface RegionHandlerDeps {
+export interface RegionHandlerDeps extends AdoptionDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
   readonly links: RegionLinks;
-  readonly wire: RegionWire;
   /** Presents a peering token to its issuer. Throws `RegionUnreachable` and `RefusedError`. */
   readonly join: (
     ticket: PeeringToken,
@@ -53,7 +53,7 @@ const defaultLifetimeSeconds = 3_600;
 export function regionHandlers(
   deps: RegionHandlerDeps,
 ): HandlersFor<"ListRegions" | "InviteRegion" | "JoinRegion" | "ForgetRegion" | "CompareRegion"> &
-  ReturnType<typeof movingHandlers> &
+  HandlersFor<"SwitchOver" | "FailOver" | "FailBack"> &
   ReturnType<typeof orphanHandlers> {
   return {
     ListRegions: async (call, request) => visibleTo(call, await listRegions(deps)(call, request)),
@@ -61,7 +61,9 @@ export function regionHandlers(
     JoinRegion: joinRegion(deps),
     ForgetRegion: forgetRegion,
     CompareRegion: compareRegion(deps),
-    ...movingHandlers(deps),
+    SwitchOver: switchOver(deps.wire),
+    FailOver: failOver(deps),
+    FailBack: failBack(deps.wire),
     ...orphanHandlers(deps),
   };
 }
@@ -74,11 +76,15 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
   ): Promise<ResponseOf<"ListRegions">> => {
     const { view } = call.deps.group;
     const regions = (await knownRegions(view)).map(async (known) => {
+      const { region, clusterId, addresses, knownSince } = known;
       const { heardAt, trouble, remote } = links.stateOf(known.region);
       const lag = await lagOf(known.region, view);
       const now = call.deps.clock.now();
       return {
-        ...regionView(known),
+        region,
+        clusterId,
+        addresses,
+        knownSince: epochMs(knownSince),
         heardAt: optionalTime(heardAt),
         trouble:
           holdTrouble(view) ??
@@ -156,10 +162,6 @@ function replicationTrouble(view: QueryView, region: string, lag: RegionLag): st
     `Failed replicas: ${lag.failed}, such as ${name} (${copy?.failure ?? ""}). ` +
     `Fix the cause; ${quotedCommand("region compare", region)} retries them immediately.`
   );
-}
-
-function regionView({ region, clusterId, addresses, knownSince }: KnownRegion) {
-  return { region, clusterId, addresses, knownSince: epochMs(knownSince) };
 }
 
 function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {

@@ -70,7 +70,10 @@ export async function assessReadiness(
 ): Promise<Readiness> {
   const { view } = call.deps.group;
   const survey = new Survey(call, to.region, maxLagSeconds);
-  for (const name of stranded) survey.addStranded(name);
+  const { findings } = survey;
+  for (const name of stranded) {
+    findings.add("failed_replica", `${name}: its replica receives no updates`);
+  }
   let replicas = 0;
   for await (const secret of sharedSecrets(view, () => true, call.caller)) {
     if (isLivePrimary(secret)) survey.visit(secret);
@@ -81,8 +84,11 @@ export async function assessReadiness(
     survey.addProvider(each);
   }
   const status = trouble ?? (await orTrouble(fetchTargetStatus(wire, to, survey.question())));
+  if (typeof status !== "string") survey.compareClocks(status.now);
   if (typeof status !== "string" && status.sharesIdentities) {
-    for await (const each of unservedBy(view, status.featureLevel)) survey.addUnserved(each);
+    for await (const each of unservedBy(view, status.featureLevel)) {
+      findings.add("release_too_old", each);
+    }
   }
   return { ...survey.result(status, setup), replicas };
 }
@@ -126,7 +132,7 @@ class Survey {
   readonly #rules: readonly StoredRule[];
   /** A replica that has been pending since this time or earlier counts as lagging. */
   readonly #lateBefore: number;
-  readonly #findings = new Findings();
+  readonly findings = new Findings();
   /** Findings that apply only with, or only without, the other region as this one's stand-in. */
   readonly #conditional = new Findings();
   readonly #counts = { secrets: 0, inSync: 0, ruleSecrets: 0, ruleInSync: 0, ruleFailed: 0 };
@@ -162,29 +168,28 @@ class Survey {
     }
     if (copy === undefined) {
       const isAboutToGetOne = isByRule && secret.createdAt > this.#lateBefore;
-      if (!isAboutToGetOne) this.#findings.add("no_replica", name);
+      if (!isAboutToGetOne) this.findings.add("no_replica", name);
       return;
     }
-    if (state === "failed") this.#findings.add("failed_replica", `${name}: ${copy.failure}`);
+    if (state === "failed") this.findings.add("failed_replica", `${name}: ${copy.failure}`);
     if (state === "pending" && pendingSince(secret, copy) <= this.#lateBefore) {
-      this.#findings.add("lagging_replica", name);
+      this.findings.add("lagging_replica", name);
     }
     for (const { region } of copyRegions(secret)) this.#holders.add(region);
     this.#visitAccess(secret, copy);
     this.#visitRotation(secret);
   }
 
+  /** A minute is far longer than a response takes, and less than a signature allows. */
+  compareClocks(theirs: number): void {
+    const minutes = Math.trunc((theirs - this.#call.deps.clock.now()) / 60_000);
+    const text = `${this.regions.to} is ${Math.abs(minutes)} min ${minutes > 0 ? "ahead" : "behind"}`;
+    if (theirs > 0 && minutes !== 0) this.findings.add("clock_differs", text);
+  }
+
   addPolicy(name: string): void {
     this.#hasRegionalPolicy = true;
     this.#conditional.add("regional_policy", name);
-  }
-
-  addStranded(name: string): void {
-    this.#findings.add("failed_replica", `${name}: its replica receives no updates`);
-  }
-
-  addUnserved(what: string): void {
-    this.#findings.add("release_too_old", what);
   }
 
   addProvider({ name, kind, keys, keysUrl, issuer }: IdentityProvider): void {
@@ -209,17 +214,17 @@ class Survey {
       if (!isLivePrimary(secret)) continue;
       this.#countForRule(stateOf(secret, this.#copyOf(secret)));
     }
-    if (typeof status === "string") this.#findings.add("unreachable", status);
+    if (typeof status === "string") this.findings.add("unreachable", status);
     else {
       this.#addFindingsOf(status);
       this.#addGapsOf(status);
       this.#addHealthOf(status, setup);
     }
-    return { ...this.#counts, findings: this.#findings.list() };
+    return { ...this.#counts, findings: this.findings.list() };
   }
 
   #addFindingsOf(status: TargetStatus): void {
-    const findings = this.#findings;
+    const { findings } = this;
     const { to } = this.regions;
     if (!status.sharesIdentities) findings.add("identities_not_shared", to);
     if (!status.isUpgraded && this.#rules.length > 0) findings.add("upgrade_needed", to);
@@ -235,17 +240,17 @@ class Survey {
 
   #addGapsOf({ featureLevel, linked }: TargetStatus): void {
     for (const [name, kind] of this.#produced) {
-      if (featureLevel < kind.since) this.addUnserved(`${kind.title} ${name}`);
+      if (featureLevel < kind.since) this.findings.add("release_too_old", `${kind.title} ${name}`);
     }
     for (const region of linked.length > 0 ? this.#holders : []) {
       if (region !== this.regions.to && !linked.includes(region)) {
-        this.#findings.add("link_missing", region);
+        this.findings.add("link_missing", region);
       }
     }
   }
 
   #addHealthOf({ health, standsIn, sharesIdentities }: TargetStatus, setup: RegionSetup): void {
-    const findings = this.#findings;
+    const { findings } = this;
     const { to } = this.regions;
     // A protection rule promises a failover that is transparent to applications. Clients of
     // explicit replicas address the replica's own region, as on AWS.
@@ -265,7 +270,7 @@ class Survey {
   #addProvidersOf(found: RegionSetup, needed: RegionSetup): void {
     for (const [name, host] of this.#providerHosts) {
       if (mayFetchKeys(needed, host) && !mayFetchKeys(found, host)) {
-        this.#findings.add("provider_not_allowed", `provider/${name}: ${host}`);
+        this.findings.add("provider_not_allowed", `provider/${name}: ${host}`);
       }
     }
   }
@@ -307,10 +312,10 @@ class Survey {
     if (superuser === undefined) return;
     // If the superuser secret is a replica here, its own primary region must replicate it.
     if (!isReplica(superuser) && this.#copyOf(superuser) === undefined) {
-      this.#findings.add("rotation_superuser_missing", name);
+      this.findings.add("rotation_superuser_missing", name);
     }
     if (!isSharedPrincipal(superuserReader(this.#call.deps, secret))) {
-      this.#findings.add("rotation_principal_missing", name);
+      this.findings.add("rotation_principal_missing", name);
     }
   }
 

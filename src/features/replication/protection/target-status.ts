@@ -16,7 +16,7 @@ import {
   findRotationFunction,
   rotationFunctionArn,
 } from "../../rotation/operations/rotation-functions.ts";
-import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
+import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { identityHome } from "../identity-source.ts";
 import {
@@ -35,6 +35,15 @@ import { replicationTables } from "../tables.ts";
 /** The maximum number of functions, and of keys, that one call checks. */
 const maxNames = 10_000;
 
+const ofSetup = [
+  "webhooks",
+  "hostNames",
+  "certifiedNames",
+  "outboundHosts",
+  "ssoProviders",
+] as const;
+const healthLists = ["failing", "atRisk", ...ofSetup] as const;
+
 export interface TargetStatus {
   readonly sharesIdentities: boolean;
   readonly featureLevel: number;
@@ -44,6 +53,8 @@ export interface TargetStatus {
   readonly missingFunctions: readonly string[];
   readonly unusableKeys: readonly string[];
   readonly borrowers: readonly string[];
+  /** By its own clock. Zero if it does not say. */
+  readonly now: number;
   /** The regions that it is linked with. Empty if it does not say. */
   readonly linked: readonly string[];
   /** Undefined unless it was requested, and the region shares identities and supports it. */
@@ -63,6 +74,7 @@ export async function fetchTargetStatus(
     sharesIdentities,
     featureLevel: response.featureLevel ?? 0,
     isUpgraded,
+    now: counterOf(response.nowMs, "a time"),
     borrowers: (response.borrowers ?? []).slice(0, maxKnownRegions),
     linked: response.linked ?? [],
     acceptsRules: sharesIdentities && isUpgraded,
@@ -74,20 +86,10 @@ export async function fetchTargetStatus(
 }
 
 function healthFrom(health: Fields<"RegionHealth">): TargetHealth {
-  const list = (texts: readonly string[] | null | undefined): readonly string[] => texts ?? [];
-  return {
-    failing: list(health.failing),
-    atRisk: list(health.atRisk),
-    webhooks: list(health.webhooks),
-    hostNames: list(health.hostNames),
-    certifiedNames: list(health.certifiedNames),
-    outboundHosts: list(health.outboundHosts),
-    ssoProviders: list(health.ssoProviders),
-    limits: Object.fromEntries(
-      (health.limits ?? []).map(({ key, value }) => [key ?? "", value ?? 0]),
-    ),
-    hasBackups: health.hasBackups === true,
-  };
+  const limits = (health.limits ?? []).map(({ key, value }) => [key ?? "", value ?? 0] as const);
+  const lists = Object.fromEntries(healthLists.map((name) => [name, health[name] ?? []]));
+  const rest = { limits: Object.fromEntries(limits), hasBackups: health.hasBackups === true };
+  return { ...(lists as Record<(typeof healthLists)[number], string[]>), ...rest };
 }
 
 /** Throws `MalformedBytesError` for a report that cannot be read. */
@@ -107,6 +109,7 @@ export async function serveReadiness(
   const own = sharesIdentities && wantsHealth === true ? await health.asTarget(call) : null;
   return {
     featureLevel: featureLevel(view),
+    nowMs: deps.clock.now(),
     borrowers: sharesIdentities && wantsBorrowers === true ? await borrowersOf(view) : [],
     linked: sharesIdentities ? (await knownRegions(view)).map(({ region }) => region) : [],
     sharesIdentities,
@@ -114,14 +117,8 @@ export async function serveReadiness(
     missingFunctions: requested(functions).filter((name) => !isCallable(deps, name)),
     unusableKeys: requested(keys).filter((keyId) => !isUsableKey(deps, keyId)),
     health: own && {
+      ...Object.fromEntries(healthLists.map((name) => [name, [...own[name]]])),
       hasBackups: own.hasBackups,
-      failing: [...own.failing],
-      atRisk: [...own.atRisk],
-      webhooks: [...own.webhooks],
-      hostNames: [...own.hostNames],
-      certifiedNames: [...own.certifiedNames],
-      outboundHosts: [...own.outboundHosts],
-      ssoProviders: [...own.ssoProviders],
       limits: Object.entries(own.limits).map(([key, value]) => ({ key, value })),
     },
   };

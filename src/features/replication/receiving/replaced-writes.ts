@@ -2,12 +2,11 @@
 import type { ReceiveContext } from "./receive-items.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import type { IncomingDocument } from "./take-document.ts";
-import type { History } from "../../../core/secrets/history-entry.ts";
 import type { RecordWrite } from "../../../core/machine/change-records.ts";
 import { isSameHomeEpoch, isReplica } from "../../../core/secrets/placement.ts";
 import { entriesAfterFork } from "../shared-history.ts";
 import { historyOf } from "../../../core/machine/history-records.ts";
-import { isByNode } from "../../../core/secrets/history-entry.ts";
+import { isByNode, type History } from "../../../core/secrets/history-entry.ts";
 import { type Successor, orphansOf } from "../orphans.ts";
 import { isOfForgottenTime } from "../forgotten-times.ts";
 
@@ -27,12 +26,9 @@ export function replacedBy(
     history !== undefined &&
     local.placement !== undefined &&
     isSameHomeEpoch(local.placement, placement) &&
-    entriesAfterFork(historyOf(context.view, local), history)?.some((each) => !isByNode(each));
-  return orphansLeftBehind(context, local, {
-    placement,
-    versions,
-    isForgotten: isRolledBack === true,
-  });
+    entriesAfterFork(historyOf(context.view, local), history)?.some((each) => !isByNode(each)) ===
+      true;
+  return orphansLeftBehind(context, local, { placement, versions, isForgotten: isRolledBack });
 }
 
 export function orphansLeftBehind(

@@ -51,7 +51,7 @@ export async function serveLinkCall(
   try {
     return await (call === "join"
       ? serveJoin(deps, readBody, certificate)
-      : serveKnown({ ...deps, signal }, call, { readBody, certificate }));
+      : serveKnown({ ...deps, signal }, call, readBody, certificate));
   } catch (error) {
     if (!(error instanceof MalformedBytesError)) throw error;
     throw refuseCall("malformed_request", { reason: error.message });
@@ -81,10 +81,8 @@ async function serveJoin(
 async function serveKnown(
   deps: RegionServiceDeps,
   call: Exclude<LinkCall, "join">,
-  {
-    readBody,
-    certificate,
-  }: Pick<LinkCallReceived, "readBody"> & { readonly certificate: X509Certificate },
+  readBody: LinkCallReceived["readBody"],
+  certificate: X509Certificate,
 ): Promise<Uint8Array> {
   const { group, clock } = deps.services;
   const now = clock.now();

@@ -34,6 +34,7 @@ import {
 } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr } from "../../../core/storage/codecs/message-fields.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { tryLogins } from "../../../core/services/follow-ups.ts";
 import { storeOrphans } from "../orphans.ts";
 import { predatesDeletion } from "../deleted-secrets.ts";
 import { receiveDeletion } from "./receive-deletion.ts";
@@ -83,6 +84,8 @@ export async function takeBatch(
   );
   const position = { sequence: place.sequence, previous: regionBatchDigest(place, sealed) };
   const changed = await commitBatch(call, { from, position, ...rest }, received);
+  const isRotated = ({ name }: ReceivedItem) => deps.services.group.view.secret(name)?.rotation;
+  if (received.some((each) => each.orphans.length > 0 && isRotated(each))) await tryLogins(call);
   const here = deps.services.identity.region;
   const isOwnRemoved = ({ placed }: ReceivedItem): boolean =>
     placed?.change.kind === "removed" && placed.found?.placement?.home === here;

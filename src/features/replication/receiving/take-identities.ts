@@ -38,7 +38,7 @@ import {
 import { maxRevocations, recordKeyOf } from "../sending/send-identities.ts";
 import { isParticipant, putGaps } from "../peer-gaps.ts";
 import { noteUndone } from "../../../core/services/regions/access-changes.ts";
-import { narrowablePlace } from "../../../core/services/access/narrowings.ts";
+import { narrowedRecord } from "../../../core/services/access/narrowings.ts";
 import { maxKnownRegions } from "../known-regions.ts";
 import { narrowingBatch } from "../sending/merge-revocations.ts";
 import { beginTakeover } from "../takeover.ts";
@@ -90,10 +90,7 @@ export function narrowedRecords(
   { narrowed }: Fields<"RegionOffer">,
 ): Fields<"LinkedRecord">[] {
   const places = isParticipant(view, from) ? (narrowed ?? []).slice(0, narrowingBatch) : [];
-  return places.flatMap((text) => {
-    const place = narrowablePlace(text);
-    return place ? [{ ...place, content: view.record(place)?.content ?? new Uint8Array() }] : [];
-  });
+  return places.flatMap((text) => narrowedRecord(view, text));
 }
 
 async function retainedRecords(view: QueryView, keyring: Keyring) {

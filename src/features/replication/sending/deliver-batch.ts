@@ -59,6 +59,8 @@ export interface Delivered {
   readonly next: BatchPosition;
 }
 
+type Answered = Pick<Delivery, "items"> & Pick<Delivered, "answers">;
+
 /** The position of the next batch, from the response to an offer. */
 export function nextPosition({ sequence, previous }: LinkResponse<"offer">): BatchPosition {
   return {
@@ -154,10 +156,7 @@ export async function deliver(
 export async function recordResponses(
   { call }: Pick<PushDeps, "call">,
   region: string,
-  {
-    items,
-    answers,
-  }: { readonly items: readonly PackedItem[]; readonly answers: readonly ItemAnswer[] },
+  { items, answers }: Answered,
 ): Promise<number> {
   const byName = new Map(
     items.map((item, place) => [item.secret.name, { item, answer: answers[place] }]),
@@ -194,10 +193,7 @@ function auditSending(
 function auditResponses(
   { trail }: ServiceDeps,
   region: string,
-  {
-    items,
-    answers,
-  }: { readonly items: readonly PackedItem[]; readonly answers: readonly ItemAnswer[] },
+  { items, answers }: Answered,
 ): void {
   for (const [at, item] of items.entries()) {
     if (versionsIn(item).length === 0) continue;

@@ -1,12 +1,12 @@
 // The source applies a follower's revocations before its own records replace the follower's.
 import type { KnownRegion, Revocation } from "../../../generated/record-types.ts";
 import { featureLevel } from "../../../core/machine/feature-level.ts";
-import { applyNarrowing, narrowedKind } from "../../../core/services/access/narrowings.ts";
+import { applyNarrowing } from "../../../core/services/access/narrowings.ts";
 import { mergeRevocation } from "../../../core/services/access/revocations.ts";
 import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
 import { impliedRevocations } from "../../../core/services/exposure/shared-credentials.ts";
 import { identityHomeId } from "../../../core/services/regions/identity-home.ts";
-import { revocationId } from "../../../core/services/regions/revocation-records.ts";
+import { narrowedKind, revocationId } from "../../../core/services/regions/revocation-records.ts";
 import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr } from "../../../core/storage/codecs/message-fields.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";

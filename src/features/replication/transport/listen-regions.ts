@@ -1,6 +1,8 @@
 // The listener for other regions: mutual TLS, and one POST per call. replication/ checks the issuer
 // of the caller's certificate against the region that it names, because the set of known regions
 // changes while the node runs.
+import { once } from "node:events";
+import type { AddressInfo } from "node:net";
 import { createServer } from "node:https";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { TLSSocket, type SecureContextOptions } from "node:tls";
@@ -12,9 +14,9 @@ import {
   BodyBudget,
   CallerGone,
   checkBodyLength,
+  hangUp,
   readBody,
 } from "../../../core/transport/https/request-body.ts";
-import { hangUp } from "../../../core/transport/https/request-body.ts";
 import {
   defaultConnectionLimits,
   limitConnections,
@@ -74,38 +76,25 @@ export async function listenForRegions(
   });
   const budget = new BodyBudget(room);
   server.on("request", (request: IncomingMessage, response: ServerResponse) => {
-    void serveRequest(deps, budget, { request, response });
+    void serveRequest(deps, budget, request, response);
   });
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ host: deps.host, port: deps.port }, resolve);
-  });
-  const address = server.address();
-  return {
-    port: typeof address === "object" && address !== null ? address.port : deps.port,
-    close: () =>
-      new Promise((resolve) => {
-        server.close(() => {
-          resolve();
-        });
-        server.closeAllConnections();
-      }),
+  await once(server.listen({ host: deps.host, port: deps.port }), "listening");
+  const close = async (): Promise<void> => {
+    server.close().closeAllConnections();
+    await once(server, "close");
   };
+  return { port: (server.address() as AddressInfo).port, close };
 }
 
 function contextOf({ cert, key }: PeerCertificates): SecureContextOptions {
   return { cert, key, minVersion: "TLSv1.3" };
 }
 
-interface Exchange {
-  readonly request: IncomingMessage;
-  readonly response: ServerResponse;
-}
-
 async function serveRequest(
   { answer, onInternalError }: RegionListenerDeps,
   budget: BodyBudget,
-  { request, response }: Exchange,
+  request: IncomingMessage,
+  response: ServerResponse,
 ): Promise<void> {
   const signal = hangUp(response);
   try {
@@ -124,17 +113,16 @@ async function serveRequest(
     response.end(reply);
   } catch (error) {
     if (error instanceof CallerGone) return;
-    if (!(error instanceof RefusedError)) {
-      onInternalError(error);
-      refuse(response, 500, undefined);
-    } else refuse(response, 409, error.refusal);
+    const refusal = error instanceof RefusedError ? error.refusal : undefined;
+    if (refusal === undefined) onInternalError(error);
+    refuse(response, refusal);
   }
 }
 
-function refuse(response: ServerResponse, http: number, refusal: Refusal | undefined): void {
+function refuse(response: ServerResponse, refusal: Refusal | undefined): void {
   const body = Buffer.from(JSON.stringify(refusal ?? {}));
   // Drain an unknown region's body: if we closed mid-upload, the caller might miss the error.
   const connection = refusal?.code === "region_unknown" ? "keep-alive" : "close";
-  response.writeHead(http, { "content-length": body.length, connection });
+  response.writeHead(refusal ? 409 : 500, { "content-length": body.length, connection });
   response.end(body);
 }

@@ -1,4 +1,5 @@
 // Calls other regions over HTTPS, trying a region's nodes in turn until one responds for it.
+import type { IncomingMessage } from "node:http";
 import { Agent, request as httpsRequest } from "node:https";
 import {
   describeRefusal,
@@ -88,7 +89,7 @@ export class RegionCaller implements RegionWire, Disposable {
   async #requestAt(
     region: RegionAddress,
     address: string,
-    request: { readonly call: LinkCall; readonly body: Uint8Array },
+    request: Request,
   ): Promise<Uint8Array | string> {
     let response: Reply;
     try {
@@ -103,44 +104,32 @@ export class RegionCaller implements RegionWire, Disposable {
     return `${address}: ${describeRefusal(refusal)}`;
   }
 
-  #send(
-    region: RegionAddress,
-    address: string,
-    { call, body }: { readonly call: LinkCall; readonly body: Uint8Array },
-  ): Promise<Reply> {
-    const { usualMs, comparisonMs } = this.#times;
-    return new Promise((resolve, reject) => {
-      if (this.#isClosed) throw new Error("this node is stopping");
-      const sent = httpsRequest(`https://${address}/${call}`, {
-        method: "POST",
-        agent: this.#agentFor(region),
-        headers: { "content-length": body.length },
-        signal: AbortSignal.timeout(["compare", "reads"].includes(call) ? comparisonMs : usualMs),
-      });
-      let hasResponse = false;
+  async #send(region: RegionAddress, address: string, request: Request): Promise<Reply> {
+    const [{ call, body }, { usualMs, comparisonMs }] = [request, this.#times];
+    if (this.#isClosed) throw new Error("this node is stopping");
+    const sent = httpsRequest(`https://${address}/${call}`, {
+      method: "POST",
+      agent: this.#agentFor(region),
+      headers: { "content-length": body.length },
+      signal: AbortSignal.timeout(["compare", "reads"].includes(call) ? comparisonMs : usualMs),
+    });
+    const response = await new Promise<IncomingMessage | undefined>((resolve, reject) => {
+      sent.on("response", resolve).end(body);
       sent.on("error", (error: NodeJS.ErrnoException) => {
-        // A reset of a reused connection says nothing about the node, so retry. Every call is safe
-        // to repeat: a batch that was already accepted is rejected as out of order.
-        const isStale = sent.reusedSocket && !hasResponse && error.code === "ECONNRESET";
-        if (isStale) resolve(this.#send(region, address, { call, body }));
+        if (sent.reusedSocket && error.code === "ECONNRESET") resolve(undefined);
         else reject(error);
       });
-      sent.on("response", (response) => {
-        hasResponse = true;
-        const chunks: Buffer[] = [];
-        let length = 0;
-        response.on("data", (chunk: Buffer) => {
-          length += chunk.length;
-          if (length > maxResponseBytes) sent.destroy(new Error("the response is too long"));
-          else chunks.push(chunk);
-        });
-        response.on("error", reject);
-        response.on("end", () => {
-          resolve({ http: response.statusCode ?? 0, body: Buffer.concat(chunks) });
-        });
-      });
-      sent.end(body);
     });
+    // A reset of a reused connection says nothing about the node, so retry. Every call is safe to
+    // repeat: a batch that was already accepted is rejected as out of order.
+    if (response === undefined) return this.#send(region, address, request);
+    const chunks: Buffer[] = [];
+    let length = 0;
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      if ((length += chunk.length) > maxResponseBytes) throw new Error("the response is too long");
+      chunks.push(chunk);
+    }
+    return { http: response.statusCode ?? 0, body: Buffer.concat(chunks) };
   }
 
   #agentFor(region: RegionAddress): Agent {
@@ -173,6 +162,8 @@ function retire(agent: Agent): void {
     socket.destroy();
   }
 }
+
+type Request = Readonly<{ call: LinkCall; body: Uint8Array }>;
 
 interface Reply {
   readonly http: number;

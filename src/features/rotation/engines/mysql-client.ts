@@ -56,6 +56,11 @@ export async function openMysql(login: Login, signal: AbortSignal): Promise<Mysq
       "SET SESSION sql_mode = '' /*M! , sql_mode = 'NO_AUTO_CREATE_USER' */ " +
         "/*!80017 , print_identified_with_as_hex = ON */",
     ).catch(unlessExpired);
+    // Without autocommit, a session would go on seeing the users of its first query.
+    await run(
+      "SET NAMES utf8mb4, autocommit = 1, sql_select_limit = 4294967295, sql_big_selects = 1, " +
+        "sql_safe_updates = 0, sql_quote_show_create = 1, group_concat_max_len = 1048576",
+    ).catch(unlessExpired);
     await run("SET SESSION TRANSACTION READ WRITE").catch(unlessExpired);
     const [version] = await run("SELECT VERSION()").catch(unlessExpired);
     return {

@@ -42,8 +42,8 @@ export function inFourSteps(name: string, kind: CredentialKind): RotationFunctio
       unlessFinished(call, async (step) => kind.test(step, await requirePendingValue(step))),
     finishSecret: (call) => unlessFinished(call, moveCurrentLabel),
     ...(tryCurrent && {
-      tryCurrent: (call) =>
-        inTime(call, async (step) => tryCurrent(step, await currentValue(step))),
+      tryCurrent: (call, instead) =>
+        inTime(call, async (step) => tryCurrent(step, instead ?? (await currentValue(step)))),
     }),
     ...(check && {
       check: (call) => inTime(call, async (step) => check(step, await currentValue(step))),

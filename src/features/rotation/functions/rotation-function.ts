@@ -24,7 +24,7 @@ export interface RotationFunction {
   check?(call: CheckCall): Promise<readonly Finding[]>;
 
   /** Tries the current value at the target, and changes nothing. Throws `RotationError`. */
-  tryCurrent?(call: CheckCall): Promise<LoginState>;
+  tryCurrent?(call: CheckCall, instead?: string): Promise<LoginState>;
 }
 
 export interface LoginState {

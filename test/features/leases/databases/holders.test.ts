@@ -365,6 +365,18 @@ for (const title of ["MySQL", "MariaDB"] as const) {
     });
   });
 
+  describe(`a holder on ${title} without autocommit`, () => {
+    withServer((test) => mysqlWithLessor(test, title, "--autocommit=0"), mysqlSetUp);
+
+    it("is gone after each revocation", async () => {
+      for (let round = 0; round < 4; round += 1) {
+        const made = await attempt([]);
+        await node.says(0, `lease revoke --secret ${name}`);
+        await assertGone(made);
+      }
+    });
+  });
+
   describe(`a holder on ${title} with the Performance Schema`, () => {
     withServer((test) => mysqlWithLessor(test, title, "--performance-schema=ON"), mysqlSetUp);
 

@@ -45,13 +45,17 @@ export async function judge(script: readonly Entry[]): Promise<Verdict> {
   const [differences = []] = kept
     .map((entry) => differencesAt(entry, [stricken, calm], counts))
     .filter((found) => found.length > 0);
+  // Pruning takes a hundred writes, and does not depend on the script.
+  await calm
+    .checkRoutine({ withPruning: script.length % 16 === 0 })
+    .catch((error: unknown) => differences.push(String(error)));
   const kinds = kept.flatMap((entry) =>
     entry.kind === "step" && calm.outcomes.get(entry) === "ok" ? (entry.state ?? []) : [],
   );
   return { differences, trace, counts, kinds };
 }
 
-function differencesAt(entry: Entry, runs: readonly [Run, Run], counts: Counts): readonly string[] {
+function differencesAt(entry: Entry, runs: readonly [Run, Run], counts: Counts): string[] {
   const time = new Date(entry.at).toISOString().slice(11, 16);
   const [seen, expected] = runs.map((run) => run.observations.get(entry));
   if (seen !== undefined && expected !== undefined) {

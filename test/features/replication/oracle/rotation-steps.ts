@@ -34,11 +34,12 @@ export class RotatedAccount {
   });
 
   /** Lets the region's leader do what is due, without waiting for longer than a replica does. */
-  async work({ parts, service, group }: RegionInProcess): Promise<void> {
+  async work(region: RegionInProcess): Promise<void> {
+    const { parts, service, group } = region;
     if (group.view.secret(secretId) === undefined) return;
     const due = new Set<() => void>();
     const errors: unknown[] = [];
-    const scheduler = new RotationScheduler({
+    const host: ConstructorParameters<typeof RotationScheduler>[0] = {
       services: parts,
       caller: service.caller,
       functionAt: () => this.#function,
@@ -49,7 +50,8 @@ export class RotatedAccount {
       onEvent: () => undefined,
       onInternalError: (error) => errors.push(error),
       onFatal: (error) => errors.push(error),
-    });
+    };
+    const scheduler = new RotationScheduler(host);
     scheduler.poll();
     while (due.size > 0) {
       const callbacks = [...due];
@@ -59,6 +61,7 @@ export class RotatedAccount {
       scheduler.poll();
     }
     await scheduler.close();
+    [region.waiting, region.logins] = [scheduler.waiting, new RotationScheduler(host).logins];
     assert.deepEqual(errors, []);
   }
 
@@ -88,6 +91,32 @@ export function rotate(text = `Rotate ${secretId}`): Step {
       await client.rotateSecret({ secretId, rotationLambdaArn: "random-value" });
       await account.work(region);
       await account.check(region, { isSettled: true });
+    },
+  };
+}
+
+/** The replicas see it in progress. A real rotation follows, since only that allows a repair. */
+export function rehearse(kind: "test" | "cancelled"): Step {
+  return {
+    text: `Rotate ${secretId} (${kind})`,
+    changes: [],
+    run: async (context) => {
+      const { region, client, account, operator } = context;
+      await account.work(region);
+      await client.rotateSecret({
+        secretId,
+        rotationLambdaArn: "random-value",
+        rotateImmediately: kind !== "test",
+      });
+      await operator.replicate();
+      if (kind === "cancelled") {
+        await client.cancelRotateSecret({ secretId });
+        await operator.replicate();
+        await client.rotateSecret({ secretId, rotateImmediately: false });
+      }
+      await account.work(region);
+      await operator.replicate();
+      await rotate().run(context);
     },
   };
 }

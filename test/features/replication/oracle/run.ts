@@ -12,6 +12,7 @@ import { observe, type Facts } from "./observe.ts";
 import { Operator, type Listing } from "./operator.ts";
 import { repeatsIn, type Repeat } from "./repeats.ts";
 import { checkExposed, checkReadiness, lootOf } from "./reports.ts";
+import { checkCalm, prune } from "./routine.ts";
 import { RotatedAccount, rotatedName } from "./rotation-steps.ts";
 import type { Disaster, Entry, Phase } from "./script.ts";
 import { declined } from "./undo-plans.ts";
@@ -99,6 +100,16 @@ export class Run implements AsyncDisposable {
       else if (entry.kind === "disaster") await this.#disaster(entry);
       else await this.#observe(entry);
     }
+  }
+
+  /** After a script without disasters. */
+  async checkRoutine({ withPruning }: { readonly withPruning: boolean }): Promise<void> {
+    const [operator, client] = [this.#operator, clientOf(this.#fleet.region(from))];
+    await operator.replicate();
+    await checkCalm(this.#fleet);
+    if (!withPruning) return;
+    await prune(this.#fleet, { client, operator });
+    await checkCalm(this.#fleet);
   }
 
   #noteRepeats(entry: Entry): void {

@@ -3,7 +3,7 @@
 import type { StateKind } from "../../../../src/contract/stored-state.ts";
 import type { Chance } from "../../../simulation/chance.ts";
 import { from, to } from "../protected-fleet.ts";
-import { createRotated, rotate } from "./rotation-steps.ts";
+import { createRotated, rehearse, rotate } from "./rotation-steps.ts";
 import type { Disaster, Entry, Phase } from "./script.ts";
 import { firstTeamSteps, takingAway, teamSteps } from "./team-steps.ts";
 import { stepMakers, type Step } from "./workload.ts";
@@ -57,7 +57,9 @@ export function withTwists(base: readonly Entry[], chance: Chance): readonly Ent
       if (chance.happens(0.03)) {
         add(chance.pick(stepMakers.followUps)({ chance, number: 0, earlier: 0 }), "followUps");
       }
-      if (chance.happens(0.12)) add(rotate(), "secrets");
+      // By its place, so that no further draw changes the scripts of known seeds.
+      const kind = ([undefined, undefined, "test", "cancelled"] as const)[entries.length % 4];
+      if (chance.happens(0.12)) add(kind ? rehearse(kind) : rotate(), "secrets");
       const isRestricted = twisted?.twist === "old theft" && phase !== "failback";
       const make = chance.pick(isRestricted ? takingAway : teamSteps);
       if (chance.happens(0.3)) add(make({ chance, number: 0, earlier: 0 }), "grants");

@@ -1,28 +1,14 @@
-// The operations that move secrets' primary region: switchover and failback with the old primary's
-// consent, failover without it.
-import type { Handler, HandlersFor } from "../../../core/services/operation-call.ts";
+// SwitchOver makes another region the primary, with the consent of this one.
+import type { Handler } from "../../../core/services/operation-call.ts";
 import { handOverIdentities } from "./identity-handlers.ts";
+import type { RegionWire } from "../region-wire.ts";
 import { requireKnown } from "../known-regions.ts";
 import { handOverPrimaries, type Handover } from "../move-primaries.ts";
-import type { RegionLinks } from "../sending/region-links.ts";
-import type { ConsultDeps } from "./consult-regions.ts";
-import { failOver } from "./failover.ts";
-import { failBack } from "./failback.ts";
 import { isSentTo, movesAll, optionsOf, probing, requireSelection } from "./move-request.ts";
 import { endTakeover } from "../takeover.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
 
-export interface MovingDeps extends ConsultDeps {
-  readonly links: RegionLinks;
-}
-
-export function movingHandlers(
-  deps: MovingDeps,
-): HandlersFor<"SwitchOver" | "FailOver" | "FailBack"> {
-  return { SwitchOver: switchOver(deps), FailOver: failOver(deps), FailBack: failBack(deps.wire) };
-}
-
-function switchOver({ wire }: MovingDeps): Handler<"SwitchOver"> {
+export function switchOver(wire: RegionWire): Handler<"SwitchOver"> {
   return async (call, { to, ...scope }) => {
     requireKnown(call, to);
     const isFollower = probing(call, wire);
@@ -33,7 +19,7 @@ function switchOver({ wire }: MovingDeps): Handler<"SwitchOver"> {
       requireResponse: isFollower,
     };
     await handover.requireResponse(to);
-    const options = optionsOf(scope);
+    const options = optionsOf(call, scope);
     await requireSelection(call, options, to);
     const { secrets, waiting, isComplete } = await handOverPrimaries(call, handover, options);
     const isConfirmed = !movesAll(options) || (await handOverIdentities(call, to, isFollower));

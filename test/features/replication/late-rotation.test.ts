@@ -1,0 +1,152 @@
+// A region that may have been replaced starts no scheduled rotation, and no orphan brings a dead
+// password back.
+import assert from "node:assert/strict";
+import { beforeEach, describe, it } from "mocha";
+import { dayMs } from "../../../src/core/secrets/limits.ts";
+import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
+import { stateFrom } from "../../support/kept-state.ts";
+import { policyText } from "../../core/access/example-policy.ts";
+import { clientOf } from "./oracle/clients.ts";
+import { RotatedAccount, rotatedName as secretId } from "./oracle/rotation-steps.ts";
+import { from, outcomeOf, ProtectedFleet, to } from "./protected-fleet.ts";
+import type { RegionInProcess } from "./region-in-process.ts";
+
+let regions: ProtectedFleet;
+let account: RotatedAccount;
+
+function setLink(state: "cut" | "whole"): void {
+  regions.fleet.network = (sent, deliver) =>
+    state === "cut" ? Promise.reject(new RegionUnreachable("cut")) : deliver(sent.body);
+}
+
+async function rotateNow(region: RegionInProcess): Promise<void> {
+  await clientOf(region).rotateSecret({ secretId });
+  await account.work(region);
+}
+
+async function problemsIn(region: RegionInProcess): Promise<string> {
+  const { findings } = await clientOf(region).checkHealth({});
+  return JSON.stringify(findings.filter(({ status }) => /warning|error/.test(status ?? "")));
+}
+
+const orphansIn = async (region: RegionInProcess) =>
+  (await clientOf(region).listOrphans({})).orphans;
+
+describe("a scheduled rotation of a replicated secret", () => {
+  beforeEach(async () => {
+    [regions, account] = [await ProtectedFleet.open(), new RotatedAccount()];
+    await regions.protect();
+    await regions.create(secretId, { secretString: "password-0" });
+    await regions.rotate(secretId, "random-value");
+    await regions.settle();
+    await account.work(regions.america);
+    await regions.settle();
+    regions.fleet.clock.advance(31 * dayMs);
+  });
+
+  it("leaves no orphan by its test, and runs while the standby responds", async () => {
+    await account.work(regions.america);
+
+    assert.deepEqual(await orphansIn(regions.europe), []);
+    assert.equal(await regions.america.value(secretId), "password-1");
+  });
+
+  it("waits while the standby is silent, says so, and runs on request", async () => {
+    setLink("cut");
+
+    await account.work(regions.america);
+
+    assert.equal(await regions.america.value(secretId), "password-0");
+    assert.match(
+      await problemsIn(regions.america),
+      /waits: eu-west-1 does not respond.*secret rotate app\/rotated/,
+    );
+    await rotateNow(regions.america);
+    assert.equal(await regions.america.value(secretId), "password-1");
+  });
+
+  it("goes on in the region that has taken over, and not in the one that returns", async () => {
+    setLink("cut");
+    await regions.fleet.failOver(to, { from });
+    regions.fleet.clock.advance(dayMs);
+    await account.work(regions.europe);
+    setLink("whole");
+
+    await account.work(regions.america);
+
+    assert.match(await problemsIn(regions.america), /eu-west-1 has taken the secret over/);
+    await regions.settle();
+    assert.equal(await regions.america.value(secretId), "password-1");
+    await account.check(regions.europe, { isSettled: true });
+  });
+
+  it("is tried when orphans appear, and only the orphan that logs in becomes current", async () => {
+    const { america, europe } = regions;
+    setLink("cut");
+    await regions.fleet.failOver(to, { from });
+    await rotateNow(america);
+    await rotateNow(america);
+    setLink("whole");
+    await regions.settle();
+
+    await account.work(america);
+
+    assert.match(await problemsIn(america), /holds a password that its database rejects.*Adopt/);
+    const values = (await orphansIn(america)).filter(({ versionId }) => versionId);
+    const adopt = (label: string) => {
+      const { id } = values.find(({ labels }) => labels.includes(label)) ?? {};
+      return outcomeOf(america.call("AdoptOrphan", { id }));
+    };
+    assert.equal(await adopt("AWSPREVIOUS"), "orphan_login_failed");
+    await adopt("AWSCURRENT");
+    await account.check(europe, { isSettled: true });
+  });
+});
+
+describe("a standby", () => {
+  for (const [minutes, side] of [
+    [10, "ahead"],
+    [-10, "behind"],
+  ] as const) {
+    it(`is not ready while its clock is ${side}`, async () => {
+      regions = await ProtectedFleet.open();
+      const differing = async () => {
+        const { findings } = await clientOf(regions.america).checkReadiness({ to });
+        return findings.flatMap(({ kind, examples }) => (kind === "clock_differs" ? examples : []));
+      };
+      assert.deepEqual(await differing(), []);
+
+      regions.fleet.timeIn(to).skewMs = minutes * 60_000;
+
+      assert.deepEqual(await differing(), [`${to} is 10 min ${side}`]);
+    });
+  }
+
+  it("has a Deny in a key policy named, which an older copy of the primary's disk lacks", async () => {
+    regions = await ProtectedFleet.open();
+    const keyId = await regions.createKey();
+    await regions.settle();
+    const [disk, { view }] = [regions.america.keep(), regions.america.group];
+    const all = {
+      Effect: "Allow",
+      Principal: { AWS: "arn:aws:iam::000000000000:root" },
+      Action: "kms:*",
+      Resource: "*",
+    };
+    const policy = policyText(all, { ...all, Effect: "Deny", Action: "kms:Decrypt" });
+    await regions.america.call("PutKeyPolicy", { keyId, policy });
+    await regions.settle();
+
+    await regions.fleet.lead(
+      regions.america,
+      stateFrom(disk, view.configuration(), disk.keptAt, []),
+    );
+    await regions.settle();
+    await regions.settle();
+
+    assert.match(
+      await problemsIn(regions.america),
+      RegExp(`holdfast key policy put ${keyId} --file FILE`),
+    );
+  });
+});
