@@ -123,7 +123,7 @@ function partsOfText(text: string): Inner[] {
       const rest = password === undefined ? word : query;
       const long = rest.split(/[^\w+.~=/-]|(?<!\/)\/\/|=(?=[^=])/).flatMap((each) => {
         const pieces = word.includes("://") ? each.split("/") : [each];
-        return pieces.filter(looksGenerated);
+        return pieces.filter((piece) => looksGenerated(piece) || basicPassword(piece).length > 0);
       });
       return password === undefined || password.includes("{}") ? long : [password, ...long];
     });

@@ -11,6 +11,7 @@ const values: Readonly<Record<string, readonly string[]>> = {
   hunter2: ["hunter2"],
   "postgres://app:p%40ss@db:5432/shop?sslmode=require": ["p@ss"],
   "mongodb://app:a/b?c@one:27017,two:27017/shop": ["a/b?c"],
+  [`Basic ${btoa("u:Mq7Zr2Kx9Lp4")}`]: ["Mq7Zr2Kx9Lp4"],
   [`Basic ${btoa("mailer:hunter2-4711")}`]: ["hunter2-4711"],
   "redis://:hunter2@cache": ["hunter2"],
   "jdbc:mysql://db/shop?user=app&password=hunter2": ["hunter2"],

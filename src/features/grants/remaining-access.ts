@@ -31,6 +31,8 @@ import { isMet, required } from "../../core/services/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import { closingCommand, givenBy, maySeeGrant } from "./given-grants.ts";
+import { contentsOf } from "../../core/services/all-records.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { remainingRules } from "./remaining-rules.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -95,6 +97,7 @@ function policyRemedy(holder: string, from: PolicySource): string {
   return `: ${isManaged ? commandLine("access policy detach", policy, holder) : commandLine("access policy delete", policy, { of })}`;
 }
 
+type Route = Readonly<{ through?: string | undefined; member?: string }>;
 type Way = readonly [verb: string, source: AllowSource | undefined];
 
 /** The statements that may reach into a folder, and for which no secret has been found yet. */
@@ -154,10 +157,11 @@ class Search {
     for (const caller of callers) {
       await this.#try(caller, secrets);
     }
+    await this.#tryMembers(secrets);
     const all = [...callers];
     for (const caller of [...callers, ...tokens]) {
       for (const { session, through } of await rolesOpenTo(deps, caller)) {
-        await this.#try(session, secrets, through);
+        await this.#try(session, secrets, { through });
         all.push(session);
       }
     }
@@ -171,6 +175,18 @@ class Search {
       this.messages.add(
         `${this.#holder} gave ${each.name}, which stays. To end it: ${each.command}`,
       );
+    }
+  }
+
+  /** The members of a group keep what they have in their own right. */
+  async #tryMembers(secrets: readonly string[]): Promise<void> {
+    const { deps } = this.#call;
+    const [kind, group = ""] = this.#holder.split("/");
+    if (kind !== "group") return;
+    for await (const [{ groups }, member] of contentsOf(deps.group.view, recordTables.principal)) {
+      if (this.#slices.isOver()) await this.#slices.rest();
+      if (!groups.includes(group) || !this.#maySee(member)) continue;
+      for (const caller of callersNamed(deps, member)) await this.#try(caller, secrets, { member });
     }
   }
 
@@ -189,7 +205,11 @@ class Search {
   }
 
   /** Each way is reported once, and a role only for its first. */
-  async #try(caller: Principal, secrets: readonly string[], through?: string): Promise<void> {
+  async #try(
+    caller: Principal,
+    secrets: readonly string[],
+    { through, member }: Route = {},
+  ): Promise<void> {
     const { deps } = this.#call;
     const sources = allowSources(deps, caller);
     const untried = new UntriedSources(sources, this.#revoked.prefix);
@@ -197,10 +217,12 @@ class Search {
     const report = (name: string, verb: string, way: AllowSource | undefined): void => {
       const key = way === undefined ? name : way.name.replace(/, statement \d+$/, "");
       untried.delete(way);
-      if (reported.has(key)) return;
+      if (reported.has(key) || (member && (way?.holder ?? this.#holder) === this.#holder)) return;
       reported.add(key);
-      const how = through ? this.#role(through) : this.#source(way, name);
-      this.messages.add(`${this.#holder} can still ${verb} ${this.#shown(name)} through ${how}`);
+      const how = through ? this.#role(through) : this.#source(way, name, member);
+      this.messages.add(
+        `${member ?? this.#holder} can still ${verb} ${this.#shown(name)} through ${how}`,
+      );
     };
     for (const name of new Set([...secrets, ...untried.newNames()])) {
       const hasPolicy = deps.group.view.secret(name, "once")?.hasResourcePolicy === true;
@@ -253,13 +275,13 @@ class Search {
     return `${role}. To close it, change who may assume that, and end its sessions: ${commandLine("access update", role, { trust: "FILE" })} && ${commandLine("access end-sessions", role)}`;
   }
 
-  #source(way: AllowSource | undefined, secret: string): string {
+  #source(way: AllowSource | undefined, secret: string, who = this.#holder): string {
     if (way === undefined) {
       if (!this.#isVisible(secret)) return this.#hidden("a resource policy");
       return `its resource policy. To close it: ${commandLine("secret policy put", secret, { file: "FILE" })}`;
     }
     const { from, holder, name } = way;
-    const whole = holder === this.#holder ? "" : ` for all of ${holder}`;
+    const whole = holder === who ? "" : ` for all of ${holder}`;
     if ("grant" in from) {
       const { records } = this.#call.deps.access.known;
       const isOwn = holdersNamed(records, holder).some(({ id }) =>

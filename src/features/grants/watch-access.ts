@@ -14,7 +14,10 @@ export const watchAccess: WatchAccess = (call, holder) => {
   const before = sources();
   return async () => {
     const kept = new Set(sources().map(({ name }) => name));
-    const gone = before.filter(({ name }) => !kept.has(name));
+    // An approved request outlasts the right to request it.
+    const gone = before.filter(
+      ({ name, from }) => !kept.has(name) || ("grant" in from && from.grant.isRequested),
+    );
     const lost = [...new Set(gone.flatMap(foldersOf))].sort();
     const outermost = lost.filter(
       (each, at) => !lost.slice(0, at).some((outer) => each.startsWith(outer)),

@@ -75,7 +75,7 @@ async function surroundings(call: OperationCall, secret: SecretRecord): Promise<
     askStandbys(call.deps, secret),
   ]);
   if (doubt === undefined) return [...copies];
-  const sentence = `${doubtText(doubt)}. Scheduled rotations wait, because one here would break the password there.`;
+  const sentence = `${doubtText(doubt)}. Scheduled rotations wait, because one here would break the password there.${doubt.isPrimary ? "" : " Repair the link, or rotate manually if you know that it has not taken over."}`;
   return [
     ...copies,
     { verdict: doubt.isPrimary ? "fails" : "untried", region: doubt.region, sentence },

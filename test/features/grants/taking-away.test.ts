@@ -97,6 +97,47 @@ describe("taking access away", () => {
     }
   });
 
+  it("names the outer grant that a grant on a subfolder does not lower", async () => {
+    await t.grant("user/dana", "read", "shop/");
+    const revoked = t.node.call("DeleteGrant", { holder: "user/dana", prefix });
+    await assert.rejects(revoked, /no grant on .* access revoke user\/dana shop\/$/);
+
+    const { warnings = [] } = await t.grant("user/dana", "list", prefix);
+
+    assert.deepEqual(commandsOf(warnings), ["holdfast access revoke user/dana shop/"]);
+  });
+
+  it("names the members of a group who keep access of their own", async () => {
+    await t.grant("group/developers", "read", prefix);
+    await t.grant("user/dana", "read", "shop/");
+
+    const { warnings = [] } = await t.node.call("DeleteGrant", {
+      holder: "group/developers",
+      prefix,
+    });
+
+    assert.deepEqual(commandsOf(warnings), ["holdfast access revoke user/dana shop/"]);
+  });
+
+  it("names approved access after the requester has left the group", async () => {
+    await t.node.call("PutApprovalRule", {
+      prefix,
+      level: "read",
+      approvers: ["user/lee"],
+      requesters: ["group/developers"],
+    });
+    const id = await request(t.dana);
+    await approve(id, t.lee);
+
+    const { warnings = [] } = await t.node.call("RemoveFromGroup", {
+      principal: "user/dana",
+      group: "group/developers",
+      reportRemaining: true,
+    });
+
+    assert.deepEqual(commandsOf(warnings), [`holdfast access end ${id}`]);
+  });
+
   it("names a rule that an offboarding leaves without an approver", async () => {
     await t.node.call("PutApprovalRule", { prefix, level: "read", approvers: ["user/lee"] });
 

@@ -122,27 +122,41 @@ describe("a standby", () => {
     });
   }
 
-  it("has a Deny in a key policy named, which an older copy of the primary's disk lacks", async () => {
+  const all = {
+    Effect: "Allow",
+    Principal: { AWS: "arn:aws:iam::000000000000:root" },
+    Action: "kms:*",
+    Resource: "*",
+  };
+  const deny = { ...all, Effect: "Deny", Action: "kms:Decrypt" };
+
+  /** The primary returns with an older copy of its disk. */
+  async function loseKeyPolicy(policy: string): Promise<string> {
     regions = await ProtectedFleet.open();
     const keyId = await regions.createKey();
     await regions.settle();
     const [disk, { view }] = [regions.america.keep(), regions.america.group];
-    const all = {
-      Effect: "Allow",
-      Principal: { AWS: "arn:aws:iam::000000000000:root" },
-      Action: "kms:*",
-      Resource: "*",
-    };
-    const policy = policyText(all, { ...all, Effect: "Deny", Action: "kms:Decrypt" });
     await regions.america.call("PutKeyPolicy", { keyId, policy });
     await regions.settle();
-
     await regions.fleet.lead(
       regions.america,
       stateFrom(disk, view.configuration(), disk.keptAt, []),
     );
     await regions.settle();
     await regions.settle();
+    return keyId;
+  }
+
+  it("gives the primary a Deny in a key policy back", async () => {
+    const keyId = await loseKeyPolicy(policyText(all, deny));
+
+    for (const region of [regions.america, regions.europe]) {
+      assert.equal((await region.call("GetKeyPolicy", { keyId })).policy, policyText(all, deny));
+    }
+  });
+
+  it("has such a Deny named if the same change allowed more", async () => {
+    const keyId = await loseKeyPolicy(policyText({ ...all, Principal: "*" }, deny));
 
     assert.match(
       await problemsIn(regions.america),

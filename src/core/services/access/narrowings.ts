@@ -24,6 +24,7 @@ import type { RecordPlace } from "../../machine/record-place.ts";
 import type { RecordReader, RecordTable } from "../../storage/codecs/record-table.ts";
 import { rulesFor } from "../authorization/grant-holders.ts";
 import type { PlannedRecords } from "../change-records.ts";
+import { principalsNamedIn } from "../named-principals.ts";
 import { putFollowUp } from "../follow-ups.ts";
 import {
   countUse,
@@ -225,7 +226,7 @@ const signOn: Narrowable<SignOnClients> = {
   },
 };
 
-/** A key's policy is not merged, because a wrong one could lock everyone out of the key. */
+/** Two policies of a key are not combined, because the result could lock everyone out of it. */
 const keys: Narrowable<Key> = {
   // PutKeyPolicy records its own.
   parts: () => [],
@@ -233,9 +234,14 @@ const keys: Narrowable<Key> = {
     if (own === undefined || theirs === undefined || isWithin(own.policy, theirs.policy)) {
       return own;
     }
+    const named = principalsNamedIn(records, theirs.policy, "resource");
+    const isSame = named.uniqueIds.join() === theirs.policyPrincipals?.uniqueIds.join();
+    if (isSame && isWithin(theirs.policy, own.policy)) {
+      return { ...own, policy: theirs.policy, policyPrincipals: named };
+    }
     putFollowUp(records, `key-policy:${id}`, {
       message: `A change of the policy of the key ${id} that took access away, such as a Deny, was undone.`,
-      remedy: `Put the policy again with ${quotedCommand("key policy put", id, { file: "FILE" })}.`,
+      remedy: `Before you adopt an orphan under that key, put the policy again in the region that manages identities: ${quotedCommand("key policy put", id, { file: "FILE" })}.`,
     });
     return own;
   },

@@ -132,6 +132,9 @@ function readinessProblems(
     const all = protection.recentAssessment(region)?.findings;
     if (all === undefined) return [notChecked(`the leader has not assessed ${region} yet`)];
     const found = all.filter((each) => isBlocking(each) === isWanted);
+    if (found.length === 0 && all.some(({ kind }) => kind === "unreachable")) {
+      return [notChecked(`${region} could not be asked`)];
+    }
     if (found.length === 0) {
       const state = isWanted ? "is ready to take over" : "has no warnings from readiness";
       return [{ status: "ok", region, message: `${region} ${state}.` }];

@@ -14,7 +14,7 @@ import { reached, type RegionWire } from "../region-wire.ts";
 import { deliverAlone } from "../sending/deliver-batch.ts";
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { homeRegionOf, isReplica } from "../../../core/secrets/placement.ts";
-import type { SecretRecord, ValueKind } from "../../../core/secrets/secret.ts";
+import { currentLabel, type SecretRecord, type ValueKind } from "../../../core/secrets/secret.ts";
 import { changeRecords, planUntilApplied } from "../../../core/services/change-records.ts";
 import { openingMaterial } from "../../../core/services/keys/key-of-secret.ts";
 import {
@@ -108,6 +108,10 @@ function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
     using plaintext = decryptOrphan(call, orphan);
     await deps.requireLogin?.(secret, textOf(plaintext.reveal()) ?? "", label);
     const warnings = await adoptionWarnings(call.deps.group.view, name);
+    const { createdAt = 0 } = secret.versions.get(secret.labels.get(currentLabel) ?? "") ?? {};
+    if (createdAt > orphan.writtenAt && (label ?? currentLabel) === currentLabel) {
+      warnings.push(`This replaces a newer value of ${name}.`);
+    }
     if (dryRun === true) return { name, versionId, warnings };
     const value = { kind: kindOf(orphan), plaintext, writtenAt: orphan.writtenAt };
     const adopted = { secret, versionId, label, value };

@@ -26,7 +26,7 @@ export class RotatedAccount {
       this.#password = pending;
     },
     test: async (_call, pending) => {
-      assert.equal(pending, this.#password);
+      if (pending !== this.#password) throw misconfigured("The value does not log in.");
     },
     tryCurrent: async (_call, current) => ({
       verdict: current === this.#password ? "works" : "repairable",
