@@ -40,52 +40,45 @@ import { displayName, holderName, needHolder } from "../../core/services/access/
 export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const { level, durationSeconds } = request;
   const { prefix } = await targetOf(call, request);
-  const { view, grant, earlier, isInside } = await changeShared(
-    call,
-    (records, { now, entropy }) => {
-      const named = needHolder(call, records, request.holder);
-      const terms = { level, prefix, expiresAt: durationSeconds && now + durationSeconds * 1_000 };
-      const isHere = (each: Grant): boolean => !each.isRequested && each.prefix === prefix;
-      const aliases = aliasesOf(records, named);
-      const grantsOf = ({ id }: GrantHolder) => records.get(recordTables.grants, id)?.grants ?? [];
-      const before = aliases.flatMap(grantsOf);
-      // A new ID or holder would revoke the old grant, also in a region that never gets the new one.
-      const isWidened = (each: Grant): boolean =>
-        isHere(each) && isReplacedBy(each, terms) && covers(terms, each);
-      const places = named.isByAddress ? aliases : [named];
-      const to = places.find((each) => grantsOf(each).some(isWidened)) ?? named;
-      const widened = grantsOf(to).filter(isWidened);
-      const isReplaced = (each: Grant): boolean => isHere(each) && isReplacedBy(each, terms);
-      const replaced = aliases.flatMap(({ id }) =>
-        removeGrants(records, recordTables.grants, id, isReplaced),
-      );
-      const added: Grant = {
-        ...terms,
-        id: (widened.find((each) => !each.expiresAt) ?? widened[0])?.id ?? hex(entropy.bytes(10)),
-        grantedBy: displayName(call.caller.principal),
-        createdAt: now,
-        isRequested: false,
-        isByAddress: to.isByAddress,
-        madeUnder: manageGrantOf(call, prefix, now)?.id,
-      };
-      removeSelfMade(
-        records,
-        to.name,
-        replaced.filter((each) => !covers(added, each)),
-      );
-      addGrant(records, recordTables.grants, to, added);
-      return {
-        view: grantView(records, to.name, added),
-        grant: added,
-        earlier: before.filter((each) => isHere(each) && isInForce(each, now)),
-        // Grants add up, so this one lowers nothing.
-        isInside: before.some(
-          (each) =>
-            !isHere(each) && prefix.startsWith(each.prefix) && rankOf(each.level) > rankOf(level),
-        ),
-      };
-    },
-  );
+  const { view, grant, earlier, outer } = await changeShared(call, (records, { now, entropy }) => {
+    const named = needHolder(call, records, request.holder);
+    const terms = { level, prefix, expiresAt: durationSeconds && now + durationSeconds * 1_000 };
+    const isHere = (each: Grant): boolean => !each.isRequested && each.prefix === prefix;
+    const aliases = aliasesOf(records, named);
+    const grantsOf = ({ id }: GrantHolder) => records.get(recordTables.grants, id)?.grants ?? [];
+    const before = aliases.flatMap(grantsOf);
+    // A new ID or holder would revoke the old grant, also in a region that never gets the new one.
+    const isWidened = (each: Grant): boolean =>
+      isHere(each) && isReplacedBy(each, terms) && covers(terms, each);
+    const places = named.isByAddress ? aliases : [named];
+    const to = places.find((each) => grantsOf(each).some(isWidened)) ?? named;
+    const widened = grantsOf(to).filter(isWidened);
+    const isReplaced = (each: Grant): boolean => isHere(each) && isReplacedBy(each, terms);
+    const replaced = aliases.flatMap(({ id }) =>
+      removeGrants(records, recordTables.grants, id, isReplaced),
+    );
+    const added: Grant = {
+      ...terms,
+      id: (widened.find((each) => !each.expiresAt) ?? widened[0])?.id ?? hex(entropy.bytes(10)),
+      grantedBy: displayName(call.caller.principal),
+      createdAt: now,
+      isRequested: false,
+      isByAddress: to.isByAddress,
+      madeUnder: manageGrantOf(call, prefix, now)?.id,
+    };
+    removeSelfMade(
+      records,
+      to.name,
+      replaced.filter((each) => !covers(added, each)),
+    );
+    addGrant(records, recordTables.grants, to, added);
+    return {
+      view: grantView(records, to.name, added),
+      grant: added,
+      earlier: before.filter((each) => isHere(each) && isInForce(each, now)),
+      outer: before.filter((each) => !isHere(each) && prefix.startsWith(each.prefix)),
+    };
+  });
   const { holder = "" } = view;
   const notes = earlier
     .filter((each) => !covers(grant, each))
@@ -94,22 +87,16 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
         ? `This replaces a wider or longer grant of ${each.level} to ${holder}.`
         : `${holder} also keeps a grant of ${each.level} that does not expire.`,
     );
-  const lowered = earlier.filter(
-    (each) => isReplacedBy(each, grant) && rankOf(each.level) > rankOf(level),
-  );
-  const revoked = {
-    holder: holderName(call, request.holder),
-    prefix,
-    grants: lowered,
-    keeps: level,
-  };
-  const unmatched = await unmatchedHolders(call, [revoked.holder]);
+  const isHigher = (each: Grant): boolean => rankOf(each.level) > rankOf(level);
+  const lowered = earlier.filter((each) => isReplacedBy(each, grant) && isHigher(each));
+  const name = holderName(call, request.holder);
+  const revoked = { holder: name, prefix, grants: lowered, keeps: level };
   return {
     grant: view,
     warnings: [
-      ...unmatched,
+      ...(await unmatchedHolders(call, [name])),
       ...notes,
-      ...(lowered.length > 0 || isInside ? await remainingAccess(call, revoked) : []),
+      ...(lowered.length > 0 || outer.some(isHigher) ? await remainingAccess(call, revoked) : []),
       ...namesakeGrants(call, holder, prefix),
       ...(await warningsFor(call, holder, grant)),
     ],
