@@ -52,16 +52,10 @@ export function localCheckReference(): string {
 }
 
 export function readinessReference(): string {
-  const rows = [...readinessChecks].map(([kind, { isWarning, isGap, summary, fixes }]) => [
+  const rows = [...readinessChecks].map(([kind, { isWarning, isGap, summary }]) => [
     code(kind),
     (isGap && "Incomplete") ?? (isWarning && "Warning") ?? "Not ready",
     summary,
-    fixes
-      .map(([where, what]) => {
-        const step = what.startsWith("holdfast ") ? code(what) : what;
-        return `In ${where.toUpperCase()}: ${step}`;
-      })
-      .join(". "),
   ]);
-  return table(["Kind", "Result", "Finds", "Fix"], rows);
+  return table(["Kind", "Result", "Finds"], rows);
 }

@@ -1,8 +1,5 @@
 // References rendered from the tables that the server itself runs on.
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { status } from "@grpc/grpc-js";
-import { parse } from "yaml";
 import { globalKeyReaders } from "../../src/core/access/context-keys.ts";
 import { operatorNames } from "../../src/core/access/policy-condition.ts";
 import {
@@ -12,7 +9,6 @@ import {
   roleKeyReaders,
   secretTagReaders,
 } from "../../src/core/access/secret-actions.ts";
-import { packageFolder } from "../../src/base/package-folder.ts";
 import { NodeMetrics } from "../../src/core/observability/node-metrics.ts";
 import {
   backupMetrics,
@@ -27,7 +23,6 @@ import { wireStatus } from "../../src/core/api/wire-status.ts";
 import { callNames, operations, policyActions } from "../../src/contract/operations.ts";
 import { defaultRequestRates } from "../../src/core/services/rate-limits.ts";
 import { storedState, type StateRow } from "../../src/contract/stored-state.ts";
-import { alertFile } from "./health.ts";
 import { code, table } from "./pages.ts";
 import { jobMetrics } from "../../src/node/job-metrics.ts";
 import { rotationMetrics } from "../../src/features/rotation/operations/rotation-counts.ts";
@@ -101,27 +96,6 @@ export function metricReference(): string {
       return [code(`${name}${labels}`), type, help];
     });
   return table(["Metric", "Type", "Description"], rows);
-}
-
-interface AlertRule {
-  readonly alert: string;
-  readonly for?: string;
-  readonly labels: { readonly severity: string };
-  readonly annotations: { readonly summary: string; readonly runbook: string };
-}
-
-export function alertReference(): string {
-  const text = readFileSync(join(packageFolder(), alertFile), "utf8");
-  const { groups } = parse(text) as { groups: { rules: AlertRule[] }[] };
-  const rows = groups
-    .flatMap(({ rules }) => rules)
-    .map(({ alert, for: after = "", labels, annotations: { summary, runbook } }) => {
-      const meaning = summary
-        .replaceAll(/\{\{ \$(?:labels\.)?(\w+) \}\}/g, "_$1_")
-        .replace("_value_", "_N_");
-      return [code(alert), labels.severity, after, meaning, runbook];
-    });
-  return table(["Alert", "Severity", "After", "Meaning", "What to do"], rows);
 }
 
 const scopes: Readonly<Record<StateRow["scope"], string>> = {

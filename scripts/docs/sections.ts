@@ -7,7 +7,6 @@ import { localCheckReference, readinessReference, regionCheckReference } from ".
 import type { Sections } from "./pages.ts";
 import {
   actionReference,
-  alertReference,
   conditionKeyReference,
   errorReference,
   limitReference,
@@ -19,7 +18,6 @@ import {
 export const sections: Sections = {
   actions: actionReference,
   "agent-configuration": () => configurationReference(serviceSchema),
-  alerts: alertReference,
   commands: commandReference,
   "condition-keys": conditionKeyReference,
   configuration: configurationReference,

@@ -1,6 +1,6 @@
 // Writes a file that the user names: that of `inject`, of the agent and of `export`. Only the
 // content changes. A regular file is replaced atomically by one with the same attributes, or
-// rewritten in place where a replacement would lose something. docs/guides/run.md has the cases.
+// rewritten in place where a replacement would lose something. See docs/reference/formats.md.
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import fs, { constants, type Stats } from "node:fs";

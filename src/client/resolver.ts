@@ -28,7 +28,7 @@ import {
 import type { SecretSource } from "./secret-cache.ts";
 import { valueInJson } from "../base/json-value.ts";
 
-/** Listed in docs/guides/run.md. `bytes` counts every substitution, so it also bounds the work. */
+/** See docs/reference/limits.md. `bytes` counts every substitution, so it bounds the work. */
 const limits = { depth: maxDepth, secrets: 1_000, bytes: 16 * 1024 * 1024 };
 
 const jsonString = /"[^"\\]*(?:\\.[^"\\]*)*"/g;

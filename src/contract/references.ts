@@ -1,4 +1,4 @@
-// The syntax of references to secrets. docs/guides/run.md specifies it.
+// The syntax of references to secrets. docs/reference/formats.md specifies it.
 //
 //   NAME   NAME#KEY                                 NAME may be an ARN
 //   ./NAME   ./NAME#KEY                             in a value: a secret in the same folder

@@ -235,18 +235,16 @@ describe("the Helm chart", function () {
 
   it("serves the External Secrets recipe's role to a service account, with no static key", async () => {
     const page = readFileSync(
-      join(packageFolder(), "docs/guides/integrations.md"),
+      join(packageFolder(), "docs/guides/external-secrets.md"),
       "utf8",
     ).replaceAll("kubernetes.default.svc.cluster.local", new URL(api.url).host);
-    const [policy = "", trust = ""] = [...page.matchAll(/```json$(.*?)```/gms)].map(
-      ([, text]) => text,
-    );
+    const [, trust = ""] = /```json$(.*?)```/ms.exec(page) ?? [];
     const jwks = await read<unknown>("/openid/v1/jwks");
     const keys = typeof jwks === "string" ? jwks : JSON.stringify(jwks);
-    const files = { "read-shop.json": policy, "trust.json": trust, "jwks.json": keys };
+    const files = { "trust.json": trust, "jwks.json": keys };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(folder.path, name), text);
     const env = { ...admin, PATH: dirname(process.execPath) };
-    for (const line of page.split("## GitHub")[0]?.match(/(?<=^ *holdfast ).*/gm) ?? []) {
+    for (const line of page.match(/(?<=^ *holdfast ).*/gm) ?? []) {
       await run(programs.holdfast, line.split(" "), { cwd: folder.path, env });
     }
     using holdfast = client();

@@ -60,6 +60,17 @@ describe("the manual", () => {
     assert.deepEqual(unlisted, ["docs/README.md"]);
   });
 
+  it("says no more than 900 words about a release", () => {
+    const releases = (pages.get("CHANGELOG.md") ?? "").split(/^## /m).slice(1);
+    const long = releases.filter((text) => text.split(/\s+/).length > 900);
+
+    assert.ok(releases.length >= 5);
+    assert.deepEqual(
+      long.map((text) => text.slice(0, 5)),
+      [],
+    );
+  });
+
   it("has no broken link", () => {
     assert.deepEqual(brokenLinks(root, pages), []);
   });

@@ -16,7 +16,7 @@ const read = (path: string) => readFileSync(join(checkout, path), "utf8");
 const { bin } = JSON.parse(read("package.json")) as Record<"bin", object>;
 
 const blocks = read("README.md").match(/^```\w*\n[^]*?^```$/gm) ?? [];
-const [twoCommands = "", onCluster = "", quickStart = "", onNode = "", ...otherBlocks] = blocks;
+const [twoCommands = "", withEnv = "", withAws = "", quickStart = "", ...otherBlocks] = blocks;
 const linesOf = (block: string) =>
   block
     .split("\n")
@@ -87,7 +87,8 @@ describe("a fresh clone", () => {
       6,
     );
 
-    await typeBlock(this, onCluster);
+    assert.equal(stepsIn(withEnv).length, 3);
+    await typeBlock(this, `${withEnv}\n${withAws}`);
 
     assert.match(await terminal.type("npm run status"), /The local cluster is stopped/);
     assert.equal(await cluster.ending, 0, cluster.stdout);
@@ -117,14 +118,13 @@ describe("a fresh clone", () => {
     }
   });
 
-  it("runs the quick start with the installed package", async function () {
+  it("runs the quick start with the installed package", async () => {
     // The default ports may be in use.
     const ports = `export HOLDFAST_ADVERTISE=127.0.0.1:${await fourFreePorts()}`;
     await terminal.start(`${ports}\n${serve}`, "Holdfast is ready");
 
-    await typeBlock(this, onNode);
+    const opened = await terminal.type("source holdfast-dev/admin.env\nholdfast console");
 
-    const opened = await terminal.type(`${stepsIn(onNode)[0]?.command}\nholdfast console`);
     assert.match(opened, /https:\/\/127\.0\.0\.1:\d+\/console\/#link=hfl_/);
   });
 

@@ -1,4 +1,4 @@
-// Every command of docs/operate/backup-restore.md, run from the installed package by an ordinary
+// Every command of the pages on backups and recovery, run from the installed package by an ordinary
 // user, with a real S3 server. Loopback addresses stand in for the machines.
 import assert from "node:assert/strict";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
@@ -19,7 +19,7 @@ import { eventually } from "../support/waiting.ts";
 const network = "127.0.9.";
 const randomValue = "arn:aws:lambda:eu-west-1:000000000000:function:random-value";
 
-describe("docs/operate/backup-restore.md", function () {
+describe("the runbooks for backups and recovery", function () {
   this.bail(true);
 
   let s3: S3Server;
@@ -35,7 +35,9 @@ describe("docs/operate/backup-restore.md", function () {
     disposables.push(s3, folder);
     chmodSync(folder.path, 0o755);
     const installed = await installedFromTarball();
-    const page = readFileSync(join(installed.folder, "docs/operate/backup-restore.md"), "utf8");
+    const page = ["docs/operate/backup-restore.md", "docs/operate/recovery.md"]
+      .map((path) => readFileSync(join(installed.folder, path), "utf8"))
+      .join("");
     commands = [...page.matchAll(/^ *10\.0\.0\.(\d+)\$ (.*)$/gm)].map(
       ([, host = "", line = ""]) => ({
         host,

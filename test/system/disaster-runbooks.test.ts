@@ -203,9 +203,7 @@ describe("the disaster runbooks, under an unchanged boto3 program", () => {
 
   it("take four commands when the primary region is lost and returns", async () => {
     const { america, server, europe } = await linkedRegions();
-    const commands = ["Fail over", "Fail back"].flatMap((each) =>
-      commandsOf("multi-region.md", each),
-    );
+    const commands = ["Fail over", "Fail back"].flatMap((each) => commandsOf("failover.md", each));
     assert.equal(commands.length, 4);
     const next = reader(commands, { "us-east-1": america, "eu-west-1": europe });
     await server.stop("SIGKILL");
@@ -235,7 +233,7 @@ describe("the disaster runbooks, under an unchanged boto3 program", () => {
       assert.equal(await database.logIn(JSON.parse(backedUp) as Credential), "refused");
       const [first, second, third] = [machine(), machine(), machine()];
       await first.output(`cp ${old.home}/region.hfb ${old.dataDir}/unseal.key .`);
-      const commands = commandsOf("backup-restore.md", "Restore the region");
+      const commands = commandsOf("recovery.md", "Restore the region");
       assert.equal(commands.length, 5);
       const machines = { "10.0.0.21": first, "10.0.0.22": second, "10.0.0.23": third };
 

@@ -1,4 +1,4 @@
-// The variables that the secrets of a folder stand for. docs/guides/environments.md has the rule.
+// The variables that the secrets of a folder stand for. docs/reference/formats.md has the rule.
 import { jsonFields, plainValue } from "../../base/json-object.ts";
 import type { SecretListEntry } from "../../generated/public-contract.ts";
 import { folderOf, withAbsoluteReferences } from "../references.ts";

@@ -155,7 +155,7 @@ function quorumProblem(
   if (up < majority) {
     return errorOf(
       `There is no quorum: ${count}, and ${majority} are needed.`,
-      "Start the others. If they are lost permanently, see docs/operate/backup-restore.md.",
+      "Start the others. If they are lost permanently, see docs/operate/recovery.md.",
     );
   }
   if (first.leader === undefined) {

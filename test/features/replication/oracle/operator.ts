@@ -1,4 +1,4 @@
-// The disasters of a run, and an operator who follows docs/operate/multi-region.md and believes
+// The disasters of a run, and an operator who follows docs/operate/failover.md and believes
 // what the product prints.
 import assert from "node:assert/strict";
 import type { HoldfastClient, ReplyFrom, RequestTo } from "../../../../src/client/client.ts";
