@@ -147,11 +147,14 @@ async function offerSecrets(
   // A snapshot: a secret that changes during the round is pending again afterwards.
   const secrets = await offeredSecrets(deps.call, to.region, ahead.slice(0, maxOffered));
   const home = identityHome(view);
+  const named = new Set(secrets.map(({ offered }) => offered.name));
+  const left = owed.flatMap(({ name }) => (named.size === 0 || named.has(name) ? [] : name));
+  const failed = await failedReplicas(view, to.region, maxNamedFailures);
   const offer = await deps.wire.ask(to, "offer", {
     secrets: secrets.map(({ offered }) => offered),
     addresses: [...(await ownAddresses(view))],
     owed: owed.length,
-    failed: [...(await failedReplicas(view, to.region, maxNamedFailures))],
+    failed: [...failed, ...left].slice(0, maxNamedFailures),
     identityFormat,
     identityEpoch: home?.region === deps.call.deps.identity.region ? home.epoch : 0,
   });
