@@ -25,7 +25,8 @@ export async function get(
 ): Promise<Output> {
   const environment = await environmentOf(options.environment);
   const { file, variables } = overridesOf(environment);
-  using session = await openEnvironment(environment, "read", self);
+  const only = Object.keys(variables).length === 0 && { only: name };
+  using session = await openEnvironment({ ...environment, ...only }, "read", self);
   const overrides = new Map<string, Template>();
   for (const entry of Object.entries(variables)) {
     const template = inFolder(embedded(entry, `"${file}"`).template, session.home);

@@ -23,6 +23,8 @@ export interface Environment {
   readonly name: string;
   /** A later one wins, and writes go to the last. */
   readonly folders: readonly string[];
+  /** The one variable that a command needs. The others may then remain unknown. */
+  readonly only?: string;
   /** The project's file of overrides, which need not exist. */
   readonly overrides?: { readonly root: string; readonly path: string } | undefined;
 }

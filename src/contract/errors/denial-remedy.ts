@@ -24,6 +24,10 @@ export function splitDenial(code: string, message: string): SplitDenial | undefi
   const [, request] = requestable.exec(message) ?? [];
   if (request !== undefined) return { remedy: request, details: message.replace(requestable, ".") };
   const [, action = "access", resource] = permission.exec(message) ?? [];
+  // That action would reveal every name, and a grant includes a list of its own folder.
+  if (action === "secretsmanager:ListSecrets") {
+    return { remedy: "Ask an administrator for a grant on the folder.", details: message };
+  }
   const on =
     resource === undefined
       ? ""

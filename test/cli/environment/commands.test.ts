@@ -239,6 +239,27 @@ describe("an environment on the command line", () => {
     assert.equal((await auditOf(admin, "rae", { action: "BatchGetSecretValue" })).length, 1);
   });
 
+  it("gets a variable without reading the login beside it", async () => {
+    const admin = Workspace.project(node);
+    await admin.ok("set A=hunter2");
+    await admin.ok("secret set APP/dev/db password=hunter3");
+    const reader = await admin.as("gil", "read APP/dev/");
+    const reads = () => auditOf(admin, "gil", { action: "GetSecretValue" });
+
+    assert.equal(await reader.ok("get A"), "hunter2");
+
+    await until("the read is audited", async () => (await reads()).length > 0);
+    assert.doesNotMatch((await reads()).join(), /dev\/db/);
+    assert.equal(await reader.ok("get DB_PASSWORD"), "hunter3");
+  });
+
+  it("tells someone without any grant to ask for one", async () => {
+    const admin = Workspace.project(node);
+    const stranger = await admin.as("ned");
+
+    await stranger.fails("get A", /Ask an administrator for a grant on/);
+  });
+
   it("runs for a policy without batch reads, and causes no denial", async () => {
     const admin = Workspace.project(node);
     await admin.ok("set A=1 B=2 C=3");
