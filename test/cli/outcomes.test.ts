@@ -202,10 +202,13 @@ describe("what a command says", () => {
     const token = (await node.holdfast("region invite")).trim();
 
     const joined = await runHoldfast(["region", "join", token, "--follow"], other);
+    const followed = await runHoldfast(["region", "identities", "follow", "us-east-1"], other);
     const own = await run("region switchover --to us-east-1 --yes");
 
     assert.equal(joined.exitCode, 1);
     assert.match(joined.stderr, /Run "holdfast region identities share eu-west-1" there/);
+    assert.equal(followed.exitCode, 0);
+    assert.match(followed.stderr, /Warning: us-east-1 does not share its identities/);
     assert.match(own.stderr, /us-east-1 is the region that got this request/);
     assert.doesNotMatch(own.stderr, /invite/);
   });

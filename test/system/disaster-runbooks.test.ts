@@ -144,7 +144,9 @@ describe("the disaster runbooks, under an unchanged boto3 program", () => {
     ]);
     await startApplication(america, "alternating-users");
     const invitation = (await america.output("holdfast region invite")).trim();
-    await europe.output(`holdfast region join ${invitation} --follow`);
+    await europe.output(`holdfast region join ${invitation}`);
+    await america.output("holdfast region identities share eu-west-1");
+    await europe.output("holdfast region identities follow us-east-1");
     europe.environment["HOLDFAST_TOKEN"] = america.environment["HOLDFAST_TOKEN"] ?? "";
     await america.output("holdfast region protect --to eu-west-1");
     const succeeds = async (on: Machine, line: string) => (await on.run(line)).code === 0;

@@ -45,7 +45,8 @@ export const commands = [
     .call(async (client, ticket: string, { follow }: { follow?: true }) => {
       const message = await client.joinRegion({ ticket });
       const { region = "" } = message;
-      if (follow) await followIdentities(client, { region });
+      const { waiting } = follow ? await followIdentities(client, { region }) : {};
+      if (waiting) throw new CommandFailure("identities_not_shared", ...waiting);
       const text = `This region and ${region} are linked.${follow ? ` ${followedText(region)}` : ""}`;
       return reply("JoinRegionResponse", message, text);
     }, regionTimeout),
@@ -135,8 +136,14 @@ export const commands = [
         if (isInteractive(self)) {
           await confirmPlan((await followPlan(client, region)).join("\n"), options);
         }
-        const message = await followIdentities(client, { region, force: options.force });
-        return reply("FollowIdentitiesResponse", message, followedText(region));
+        const { message, waiting } = await followIdentities(client, {
+          region,
+          force: options.force,
+        });
+        // Scripts may follow first and share afterwards, so this is not a failure.
+        if (waiting) printWarning(waiting.join(". "), self);
+        const text = waiting ? `Waiting for the identities of ${region}.` : followedText(region);
+        return reply("FollowIdentitiesResponse", message, text);
       },
     ),
 
@@ -193,32 +200,28 @@ function isInteractive(self: Command): boolean {
   return process.stdin.isTTY && process.stdout.isTTY && !isStructured(self);
 }
 
-/** Throws if the other region does not share its identities, so that none will arrive. */
+/** `waiting` is set if the other region does not share its identities, so that none will arrive. */
 async function followIdentities(
   client: HoldfastClient,
   request: { readonly region: string; readonly force?: true | undefined },
-): Promise<object> {
+): Promise<{ message: object; waiting?: readonly [cause: string, hint: string] }> {
   const { region: own = "" } = await client.clusterStatus();
-  const response = await client.followIdentities(request);
+  const message = await client.followIdentities(request);
   for (let attempt = 0; ; attempt++) {
     // The caller's credential ends as soon as the identities arrive.
     const links = await client.listRegions({}).catch((error: unknown) => {
       if (!isCallError(error)) throw error;
     });
     const link = links?.regions.find(({ region }) => region === request.region);
-    if (link === undefined || link.sharesIdentities === true) return response;
+    if (link === undefined || link.sharesIdentities === true) return { message };
     const isLate = attempt === 25;
-    if (link.sharesIdentities === undefined && (isLate || link.trouble)) {
-      return response;
-    }
+    if (link.sharesIdentities === undefined && (isLate || link.trouble)) return { message };
     if (isLate) break;
     await pause(200);
   }
-  throw new CommandFailure(
-    "identities_not_shared",
-    `${request.region} does not share its identities with ${own} yet`,
-    `Run ${quotedCommand("region identities share", own)} there. This region then takes them over.`,
-  );
+  const cause = `${request.region} does not share its identities with ${own} yet`;
+  const hint = `Run ${quotedCommand("region identities share", own)} there. This region then takes them over.`;
+  return { message, waiting: [cause, hint] };
 }
 
 function followedText(region: string): string {
