@@ -197,8 +197,8 @@ describeConsole(
       await harness.client.tagResource({ secretId, tags: [{ key, value: "true" }] });
 
       const [without, all] = [
-        await holdfast("auditor", line),
-        await holdfast("auditor", `${line} --include-plain`),
+        await holdfast("admin", line),
+        await holdfast("admin", `${line} --include-plain`),
       ];
 
       await harness.client.untagResource({ secretId, tagKeys: [key] });
@@ -216,7 +216,8 @@ describeConsole(
       await button(page, "Reveal").click();
       await shown(page, "password");
       await page.goto("about:blank");
-      const preview = await holdfast("auditor", "access offboard user/alice --dry-run");
+      const preview = await holdfast("auditor", "access offboard user/alice --dry-run", 1);
+      assert.match(JSON.stringify(preview["Problems"]), /Copies were not searched/);
       await as("alice").whoAmI();
 
       const report = await holdfast("admin", "access offboard user/alice --rotate", 0, second);
@@ -260,7 +261,7 @@ describeConsole(
       await page.goto(await harness.url("/secret/app/console"));
       await button(page, "Sign in").waitFor();
       await until("the rotated secret leaves the list", async () => {
-        const again = await holdfast("auditor", "access offboard user/alice --dry-run");
+        const again = await holdfast("admin", "access offboard user/alice --dry-run");
         return again["Secrets"]?.length === 8;
       });
       await holdfast("admin", "access offboard user/alicia", 1);

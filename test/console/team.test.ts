@@ -275,7 +275,7 @@ describeConsole(
         /You may request access: holdfast access request read shop\/prod\//,
       );
       assert.match(
-        await run("dana", "holdfast diff shop/dev/ shop/prod/"),
+        await run("dana", "holdfast diff shop/dev/ shop/prod/", 1),
         /Warning: You may not see all/,
       );
       writeFileSync(join(folder, "aws-config"), awsConfig);
@@ -398,7 +398,9 @@ describeConsole(
       assert.doesNotMatch(live, /developers/);
 
       const command = "holdfast access offboard company:person/Dana@example.com -o text";
-      assert.match(await run("ada", `${command} --dry-run`), /^shop\/prod\/STRIPE_LIVE\t/m);
+      const preview = await run("ada", `${command} --dry-run`, 1);
+      assert.match(preview, /^shop\/prod\/STRIPE_LIVE\t.*^Copies were not searched/ms);
+      assert.doesNotMatch(preview, /Did you mean/);
       assert.match(await run("ada", command, 1), /not authorized to perform: holdfast:Offboard/);
       const read = "holdfast secret get shop/dev/STRIPE_TEST";
       await run("dana", read);

@@ -194,7 +194,9 @@ export async function nearMatches(command: Command): Promise<string> {
       if (kind === "secret" && near?.endsWith("/") === true) {
         return `${near} is a folder: ${quotedCommand("secret list", near)} shows its secrets.`;
       }
-      const isRight = near === undefined || [value, `${value}/`].includes(near);
+      const spellings = [value, `${value}/`];
+      if (kind === "person" && value.includes("@")) spellings.push(value.toLowerCase());
+      const isRight = near === undefined || spellings.includes(near);
       return isRight ? "" : `Did you mean ${near}?`;
     });
     return [...new Set(await Promise.all(hints))].filter(Boolean).join(" ");

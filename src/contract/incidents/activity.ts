@@ -21,7 +21,7 @@ export function activityKey(activity: Activity): string {
 /** The states in which a value still needs changing, the most urgent first. */
 export const exposedStates = {
   current: "the current value",
-  partial: "a part of the current value",
+  partial: "a field of the current value",
   copy: "a credential that they saw in another secret",
   pending: "the pending value",
   previous: "the previous login, whose user may still work",
