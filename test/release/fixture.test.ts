@@ -211,7 +211,7 @@ describe("what release 0.2.0 stored", () => {
       return JSON.stringify(await admin.checkRotation({ secretId: "db/app" }));
     };
 
-    assert.match(await checkWith("db/admin"), /"passed":true/);
+    assert.match(await checkWith("db/admin"), /"works","sentence":"The superuser may create/);
     assert.match(await checkWith("db/root"), /masterarn cannot be used/);
     await until(
       "the rotation that was due has run",

@@ -14,6 +14,7 @@ import { nodePlaces } from "../../cluster/local/places.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { ownFeatureLevel } from "../../src/core/machine/feature-level.ts";
+import { runHoldfast } from "../cli/run-holdfast.ts";
 import { policyText } from "../core/access/example-policy.ts";
 import { installedFromTarball } from "../support/installed-package.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
@@ -180,8 +181,12 @@ function upgradeFrom(version: Version): void {
 
   it(`has today's doctor and status check what a region of ${version} reports`, async () => {
     for (const command of ["doctor", "status"]) {
-      const { Findings } = await runCli(current.cli, [command], fleet.environment(replicaRegion));
+      const environment = fleet.environment(replicaRegion);
+      const { exitCode, stdout } = await runHoldfast([command, "-o", "json"], { environment });
+      const { Findings } = JSON.parse(stdout) as { Findings: unknown };
 
+      // The doctor is incomplete where a release lacks a check.
+      assert.equal(exitCode, command === "doctor" && featureLevel < 14 ? 1 : 0);
       assert.match(JSON.stringify(Findings), /"backups","Status":"warning"/);
       const skipped = /"rotations","Status":"skipped"[^}]*older release/;
       assert.equal(skipped.test(JSON.stringify(Findings)), featureLevel < 14);

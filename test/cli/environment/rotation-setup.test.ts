@@ -103,7 +103,24 @@ for (const [engine, [start, superuser, ...statements]] of Object.entries(databas
       assert.equal(await valueOf("shop/dev/DATABASE_URL"), url);
     });
 
+    it("schedules nothing while another folder has a copy of the login", async () => {
+      await node.says(0, `set DATABASE_URL=${url} -e shop/staging/`);
+
+      const said = await node.says(
+        1,
+        `rotation setup DATABASE_URL -e shop/staging/ --trust ${trust} --yes`,
+      );
+
+      assert.match(said, /shop\/dev\/DATABASE_URL holds a copy[^]*No rotation is scheduled/);
+      const secretId = "shop/staging/DATABASE_LOGIN";
+      assert.notEqual((await node.client.describeSecret({ secretId })).rotationEnabled, true);
+    });
+
     it("keeps the program working through three rotations", async () => {
+      for (const { name: secretId = "" } of (await node.client.listSecrets({})).secretList) {
+        if (!secretId.startsWith("shop/")) continue;
+        await node.client.deleteSecret({ secretId, forceDeleteWithoutRecovery: true });
+      }
       await node.says(0, `set DATABASE_URL=${url} DB_USER=app -e shop/prod/`);
       await node.client.createSecret({ name: "shop/prod/DB_PASSWORD", secretString: password });
       const words = [

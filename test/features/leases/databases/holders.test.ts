@@ -369,10 +369,12 @@ for (const title of ["MySQL", "MariaDB"] as const) {
     withServer((test) => mysqlWithLessor(test, title, "--autocommit=0"), mysqlSetUp);
 
     it("is gone after each revocation", async () => {
+      await node.says(0, create());
       for (let round = 0; round < 4; round += 1) {
-        const made = await attempt([]);
+        const login: User = await node.login(name);
+        const session = await connect(login);
         await node.says(0, `lease revoke --secret ${name}`);
-        await assertGone(made);
+        await assertGone({ login, session });
       }
     });
   });
