@@ -22,6 +22,12 @@ const { nodeOptionsFor } = await import(
   pathToFileURL("dist/src/contract/local/node-options.js").href
 );
 
+/** Large libraries that would share a chunk with our code, and so would not be minified. */
+const separateLibraries = {
+  cli: { name: "aws-sdk", test: /node_modules.@(aws-sdk|smithy)/ },
+  node: { name: "x509", test: /node_modules.(@peculiar|reflect-metadata)/ },
+};
+
 /** Returns the bundled files of the programs that are shipped. */
 export async function bundlePrograms() {
   const all = findPrograms();
@@ -58,6 +64,7 @@ async function bundleGroup(group, programs) {
       dynamicImportInCjs: false,
       entryFileNames: "[name].cjs",
       chunkFileNames: "[name]-[hash].cjs",
+      codeSplitting: { groups: [separateLibraries[group]] },
       comments: false,
       // One other character would double the memory that a chunk's source takes.
       charset: "ascii",
@@ -83,7 +90,7 @@ async function bundleGroup(group, programs) {
  */
 function eagerChunks(chunks) {
   const isRare = (/** @type {string} */ id) =>
-    /node_modules.(@aws-sdk|@smithy|yaml|zod)\b/.test(id);
+    /node_modules.(@aws-sdk|@smithy|bowser|pino|yaml|zod)\b/.test(id);
   return chunks.filter(({ moduleIds }) => !moduleIds.some(isRare)).map(({ fileName }) => fileName);
 }
 
