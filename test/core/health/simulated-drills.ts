@@ -184,7 +184,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     prints: /^warning: The rotation of db was due by/,
     remedy: async (site, follow) => {
       await follow("rotation show");
-      await follow("rotation run");
+      await follow("secret rotate");
       await site.rotateWhatIsDue();
     },
   },
@@ -259,7 +259,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     remedy: async ({ america }, follow) => {
       await follow("region orphans list");
       for (const { id = "" } of (await america.call("ListOrphans", {})).orphans ?? []) {
-        await follow("region orphans discard", { ID: id });
+        await follow("region orphans delete", { ID: id });
       }
     },
   },
@@ -304,6 +304,13 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
       await follow("region identities share");
       await follow("region identities follow", {}, "--yes");
     },
+  },
+  {
+    check: "readiness/clock_differs",
+    when: "a clock that is ahead",
+    cause: ({ regions }) => (regions.fleet.timeIn(to).skewMs = 600_000),
+    prints: /eu-west-1 is 10 min ahead[^]*synchronize the clocks/,
+    remedy: ({ regions }) => (regions.fleet.timeIn(to).skewMs = 0),
   },
   {
     check: "readiness/no_replica",
@@ -351,7 +358,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
       await regions.rotate("db", "own");
     },
     prints: /^ {2}db: own$/m,
-    remedy: (_site, follow) => follow("rotation function register", { NAME: "own", URL: url }),
+    remedy: (_site, follow) => follow("rotation function create", { NAME: "own", URL: url }),
   },
   {
     check: "readiness/rotation_superuser_missing",
