@@ -113,7 +113,10 @@ function describeRegions(version: Version, older: string): void {
         assert.ok(await readsIn(primaryRegion));
         await access("grant company:person/dana@example.com write app/");
         await until("she reads in the other region", () => readsIn(replicaRegion));
-        await access("offboard company:person/dana@example.com");
+        const offboarding = access("offboard company:person/dana@example.com");
+        await (older === primaryRegion
+          ? offboarding
+          : assert.rejects(offboarding, /Copies between regions were not searched/));
 
         for (const region of nodes.keys()) assert.ok(!(await readsIn(region)), region);
       });
