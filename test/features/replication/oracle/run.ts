@@ -59,6 +59,8 @@ export class Run implements AsyncDisposable {
   #duringOutage: EntryOf<"step">[] = [];
   /** What a step at risk has changed, and the purged secrets, which a restore brings back. */
   readonly #mayBeOrphaned = new Set<string>();
+  /** The secrets that were purged before a failover. */
+  readonly #revivable = new Set<string>();
   /** Created there without the stand-in: the lost region's name and policies do not cover them. */
   readonly #survivorsOwn = new Set<string>();
   readonly #loot = new Set<string>();
@@ -185,7 +187,10 @@ export class Run implements AsyncDisposable {
 
   #record(entry: EntryOf<"step">, outcome: string): void {
     assert.ok(entry.state !== undefined || outcome === "ok", `${entry.step.text}: ${outcome}`);
-    for (const change of isPurge(entry) ? entry.step.changes : []) this.#mayBeOrphaned.add(change);
+    for (const change of isPurge(entry) ? entry.step.changes : []) {
+      this.#mayBeOrphaned.add(change);
+      if (this.#operator.serving === from) this.#revivable.add(change);
+    }
     const isCertain = !entry.step.changes.some((subject) => this.#inDoubt().has(subject));
     if (isCertain && outcome !== declined) this.outcomes.set(entry, outcome);
     else if (outcome !== "ok") this.replacements.set(entry, undefined);
@@ -211,8 +216,11 @@ export class Run implements AsyncDisposable {
     const listing = await this.#operator.carryOut(phase, disaster);
     this.#noteRepeats(entry);
     // A deletion that waits for the lost region is announced when it is carried out.
+    const mayBeThere = (subject: string): boolean =>
+      this.#inDoubt().has(subject) ||
+      (disaster.recovery === "restore" && this.#revivable.has(subject));
     const deferred = this.#duringOutage.filter(
-      (each) => isPurge(each) && each.step.changes.some((subject) => this.#inDoubt().has(subject)),
+      (each) => isPurge(each) && each.step.changes.some(mayBeThere),
     );
     if (phase === "return" && deferred.length > 0) {
       for (const { at } of [...deferred, entry]) this.#inGaps.add(`purges ${at}`);
