@@ -7,7 +7,7 @@ import { plainScriptOf, scriptOf } from "./script.ts";
 
 const plainSeeds = [104, 3273, 3308, 652811435];
 const seeds = [
-  5, 7, 13, 19, 31, 49, 52, 61, 720062, 830263, 950008, 950252, 970059, 971002, 973029,
+  5, 7, 13, 19, 31, 49, 52, 61, 720062, 830263, 910160, 950008, 950252, 970059, 971002, 973029,
 ];
 const scripts = [
   ...plainSeeds.map((seed) => [seed, plainScriptOf(seed)] as const),

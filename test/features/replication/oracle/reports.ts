@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { isReplica } from "../../../../src/core/secrets/placement.ts";
 import type { SecretRecord } from "../../../../src/core/secrets/secret.ts";
+import { startRecordingStolenValues } from "../../../../src/features/incidents/record-stolen-values.ts";
+import { until } from "../../../support/waiting.ts";
 import type { FleetInProcess } from "../fleet-in-process.ts";
 import { from } from "../protected-fleet.ts";
 import { clientOf, orCode } from "./clients.ts";
@@ -69,11 +71,29 @@ async function accessKeys({ group }: RegionInProcess): Promise<readonly string[]
   return (await group.view.records(range)).map(({ id }) => id);
 }
 
+/** Runs one round of the leader's job. */
+async function recordStolenValues(region: RegionInProcess): Promise<void> {
+  const timers: (() => void)[] = [];
+  const job = startRecordingStolenValues({
+    services: region.parts,
+    caller: (options) => region.service.caller(options),
+    later: (_ms, run) => {
+      timers.push(run);
+      return () => undefined;
+    },
+    onFatal: assert.ifError,
+  });
+  timers[0]?.();
+  await until("the round has ended", () => job.status.lastSuccessAt !== undefined);
+  await job.close();
+}
+
 /** `cluster exposed` lists all of the loot that is still in use. */
 export async function checkExposed(
   region: RegionInProcess,
   loot: ReadonlySet<string>,
 ): Promise<void> {
+  await recordStolenValues(region);
   const client = clientOf(region);
   const { exposures, keysReplacedAt } = await client.listExposures({});
   // The command calls that incomplete.
