@@ -243,5 +243,7 @@ function isAllowedSomewhere({ deps, caller }: OperationCall, named: string): boo
   );
   const allows = (source: string): boolean =>
     covering.some((each) => each.source === source && each.statement.effect === "allow");
-  return !isDeniedEverywhere && ["identity", ...limits].every(allows);
+  // A batch needs no Allow of its own.
+  const needed = operation === "ChangeSecrets" ? [] : ["identity", ...limits];
+  return !isDeniedEverywhere && needed.every(allows);
 }

@@ -44,6 +44,14 @@ describe("CheckPermissions", () => {
     assert.deepEqual(await allowed([some, elsewhere], [read]), [true]);
   });
 
+  it("allows a batch unless it is denied on everything", async () => {
+    const batch: [string] = ["holdfast:ChangeSecrets"];
+    const deny = { Effect: "Deny", Action: batch[0] };
+
+    assert.deepEqual(await allowed([{ ...deny, NotResource: underApp }], batch), [true]);
+    assert.deepEqual(await allowed([{ ...deny, Resource: "*" }], batch), [false]);
+  });
+
   it("rejects an unknown action", async () => {
     await assertRefused(allowed([], ["secretsmanager:GetSecret"]), "validation_failed");
   });
