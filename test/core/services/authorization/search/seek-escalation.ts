@@ -176,7 +176,9 @@ async function denyStrongPermissions(drawn: RandomRegion, chance: Chance): Promi
   if (denies.length === 0) return;
   const byResource = [...new Set(denies.map(({ Resource }) => Resource))].map((Resource) => {
     const Action = denies.filter((each) => each.Resource === Resource).map((each) => each.Action);
-    return { Effect: "Deny", Action, Resource };
+    // The search may create the principal with a path, which is part of its ARN.
+    const withPath = Resource.replace(/:(user|role)\//, ":$1/staff/");
+    return { Effect: "Deny", Action, Resource: [...new Set([Resource, withPath])] };
   });
   const policyDocument = policyText(...byResource);
   // The caller must not be able to remove the Deny, wherever it is.
