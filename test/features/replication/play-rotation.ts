@@ -120,6 +120,11 @@ export class PlayRotation {
 
   async #checkRotationIn(region: RegionInProcess): Promise<void> {
     const primary = this.#primary();
+    // As its problem advises: this rotation cannot go on here, and would hold back the switchover.
+    const stuck = primary.group.view.secret(secretId)?.rotation?.run;
+    if (stuck?.state === "running" && stuck.problem?.includes("no principal of this region")) {
+      await primary.call("AbandonRotation", { secretId });
+    }
     // A switchover waits until the leader has tried the login, which it does after a due rotation.
     await this.work(primary);
     await this.work(primary);

@@ -5,9 +5,9 @@ import { FleetPlay } from "./fleet-play.ts";
 const { SEED, SEEDS = "8" } = process.env;
 /**
  * With three regions: each waits for the next; a replica of an earlier secret of the name. With
- * two: a restore loses the retry of a failed rotation.
+ * two: a restore loses the retry of a failed rotation; a rotation cannot go on after a failover.
  */
-const pastFailures = [65, 145, 714_598_326];
+const pastFailures = [65, 145, 714_598_326, 382_167_794];
 const seeds =
   SEED === undefined
     ? [...Array.from({ length: Number(SEEDS) }, (_, seed) => seed + 1), ...pastFailures]
