@@ -40,9 +40,9 @@ const setUp = [
   "rotation function create rotate-db --url https://127.0.0.1:1/",
 ];
 
-/** They change with time, or with every read. */
+/** Background jobs write them on timers of their own, or every read does. */
 const restless =
-  /^(?:region-(?:cursor|announ|readiness)|usage|audit|last-|access-change|rotation-(?:due|timeline))/;
+  /^(?:region-(?:cursor|announ|readiness)|usage|audit|last-|access-change|time-gaps|journal-(?:webhook|expiring))/;
 
 /** Without dates and nonces. The date of a provider counts, because a new one ends sessions. */
 function textOf(table: string, record: object): string {
