@@ -211,7 +211,14 @@ describe("what release 0.2.0 stored", () => {
       return JSON.stringify(await admin.checkRotation({ secretId: "db/app" }));
     };
 
-    assert.match(await checkWith("db/admin"), /"works","sentence":"The superuser may create/);
+    const { findings } = JSON.parse(await checkWith("db/admin")) as {
+      findings: { verdict: string; copy?: string }[];
+    };
+    // Both secrets hold the same login here, so the check also names the copy.
+    assert.deepEqual(
+      findings.map(({ verdict, copy }) => copy ?? verdict),
+      ["works", "works", "works", "db/admin"],
+    );
     assert.match(await checkWith("db/root"), /masterarn cannot be used/);
     await until(
       "the rotation that was due has run",
