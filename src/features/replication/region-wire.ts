@@ -43,6 +43,21 @@ export async function reached<Reply>(send: () => Promise<Reply>): Promise<Reply>
   }
 }
 
+/** Throws `error`, unless a batch only conflicted with a concurrent batch or write. */
+export function ifOvertaken(error: unknown): undefined {
+  const code = error instanceof RefusedError ? error.refusal.code : undefined;
+  if (code !== "region_parcel_refused" && code !== "records_changed") throw error;
+}
+
+/** Conflicts are normal during a handover, so only one that persists is an error of the link. */
+export async function retryConflicts<Reply extends object>(
+  send: () => Promise<Reply>,
+  left = 4,
+): Promise<Reply> {
+  if (left === 0) return send();
+  return (await send().catch(ifOvertaken)) ?? retryConflicts(send, left - 1);
+}
+
 /**
  * Whether an error concerns only one link. A malformed response or an invalid key from another
  * region does, because treating it as fatal would stop every leader in turn. Unreadable local data

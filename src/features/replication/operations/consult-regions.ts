@@ -22,6 +22,7 @@ import { takeOverIdentities } from "./identity-handlers.ts";
 import { isRebuilt } from "../peer-gaps.ts";
 import { cursorOf, takeBatch } from "../receiving/take-batch.ts";
 import {
+  ifOvertaken,
   isLinkError,
   outcomes,
   RegionUnreachable,
@@ -291,11 +292,4 @@ function isAhead(one: IdentityHome, other: IdentityHome): boolean {
   if (!isSameTerm(one, other)) return isLater(one, other);
   const isWhole = one.digest.length > 0 && !hasSameBytes(one.digest, other.digest);
   return isWhole && (one.sentAt ?? 0) > (other.sentAt ?? 0);
-}
-
-/** One of that region's own batches has taken the position. */
-function ifOvertaken(error: unknown): undefined {
-  const code = error instanceof RefusedError ? error.refusal.code : undefined;
-  if (code !== "region_parcel_refused" && code !== "records_changed") throw error;
-  return undefined;
 }

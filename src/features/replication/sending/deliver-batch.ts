@@ -1,7 +1,7 @@
 // Sends one replication batch, encrypted for its region alone, and records the responses.
 import { regionOf } from "../../../base/arn.ts";
 import { without } from "../../../base/objects.ts";
-import { describeRefusal, RefusedError } from "../../../contract/errors/errors.ts";
+import { describeRefusal } from "../../../contract/errors/errors.ts";
 import {
   regionBatchDigest,
   encryptRegionBatch,
@@ -10,7 +10,8 @@ import {
 import type { KnownRegion } from "../../../generated/record-types.ts";
 import { forgottenTo } from "../forgotten-times.ts";
 import { publicKeysOf } from "../known-regions.ts";
-import { type LinkResponse, outcomes, type ItemAnswer, probe } from "../region-wire.ts";
+import { outcomes, probe, retryConflicts } from "../region-wire.ts";
+import type { ItemAnswer, LinkResponse } from "../region-wire.ts";
 import type { PackedItem } from "./packed-item.ts";
 import type { PushDeps } from "./push-documents.ts";
 import {
@@ -38,9 +39,6 @@ const unreadable: ItemAnswer = {
   outcome: outcomes.ITEM_OUTCOME_FAILED,
   reason: describeRefusal({ code: "decryption_failed", facts: {} }),
 };
-
-/** Attempts of `deliverAlone`, whose sequence number a concurrent batch may take first. */
-const maxAttempts = 5;
 
 /** A batch's sequence number, and the digest of the batch before it. */
 export type BatchPosition = Pick<BatchAddress, "sequence" | "previous">;
@@ -98,17 +96,11 @@ export async function deliverAlone(
   to: KnownRegion,
   content: Fields<"ParcelContent">,
 ): Promise<readonly ItemAnswer[]> {
-  for (let attempt = 1; ; attempt += 1) {
+  return retryConflicts(async () => {
     const position = nextPosition(await probe(deps.wire, to));
     const { sealed } = encryptContent(deps, to, position, content);
-    try {
-      return (await deps.wire.ask(to, "deliver", { ...position, ...sealed })).answers ?? [];
-    } catch (error) {
-      const code = error instanceof RefusedError ? error.refusal.code : undefined;
-      const isOvertaken = code === "region_parcel_refused" || code === "records_changed";
-      if (!isOvertaken || attempt === maxAttempts) throw error;
-    }
-  }
+    return (await deps.wire.ask(to, "deliver", { ...position, ...sealed })).answers ?? [];
+  });
 }
 
 /** Encrypts a batch, and audits that its content leaves. Throws `audit_unavailable`. */

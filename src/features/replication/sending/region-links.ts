@@ -4,7 +4,7 @@ import { backoffMs } from "../../../base/backoff.ts";
 import type { KnownRegion } from "../../../generated/record-types.ts";
 import type { IndexPlace } from "../../../core/machine/state-view.ts";
 import { knownRegions, type RegionServiceDeps } from "../known-regions.ts";
-import { isLinkError, type RegionWire } from "../region-wire.ts";
+import { isLinkError, retryConflicts, type RegionWire } from "../region-wire.ts";
 import { lagOf, retryFailedReplicas } from "./failed-replicas.ts";
 import { LagHistory, type LagSample } from "./lag-history.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
@@ -196,7 +196,7 @@ export class RegionLinks {
     }
     const own = await ownLinkKeys(call, keyring);
     const deps: PushDeps = { call, clusterId: service.clusterId, keys: own, wire };
-    const round = await pushRound(deps, known, link.resumeAfter);
+    const round = await retryConflicts(() => pushRound(deps, known, link.resumeAfter));
     link.resumeAfter = round.resumeAfter;
     // The region has lost what it acknowledged, as when an older copy of its disk was put back.
     if (round.appliedBatches < (link.remote?.appliedBatches ?? 0)) link.comparison.makeDue();

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { refuseCall } from "../../../../src/contract/errors/errors.ts";
 import { RegionLinks } from "../../../../src/features/replication/sending/region-links.ts";
 import { RegionUnreachable } from "../../../../src/features/replication/region-wire.ts";
 import { SetTimers } from "../../../support/set-timers.ts";
@@ -105,6 +106,36 @@ describe("the links of a region", () => {
     assert.equal(links.stateOf(there).trouble, undefined);
     assert.ok(isCopied("db"));
   });
+
+  for (const conflict of [
+    refuseCall("records_changed", {}),
+    refuseCall("region_parcel_refused", { reason: "out_of_order" }),
+  ]) {
+    const rejectBatches = (count: number): void => {
+      let left = count;
+      fleet.network = (sent, deliver) =>
+        sent.call === "deliver" && left-- > 0 ? Promise.reject(conflict) : deliver(sent.body);
+    };
+
+    it(`send a batch again after one ${conflict.refusal.code}, and report no error`, async () => {
+      await createCopied("db");
+      rejectBatches(1);
+
+      await look();
+
+      assert.equal(links.stateOf(there).trouble, undefined);
+      assert.ok(isCopied("db"));
+    });
+
+    it(`report ${conflict.refusal.code} if it persists`, async () => {
+      await createCopied("db");
+      rejectBatches(Infinity);
+
+      await look();
+
+      assert.equal(links.stateOf(there).trouble, conflict.message);
+    });
+  }
 
   it("retry a failed replica with growing delays until its key is enabled again", async () => {
     const europe = fleet.region(there);
