@@ -1,5 +1,6 @@
 // The health of a region as the command line sees it: the leader's findings, and the status from
 // each member directly, because what one node knows of the others can predate a restart.
+import { without } from "../../base/objects.ts";
 import { oneLine } from "../../base/terminal.ts";
 import type { ClientOptions } from "../../client/client.ts";
 import type { Finding } from "../../contract/health/finding.ts";
@@ -52,6 +53,31 @@ export async function checkRegion(
 ): Promise<Finding[]> {
   const served = healthObstacle(survey.first) ?? (await leaderFindings(options));
   return regionFindings(survey, served, Date.now());
+}
+
+/**
+ * Like `checkRegion`, with a new assessment of each standby. The leader's last one can predate a
+ * failback or a repair. It still counts if a new one takes too long, as with very many secrets.
+ */
+export async function checkRegionNow(
+  options: ClientOptions,
+  survey: RegionSurvey,
+): Promise<Finding[]> {
+  if (healthObstacle(survey.first) !== undefined) return checkRegion(options, survey);
+  const served = await leaderFindings(options);
+  const standbys = typeof served === "string" ? [] : standbysIn(served);
+  if (standbys.length === 0) return regionFindings(survey, served, Date.now());
+  // A hold is among the findings, so it needs no warning of its own.
+  using client = await connect(without(briefly(options), "onAnswer"));
+  await Promise.allSettled(standbys.map((to) => client.checkReadiness({ to })));
+  return await checkRegion(options, survey);
+}
+
+/** The regions that the leader has tried to reach, and whose readiness the caller may check. */
+function standbysIn(findings: readonly HealthFinding[]): string[] {
+  const regionsOf = (name: string): string[] =>
+    findings.flatMap(({ check, region }) => (check === name && region ? [region] : []));
+  return regionsOf("replication").filter((region) => regionsOf("failover").includes(region));
 }
 
 /** Returns the leader's findings, or the reason why they are unavailable. */

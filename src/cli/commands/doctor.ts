@@ -25,7 +25,7 @@ import { exitCodes, isCallError, isSettingsError, SilentExit } from "../core/err
 import { reply, type Output } from "../core/output.ts";
 import { namedProfile } from "../core/profiles.ts";
 import { callNode, NodeUnreachable, requireNode } from "../local/operator-socket.ts";
-import { checkRegion, findingLines, findingsJson, surveyRegion } from "./doctor-region.ts";
+import { checkRegionNow, findingLines, findingsJson, surveyRegion } from "./doctor-region.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
 interface DoctorOptions {
@@ -140,7 +140,7 @@ async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promi
     const survey = await surveyRegion(options);
     const isOther = clusterId !== undefined && survey.first.clusterId !== clusterId;
     if (isOther) return [skipped("HOLDFAST_ENDPOINT names another cluster")];
-    return await checkRegion(options, survey);
+    return await checkRegionNow(options, survey);
   } catch (error) {
     if (!isCallError(error)) throw error;
     if (!isOutage(error.code)) {

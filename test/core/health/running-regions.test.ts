@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
-import { from } from "../../features/replication/protected-fleet.ts";
+import { from, to } from "../../features/replication/protected-fleet.ts";
+import { eventually } from "../../support/waiting.ts";
 import { findingsOf, itRuns, problemsIn } from "./drill.ts";
 import { copyKey, rekey, runningDrills } from "./running-drills.ts";
 import { RunningSite } from "./running-site.ts";
@@ -14,6 +15,21 @@ describe("in two running regions", () => {
   });
 
   after(() => site[Symbol.asyncDispose]());
+
+  it("doctor sees a change in the standby before the next background assessment", async () => {
+    using america = site.client();
+    await eventually(async () => (await america.checkReadiness({ to })).ready === true);
+    const doctorAfter = async (change: string): Promise<string> => {
+      const changed = await site.holdfast(to, ["region", "stand-in", change, from]);
+      assert.equal(changed.exitCode, 0, changed.stderr);
+      return (await site.holdfast(from, ["doctor"])).stdout;
+    };
+
+    const [broken, repaired] = [await doctorAfter("disable"), await doctorAfter("enable")];
+
+    assert.match(broken, /^warning +failover .*\n.*region stand-in enable/m);
+    assert.match(repaired, /^ok +failover +eu-west-1 is ready/m);
+  });
 
   it("doctor, status and the metrics show the same finding, and only doctor fails", async () => {
     await rekey("america")(site);

@@ -130,7 +130,7 @@ function readinessProblems(
   const isWanted = which === "blocking";
   return regions.flatMap(({ region = "" }): Problem[] => {
     const all = protection.recentAssessment(region)?.findings;
-    if (all === undefined) return [notChecked(`the leader has not assessed ${region} yet`)];
+    if (!all) return [{ region, ...notChecked(`the leader has not assessed ${region} yet`) }];
     const found = all.filter((each) => isBlocking(each) === isWanted);
     if (found.length === 0 && all.some(({ kind }) => kind === "unreachable")) {
       return [notChecked(`${region} could not be asked`)];
