@@ -118,7 +118,8 @@ export function regionFindings(
   const all = [...known, ...own.filter((each) => each.status !== "ok" && !keys.has(keyOf(each)))];
   return [...new Set(all.map(({ check }) => check))].flatMap((name) => {
     const found = all.filter(({ check }) => check === name);
-    return found.length > 1 ? found.filter(({ status }) => status !== "ok") : found;
+    const open = found.filter(({ status }) => status !== "ok");
+    return open.length > 0 ? open : found;
   });
 }
 

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { refuseCall } from "../../../src/contract/errors/errors.ts";
+import { regionFindings, surveyFrom } from "../../../src/contract/health/status-checks.ts";
 import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
 import { outcomeOf } from "./protected-fleet.ts";
 import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
@@ -54,6 +55,16 @@ describe("three regions", () => {
       await at(us).call("CreateSecret", { name, ...written("old") });
     }
     await fleet.settle();
+  });
+
+  it("show a check that passes for both standbys", () => {
+    const findings = [eu, ap].map((region) => ({ check: "failover", status: "ok", region }));
+    const shown = regionFindings(surveyFrom(at(us).health.status()), findings, fleet.clock.now());
+
+    assert.deepEqual(
+      shown.filter(({ check }) => check === "failover"),
+      findings,
+    );
   });
 
   it("keep a deletion from a first primary that returns before the region that made it", async () => {
