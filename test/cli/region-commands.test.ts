@@ -174,7 +174,10 @@ describe("holdfast region", () => {
     const words = ["switchover", "--to", "us-east-1", "--secret", "db", "--yes", "--wait", "0"];
     const { exitCode, stdout } = await run(words);
 
-    assert.match(stdout, /Waiting for its replica: db\nIncomplete/);
+    assert.match(
+      stdout,
+      /Waiting for its replica: db\nIncomplete.*\n.*"holdfast doctor".*rotation/,
+    );
     assert.equal(exitCode, 1);
     assert.deepEqual(requests.slice(1), [
       ["SwitchOver", { to: "us-east-1", prefix: "db", name: "db" }],

@@ -36,6 +36,8 @@ type FailbackFlags = MoveFlags & { readonly keepNew?: true; readonly takeNew?: t
 const failbackHint =
   "To undo a switchover of single secrets, run the failback in the region that has them now.\n";
 
+const waitingHint = `If a secret keeps waiting, ${quotedCommand("doctor")} names the cause, such as a failed replica or an unfinished rotation.\n`;
+
 /** One call works for some seconds, and the next continues. */
 export const regionTimeout = { deadlineMs: 20_000 };
 
@@ -205,7 +207,7 @@ function movedText({ dryRun }: MoveFlags, response: Moved, to: string): string {
   const waiting = "waiting" in response ? response.waiting : [];
   const left = waiting.map((name) => `Waiting for its replica: ${name}\n`).join("");
   const rest = complete === true ? "" : "Incomplete: run the same command again to continue.\n";
-  return `Secrets moved to ${to}: ${secrets}\n${left}${rest}`;
+  return `Secrets moved to ${to}: ${secrets}\n${left}${rest}${left && waitingHint}`;
 }
 
 function riskText({ from = "", heardAt }: FailOverResponse): string {
