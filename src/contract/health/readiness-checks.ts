@@ -2,7 +2,7 @@
 import type { ReadinessFinding } from "../../generated/public-contract.ts";
 import type { PublicOperationName } from "../operations.ts";
 import type { Verdict } from "../verdict.ts";
-import { commandLine } from "../commands/remedy.ts";
+import { commandLine, quotedCommand } from "../commands/remedy.ts";
 
 export interface RegionPair {
   /** The region that might be lost. */
@@ -20,6 +20,13 @@ export interface ReadinessCheck {
   readonly summary: string;
   /** The steps that fix the problem, each with the region to run it in. */
   readonly fixes: readonly (readonly [where: keyof RegionPair, what: string])[];
+  /** Replaces `fixes` if `from` is the primary of no secret, and so is probably the standby. */
+  readonly standbyFixes?: ReadinessCheck["fixes"];
+}
+
+export interface AssessedPair extends RegionPair {
+  /** The number of secrets whose primary region is `from`, if it is known. */
+  readonly secrets?: number;
 }
 
 const secrets = ["ListSecrets"] as const;
@@ -55,10 +62,22 @@ export const readiness = {
     fixes: [["to", "upgrade every node"]],
   },
   identities_not_shared: {
-    summary: "Regions that lack the principals, policies and keys of FROM",
+    summary:
+      "Regions that lack the principals, policies and keys of FROM, and would lose their own by following it",
     fixes: [
       ["from", commandLine("region identities share", "TO")],
       ["to", commandLine("region identities follow", "FROM")],
+    ],
+    standbyFixes: [
+      ["to", commandLine("region readiness", { to: "FROM" })],
+      [
+        "from",
+        `only if this region, which has no secrets of its own, is to be the primary, run ${quotedCommand("region identities share", "TO")}`,
+      ],
+      [
+        "to",
+        `only in that case, run ${quotedCommand("region identities follow", "FROM")}, which deletes the users and credentials of TO`,
+      ],
     ],
   },
   link_missing: {

@@ -102,6 +102,38 @@ describe("following identities", () => {
     assert.deepEqual(await primaries(), [there, there]);
   });
 
+  it("needs force to give up shared identities for those of a third region", async () => {
+    const asia = await fleet.add("ap-south-1");
+    await fleet.introduce(america, asia);
+    await asia.call("ShareIdentities", { region: here });
+    const follow = { region: asia.name };
+
+    await assertRefused(america.call("FollowIdentities", follow), "identities_decided_here");
+    await america.call("FollowIdentities", { ...follow, force: true });
+
+    assert.equal((await america.call("ListRegions", {})).identityHome, asia.name);
+  });
+
+  it("is advised by the region that has the secrets, and a new standby refers to it", async () => {
+    const asia = await fleet.add("ap-south-1");
+    await fleet.introduce(america, asia);
+    const adviceIn = async (region: RegionInProcess, to: string) => {
+      const { findings = [] } = await region.call("CheckReadiness", { to });
+      const { fixes = [] } = findings.find(({ kind }) => kind === "identities_not_shared") ?? {};
+      return fixes.map((fix) => `${fix.region}: ${fix.command}`).join("\n");
+    };
+
+    assert.match(
+      await adviceIn(america, asia.name),
+      /^ap-south-1: holdfast region identities follow us-east-1$/m,
+    );
+    assert.match(
+      await adviceIn(asia, here),
+      /^us-east-1: holdfast region readiness --to ap-south-1\nap-south-1: only if .*\nus-east-1: only .*deletes/,
+    );
+    assert.match(JSON.stringify(await asia.call("CheckHealth", {})), /In ap-south-1, only if /);
+  });
+
   it("ends the sharing in the deciding region by force, which the follower learns", async () => {
     assert.ok((await europe.push(here)).sharesIdentities);
 

@@ -75,7 +75,7 @@ function linkProblem(
   const lag = `Replication to ${region} is ${durationOf(behindSeconds)} behind.`;
   if (trouble !== undefined) {
     const message = `Replication to ${region} fails. ${withoutPeriod(trouble)}.`;
-    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. To take over its secrets instead, run ${quotedCommand("region failover", { to: here })}.`;
+    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. If it is still the primary region, you can take over with ${quotedCommand("region failover", { to: here })}.`;
     return { region, ...errorOf(message, remedy) };
   }
   if (behindSeconds > defaultMaxLagSeconds) {
@@ -129,7 +129,7 @@ function readinessProblems(
 ): Problem[] {
   const isWanted = which === "blocking";
   return regions.flatMap(({ region = "" }): Problem[] => {
-    const all = protection.recentAssessment(region)?.findings;
+    const { findings: all, secrets = 0 } = protection.recentAssessment(region) ?? {};
     if (!all) return [{ region, ...notChecked(`the leader has not assessed ${region} yet`) }];
     const found = all.filter((each) => isBlocking(each) === isWanted);
     if (found.length === 0 && all.some(({ kind }) => kind === "unreachable")) {
@@ -140,8 +140,9 @@ function readinessProblems(
       return [{ status: "ok", region, message: `${region} ${state}.` }];
     }
     const verdict = isWanted ? `${region} is not ready to take over. ` : "";
+    const pair = { from: deps.identity.region, to: region, secrets };
     return found.map(({ kind, count }) => {
-      const { summary, fixes } = explanationOf(kind, { from: deps.identity.region, to: region });
+      const { summary, fixes } = explanationOf(kind, pair);
       const steps = fixes.map(stepOf).join(" ");
       const remedy = `${steps} For details, run ${quotedCommand("region readiness", { to: region })}.`;
       return { region, ...warningOf(`${verdict}${summary}: ${count}.`, remedy) };

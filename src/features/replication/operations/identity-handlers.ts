@@ -47,7 +47,7 @@ const followIdentities: Handler<"FollowIdentities"> = async (call, { region: oth
     if (force !== true && !isForgotten) {
       // Following a rebuilt region would overwrite the only copy of the shared identities.
       requireNotRebuilt(call, other);
-      requireNotFollowed(records, { region, other });
+      requireNotFollowed(records, region);
     } else putGaps(records, other, { rebuilt: false, wasForgotten: undefined });
     // A region that is told to follow itself stops sharing and keeps its records.
     if (other === region) {
@@ -66,13 +66,9 @@ const followIdentities: Handler<"FollowIdentities"> = async (call, { region: oth
  * Throws `identities_decided_here`: in the wrong region, or repeated after a failover, the command
  * would end the sharing or give up the newer identities.
  */
-function requireNotFollowed(
-  records: PlannedRecords,
-  { region, other }: { readonly region: string; readonly other: string },
-): void {
+function requireNotFollowed(records: PlannedRecords, region: string): void {
   const home = records.get(table, identityHomeId);
-  if (home === undefined || decidingRegion(home) !== region) return;
-  if (home.regions.length < 2 || !home.regions.includes(other)) return;
+  if (home === undefined || decidingRegion(home) !== region || home.regions.length < 2) return;
   throw refuseCall("identities_decided_here", { region });
 }
 

@@ -94,7 +94,8 @@ function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness">
     // This is normal in a standby, so only a caller who asks there is told.
     const isStandby = readiness.secrets === 0 && replicas > 0;
     const gaps = isStandby ? [{ kind: "only_replicas", count: replicas, examples: [] }] : [];
-    const all = explained(call, [...gaps, ...readiness.findings], { from: region, to });
+    const pair = { from: region, to, secrets: readiness.secrets };
+    const all = explained(call, [...gaps, ...readiness.findings], pair);
     const [findings, warnings] = [all.filter(isBlocking), all.filter((each) => !isBlocking(each))];
     return { ...readiness, region, to, ready: findings.length === 0, findings, warnings };
   };

@@ -1,6 +1,6 @@
 // Counts the findings of a readiness assessment, and builds the view that a caller may see.
 import { checksOf, readinessChecks, type CheckOf } from "../../../contract/health/checks.ts";
-import type { RegionPair } from "../../../contract/health/readiness-checks.ts";
+import type { AssessedPair } from "../../../contract/health/readiness-checks.ts";
 import type { ReportedFinding } from "../../../generated/record-types.ts";
 import { isMet, own, type CallerInState } from "../../../core/services/requirements.ts";
 
@@ -55,13 +55,14 @@ export interface Explanation {
 }
 
 /** A kind that only a newer release knows is shown by its name. */
-export function explanationOf(kind: string, regions: RegionPair): Explanation {
-  const { summary, fixes } = readinessChecks.get(kind) ?? { summary: kind, fixes: [] };
+export function explanationOf(kind: string, regions: AssessedPair): Explanation {
+  const { summary = kind, fixes = [], standbyFixes = fixes } = readinessChecks.get(kind) ?? {};
+  const steps = regions.secrets === 0 ? standbyFixes : fixes;
   const filled = (text: string): string =>
     text.replace(/\b(?:FROM|TO)\b/g, (word) => (word === "TO" ? regions.to : regions.from));
   return {
     summary: filled(summary),
-    fixes: fixes.map(([where, what]) => ({ region: regions[where], command: filled(what) })),
+    fixes: steps.map(([where, what]) => ({ region: regions[where], command: filled(what) })),
   };
 }
 
@@ -69,7 +70,7 @@ export function explanationOf(kind: string, regions: RegionPair): Explanation {
 export function explained(
   call: CallerInState,
   findings: readonly ReportedFinding[],
-  regions: RegionPair,
+  regions: AssessedPair,
 ): readonly (ReportedFinding & Explanation)[] {
   return findings.map(({ kind, count, examples }) => {
     const check = readinessChecks.get(kind);
