@@ -127,7 +127,12 @@ export async function rollback(
 async function describeStored(client: HoldfastClient, secretId: string) {
   const secret = await client.describeSecret({ secretId });
   if (isLeased(secret)) throw leasedFailure(secretId);
-  return secret;
+  if (secret.deletedDate === undefined) return secret;
+  throw new CommandFailure(
+    "secret_deleted",
+    `Cannot roll back ${secret.name}: it is scheduled for deletion`,
+    `Run ${quotedCommand("secret restore", secretId)} to cancel the deletion.`,
+  );
 }
 
 async function earlierVersion(past: History, values: EarlierValues): Promise<string> {

@@ -30,9 +30,13 @@ export function partsIn({ name, tags }: Named, content: Uint8Array): StoredPart[
   // A final newline is an accident of how the value was stored.
   const whole = content.subarray(0, content.findLastIndex((at) => at !== 0x0a && at !== 0x0d) + 1);
   const text = textOf(whole);
-  const sensitivity = sensitivityOf(markFor({ name, mark: markIn(tags), value: text }));
+  const variable = name.slice(name.lastIndexOf("/") + 1);
+  // An empty variable is stored as JSON, and gives away no more than a setting.
+  const isEmpty = text === JSON.stringify({ [variable]: "" });
+  const mark = isEmpty ? "true" : markFor({ name, mark: markIn(tags), value: text });
+  const sensitivity = sensitivityOf(mark);
   const scoped = (part: Part, bytes: Uint8Array): StoredPart => {
-    const word = part.field ?? name.slice(name.lastIndexOf("/") + 1);
+    const word = part.field ?? variable;
     const shared = bytes.length < minSharedBytes ? word : "";
     return { ...part, bytes, scope: looksLikeSetting(word, part.value) ? name : shared };
   };
