@@ -30,7 +30,9 @@ export async function warningsFor(
     .filter((secret) => isStoppedByKey(call, holder, grant, secret) && isVisible(secret.name));
   const among = names.length > maxChecked ? ` of the first ${maxChecked}` : "";
   const namesake = only ? "" : prefix.slice(0, -1);
+  const isDisabled = call.deps.access.known.principal(holder)?.record.disabled === true;
   return [
+    ...(isDisabled ? [`${holder} is disabled, and cannot use the grant until it is enabled.`] : []),
     ...blocked
       .slice(0, 1)
       .map(

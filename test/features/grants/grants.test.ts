@@ -31,6 +31,15 @@ describe("a grant", () => {
     await assertRefused(t.node.call("DeleteGrant", revoked), "grant_not_found");
   });
 
+  it("warns that a disabled user cannot use it", async () => {
+    const warnings = async () => (await t.grant("user/dana", "read", "shop/dev")).warnings?.join();
+    assert.equal(await warnings(), "");
+
+    await t.node.call("UpdatePrincipal", { principal: "user/dana", disabled: true });
+
+    assert.match((await warnings()) ?? "", /user\/dana is disabled/);
+  });
+
   it("allows more at each level", async () => {
     const [secretId, clientRequestToken] = ["shop/dev/db", token(2)];
     const checks = [
