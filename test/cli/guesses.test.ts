@@ -69,6 +69,7 @@ const guesses: Readonly<Record<string, string>> = {
   ls: '"holdfast list"',
   "offboard dana": '"holdfast access offboard PERSON"',
   failover: '"holdfast region failover --to REGION"',
+  "server start --data-dir node": "run the command line that first started it",
   "user create dana": '"holdfast access create NAME"',
   "secret rm db": '"holdfast secret delete SECRET"',
   sceret: 'Did you mean "holdfast secret"?',

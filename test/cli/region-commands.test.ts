@@ -136,7 +136,7 @@ describe("holdfast region", () => {
 
     assert.equal(
       back.stdout,
-      'Secrets moved to us-east-1: 1\nRun "holdfast doctor" in us-east-1: it lists what is left to do.\n',
+      'Secrets moved to us-east-1: 1\nRun "holdfast doctor" here and in us-east-1: it lists what is left to do.\n',
     );
     assert.equal(joined.stdout, "This region and us-east-1 are linked.\n");
     assert.match(status.stdout, /us-east-1 .* 2 /);

@@ -144,7 +144,8 @@ async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promi
   } catch (error) {
     if (!isCallError(error)) throw error;
     if (!isOutage(error.code)) {
-      const remedy = "Set HOLDFAST_TOKEN to a valid access token.";
+      const remedy =
+        "Set HOLDFAST_TOKEN to a valid access token. A region that follows the identities of another accepts only that region's tokens.";
       return [{ check: "credentials", ...errorOf(error.message, remedy) }];
     }
     const remedy =

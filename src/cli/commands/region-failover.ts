@@ -113,7 +113,7 @@ export const failoverCommands = [
       const moved = await move(flags, (scope) => client.failBack({ ...scope, keepNew, takeNew }));
       const isBack = moved.complete === true && flags.dryRun !== true && to.length > 0;
       const next = isBack
-        ? `Run ${quotedCommand("doctor")} in ${back}: it lists what is left to do.\n`
+        ? `Run ${quotedCommand("doctor")} here and in ${back}: it lists what is left to do.\n`
         : "";
       const hint = to.length === 0 && moved.problems.length === 0 ? failbackHint : "";
       const text = movedText(flags, moved, back) + problemsText(moved) + next + hint;

@@ -141,7 +141,7 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   status: "health, ping, ps, leader, cluster show, cluster health, node status, seal status",
   doctor: "health, debug, diagnose, check, troubleshoot",
   usage: "stat, metric, billing",
-  "server dev": "dev, start, serve, up, server start",
+  "server dev": "dev, start, serve, up",
   "server init": "init",
   "server join": "join, node join, cluster join",
   "cluster members": "member, node, node list, member list, cluster list, autopilot",
@@ -168,6 +168,7 @@ const projectFile =
 export const notes: Readonly<Record<string, string>> = {
   "environment list, environment create, environment delete, configure, project show": projectFile,
   "environment copy, environment": projectFile,
+  "server start, server restart, node start, node restart": `To restart a node, run the command line that first started it. For a new one, run ${quotedCommand("server init")}, or ${quotedCommand("server dev")} for development.`,
   move: `To rename a variable, change its name in ${quotedCommand("edit")}.`,
   "environment disable, environment lock": `To protect an environment, grant only read on it, and let people request more: ${quotedCommand("access approval set")}.`,
 };
