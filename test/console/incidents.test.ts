@@ -292,6 +292,7 @@ describeConsole(
       await harness.fleet.stop(part, "at_once");
       const report = await holdfast("admin", "access offboard user/carol", 1, second);
       assert.match(JSON.stringify(report["Problems"]), /ap-south-1 is unreachable/);
+      assert.match(JSON.stringify(report["Problems"]), /ap-south-1: They may keep their access/);
       await assert.rejects(as("carol", second).whoAmI(), { code: "unrecognized_client" });
 
       await harness.fleet.start(part);

@@ -101,6 +101,10 @@ export class Inquiry {
     await Promise.all(others.map(attempt));
   }
 
+  get unreachable(): ReadonlySet<string> {
+    return this.#unreachable;
+  }
+
   /** Rethrows anything but the error of a call. */
   fail(subject: string, error: unknown): void {
     if (codeOf(error) === undefined) throw error;

@@ -124,6 +124,11 @@ async function revoke(
     if (pending.has(region)) await send(region, { withoutSource: true });
     if (pending.has(region)) inquiry.problems.add(`${region}: They still have access. Try again.`);
   });
+  for (const region of request.dryRun ? [] : inquiry.unreachable) {
+    inquiry.problems.add(
+      `${region}: They may keep their access there until it has caught up. Offboard them again when it is back, or if it takes over.`,
+    );
+  }
 }
 
 function noteFindings(found: Findings, Region: string, response: Response<"Offboard">): void {
