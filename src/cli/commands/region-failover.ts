@@ -68,7 +68,8 @@ export const failoverCommands = [
       );
       await confirm(flags, to, `${to} will become the primary for this region's secrets.`);
       const moved = await move(flags, (scope) => client.switchOver({ to, ...scope }));
-      return moveOutput("SwitchOverResponse", flags, moved, movedText(flags, moved, to));
+      const text = movedText(flags, moved, to) + newSecretsText(flags, moved);
+      return moveOutput("SwitchOverResponse", flags, moved, text);
     }, regionTimeout),
 
   command(
@@ -156,7 +157,8 @@ async function failOver(
   const moved = await move(flags, (scope) => client.failOver({ from, ...scope }));
   const after = consultedText(moved, flags.dryRun ? "would be" : "were") + problemsText(moved);
   const losses = lossText(moved) + (flags.isStolen ? "" : orphansText(moved));
-  const text = movedText(flags, moved, to) + after + losses + standInText(moved);
+  const advice = newSecretsText(flags, moved) + standInText(moved);
+  const text = movedText(flags, moved, to) + after + losses + advice;
   return moveOutput("FailOverResponse", flags, moved, text);
 }
 
@@ -208,6 +210,11 @@ function movedText({ dryRun }: MoveFlags, response: Moved, to: string): string {
   const left = waiting.map((name) => `Waiting for its replica: ${name}\n`).join("");
   const rest = complete === true ? "" : "Incomplete: run the same command again to continue.\n";
   return `Secrets moved to ${to}: ${secrets}\n${left}${rest}${left && waitingHint}`;
+}
+
+function newSecretsText({ to, secret }: FailoverFlags, { secrets = 0 }: Moved): string {
+  if (secret !== undefined || secrets === 0) return "";
+  return `Protection rules do not move, so secrets that are created in ${to} may get no replica. ${quotedCommand("doctor")} there reports them.\n`;
 }
 
 function riskText({ from = "", heardAt }: FailOverResponse): string {

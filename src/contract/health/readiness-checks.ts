@@ -85,7 +85,10 @@ export const readiness = {
       "Regions with replicas that TO is not linked with, and could neither ask nor update after a failover",
     fixes: [
       ["to", commandLine("region invite")],
-      ["to", `give the token to ${commandLine("region join")} in each of them`],
+      [
+        "to",
+        `create one such token for each of those regions, and run ${quotedCommand("region join", "TOKEN")} in that region`,
+      ],
     ],
   },
   target_failing: {

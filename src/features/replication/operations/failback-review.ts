@@ -140,9 +140,9 @@ export class FailbackReview {
     if (count === 0) return [];
     const remedy =
       this.#request.takeNew === true
-        ? `${[...causes].join(" ")} To move one, an administrator runs ${quotedCommand("secret replicate", "NAME", region)} and ` +
+        ? `${[...causes].join(" ")} To move one, an administrator runs ${quotedCommand("secret replicate", "NAME", region)} unless it has a replica there, and ` +
           `${quotedCommand("region switchover", { to: region, secret: "NAME" })}.`
-        : `To move them under the policies of ${region}, run ${quotedCommand("region failback", { takeNew: true })}.`;
+        : `To move them under the policies of ${region}, someone who may replicate them runs ${quotedCommand("region failback", { takeNew: true })}.`;
     const left =
       `Secrets that were created here since the failover and have not moved: ${count}` +
       `${names.length === 0 ? "" : ` (${names.join(", ")})`}. ${remedy} ` +
