@@ -46,4 +46,6 @@ export const since = {
   followUps: 15,
   /** Reads that name a version by its creation time as well as its ID. */
   exactReads: 15,
+  /** Rules that make a region a standby, and the tokens that set one up. */
+  standby: 16,
 } as const;

@@ -45,15 +45,22 @@ export function protectionHandlers(
 const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
   const { group, clock } = call.deps;
   const { to } = request;
-  requireSupport(call.deps.group.view, "protection");
+  const standby = request.standby === true ? { standby: true } : undefined;
+  requireSupport(group.view, standby ? "standby" : "protection");
   requireKnown(call, to);
   const filter = filterOf(request);
   if (!isSharedWith(group.view, to)) await shareIdentities(call, { region: to });
   return changeRecords(call, (records) => {
     const rules = records.get(table, to)?.rules ?? [];
-    if (rules.some((rule) => isSameFilter(rule, filter))) return { added: false };
+    const known = rules.find((rule) => isSameFilter(rule, filter));
+    if (known !== undefined) {
+      if (standby && known.standby !== true) {
+        records.put(table, to, { rules: rules.with(rules.indexOf(known), { ...known, ...standby }) });
+      }
+      return { added: false };
+    }
     if (rules.length >= maxRules) throw refuseCall("too_many_rules", { limit: maxRules });
-    records.put(table, to, { rules: [...rules, { ...filter, createdAt: clock.now() }] });
+    records.put(table, to, { rules: [...rules, { ...filter, ...standby, createdAt: clock.now() }] });
     return { added: true };
   });
 };
@@ -72,10 +79,9 @@ const unprotectRegion: Handler<"UnprotectRegion"> = async (call, request) => {
 const listProtection: Handler<"ListProtection"> = async (call) => {
   const { group, access } = call.deps;
   const rules = (await knownRegions(group.view)).flatMap(({ region }) =>
-    rulesFor(group.view, region).map(({ prefix, tags, createdAt }) => ({
+    rulesFor(group.view, region).map(({ createdAt, ...rule }) => ({
       to: region,
-      prefix,
-      tags,
+      ...rule,
       createdAt: epochMs(createdAt),
     })),
   );
