@@ -64,6 +64,7 @@ const writers: Record<Version, () => Promise<object>> = {
   "0.2.0": writeInitializedNode,
   "0.3.0": writeNodeWithTeam,
   "0.4.0": writeNodeAfterDisasters,
+  "0.5.0": writeNodeAfterDisasters,
 };
 keep("observed.json", JSON.stringify(await writers[version]()));
 
