@@ -24,6 +24,8 @@ compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgres
 [ -x /usr/bin/curl ] || missing+=(curl)
 # A reverse proxy in front of both client ports.
 [ -x /usr/sbin/nginx ] || missing+=(nginx-light)
+# A load balancer that follows the active region.
+[ -x /usr/sbin/haproxy ] || missing+=(haproxy)
 # The shells that the command line completes in.
 [ -x /usr/bin/zsh ] || missing+=(zsh)
 [ -x /usr/bin/fish ] || missing+=(fish)
