@@ -14,6 +14,7 @@ import {
   messageShapes,
   type StatusResponse,
   type WatchResponse,
+  type WhoAmIResponse,
 } from "../generated/public-contract.ts";
 import {
   failureOf,
@@ -26,6 +27,7 @@ import {
 } from "./call-errors.ts";
 import { LeaderSearch, Routes, type ReadRouting } from "./routes.ts";
 import { NodeConnection, type EncodedCall } from "./node-connection.ts";
+import { readRegionCas, storeRegionCas } from "./region-cas.ts";
 import { watchSecrets, type WatchedNode, type WatchOptions } from "./watch.ts";
 
 /** The clock, randomness and timer of a client. Tests supply their own. */
@@ -49,6 +51,7 @@ export interface CallSettings {
   readonly token: string;
   readonly ca: string | undefined;
   readonly caFile?: string | undefined;
+  readonly regionCasFile?: string | undefined;
   readonly readToken?: (() => string | undefined) | undefined;
   readonly deadlineMs: number;
   readonly reads: ReadRouting;
@@ -128,6 +131,8 @@ export class ClientCalls {
   readonly #leaderSearch: LeaderSearch<NodeConnection>;
   readonly #connections: readonly NodeConnection[];
   readonly #closing = new AbortController();
+  /** Of the CAs that this client last stored, or found stored. */
+  #caDigest: string | undefined;
 
   constructor(settings: CallSettings, world: World) {
     this.name = settings.region;
@@ -242,6 +247,10 @@ export class ClientCalls {
     const result = await node.call(this.#encode(call.method, call.request, call), timeoutMs);
     if (result.ok) {
       this.#routes.answered(node);
+      const file = this.#settings.regionCasFile;
+      // A region on hold may have been restored with the CA of one that was stolen since.
+      if (file !== undefined && !result.isOnHold)
+        await this.#refreshCas(node, file, result.caDigest);
       const { endpoint } = node;
       const note = { method: call.method, endpoint, index: result.index };
       this.#settings.onAnswer?.(result.isOnHold ? { ...note, onHold: true } : note);
@@ -251,6 +260,23 @@ export class ClientCalls {
     if (failure.node === "doubtful") this.#routes.failed(node);
     else this.#routes.answered(node);
     return { kind: "failure", ...failure };
+  }
+
+  /** Never fails the call that reported `digest`. After a failed request, the next call retries. */
+  async #refreshCas(node: NodeConnection, file: string, digest: string): Promise<void> {
+    this.#caDigest ??= readRegionCas(file).digest;
+    if (digest === this.#caDigest) return;
+    this.#caDigest = digest;
+    try {
+      const call = this.#encode("WhoAmI", { includeCaBundle: true });
+      const result = await node.call(call, this.#settings.deadlineMs / 3);
+      this.#caDigest = result.ok ? result.caDigest : undefined;
+      if (!result.ok) return;
+      const { caBundle }: WhoAmIResponse = decode("WhoAmI", result.reply);
+      storeRegionCas(file, result.caDigest, caBundle);
+    } catch {
+      // The client was closed, or the profile's folder is read-only.
+    }
   }
 
   #isEnough({ all, unreachable: unreached, throttled }: FailureCounts): boolean {

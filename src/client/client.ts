@@ -57,6 +57,8 @@ export interface RegionAccess {
   readonly ca?: string;
   /** The file that `ca` came from. A later connection uses what it holds then. */
   readonly caFile?: string;
+  /** For the command line's profiles: where the client keeps the CAs that the regions report. */
+  readonly regionCasFile?: string;
   /** Returns the token that replaces `token`, as from a file. Called at most once a second. */
   readonly readToken?: (() => string | undefined) | undefined;
 }
@@ -121,11 +123,22 @@ export class HoldfastClient implements Disposable {
   constructor(options: ClientOptions, world: World = realWorld) {
     const { deadlineMs = defaultDeadlineMs, reads = "stick", onAnswer } = options;
     const callsTo = (
-      { region, endpoints, token, ca, caFile, readToken }: RegionAccess,
+      { region, endpoints, token, ca, caFile, regionCasFile, readToken }: RegionAccess,
       notify = onAnswer,
     ): ClientCalls =>
       new ClientCalls(
-        { region, endpoints, token, ca, caFile, readToken, deadlineMs, reads, onAnswer: notify },
+        {
+          region,
+          endpoints,
+          token,
+          ca,
+          caFile,
+          regionCasFile,
+          readToken,
+          deadlineMs,
+          reads,
+          onAnswer: notify,
+        },
         world,
       );
     this.#world = world;

@@ -10,17 +10,19 @@ import {
   type ServiceError,
 } from "@grpc/grpc-js";
 import type { Clock } from "../base/clock.ts";
-import { followFile } from "../base/followed-file.ts";
+import { follow, textIfRegular } from "../base/followed-file.ts";
 import type { Message } from "../base/message-shape.ts";
 import { serverNameOf } from "../base/host-and-port.ts";
 import { systemCas, textIn } from "../base/system-cas.ts";
 import type { PublicMethod } from "../contract/public-services.ts";
 import { placeOf } from "./endpoints.ts";
+import { withRegionCas } from "./region-cas.ts";
 
 export interface Trust {
   /** The CA bundle, in PEM. Undefined: the system's CAs. */
   readonly ca: string | undefined;
   readonly caFile?: string | undefined;
+  readonly regionCasFile?: string | undefined;
 }
 
 export interface EncodedCall {
@@ -33,6 +35,7 @@ export type UnaryResult =
   | {
       readonly ok: true;
       readonly reply: Message;
+      readonly caDigest: string;
       readonly index: number | undefined;
       readonly isOnHold: boolean;
     }
@@ -80,7 +83,7 @@ export class NodeConnection {
   constructor(endpoint: string, trust: Trust, clock: Clock) {
     this.endpoint = endpoint;
     this.#ca = trust.ca;
-    this.#latestCa = followFile(trust.caFile, trust.ca);
+    this.#latestCa = follow(trust.ca, () => storedCa(trust));
     this.#clock = clock;
     const { host } = placeOf(endpoint);
     this.#options = { ...channelOptions, "grpc.ssl_target_name_override": serverNameOf(host) };
@@ -134,7 +137,8 @@ export class NodeConnection {
       // The response's metadata is in the trailers, which arrive last, with the status.
       sent.on("status", (end) => {
         const isOnHold = end.metadata.get("holdfast-on-hold").length > 0;
-        resolve({ ok: true, reply: response, index: indexIn(end.metadata), isOnHold });
+        const caDigest = end.metadata.get("holdfast-ca-digest").join();
+        resolve({ ok: true, reply: response, caDigest, index: indexIn(end.metadata), isOnHold });
       });
     });
   }
@@ -237,6 +241,11 @@ export class NodeConnection {
     // Back off: each stalled attempt leaves a socket behind, and a slow link needs more time.
     this.#timeoutMs = Math.min(2 * this.#timeoutMs, connectingMs.most);
   }
+}
+
+function storedCa({ caFile, regionCasFile }: Trust): string | undefined {
+  const ca = caFile === undefined ? undefined : textIfRegular(caFile);
+  return ca === undefined || regionCasFile === undefined ? ca : withRegionCas(ca, regionCasFile);
 }
 
 function stateLeft(

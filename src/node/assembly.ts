@@ -128,7 +128,14 @@ class Progress {
 function assemble(opened: NodeContext & OpenedNode, extensions: Extensions): AssembledNode {
   const { features, ...rest } = opened;
   const { configuration, raft, keys, audit } = rest;
-  const services = servicesOn({ configuration, raft, keys, trail: audit, extensions });
+  const services = servicesOn({
+    configuration,
+    certificates: rest.certificates,
+    raft,
+    keys,
+    trail: audit,
+    extensions,
+  });
   return {
     ...rest,
     services,

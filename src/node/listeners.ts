@@ -96,6 +96,7 @@ function pipelineOf(deps: NodeDeps, administrator: CredentialStore): Pipeline {
   return new Pipeline({
     isSealed: () => keys.keyring() === undefined,
     isOnHold: () => known.isOnHold(),
+    caDigest: () => known.sharedCas(deps.services.ownCa()).digest,
     authenticator: new Authenticator({
       credentials,
       console: deps.features.all("console")[0]?.credentials ?? { principalOf: () => undefined },

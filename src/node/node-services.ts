@@ -13,6 +13,7 @@ import type { Extensions } from "../core/services/extensions.ts";
 
 export interface ServedNode {
   readonly configuration: Configuration;
+  readonly certificates: { readonly peer: { readonly ca: string } };
   readonly raft: RaftNode;
   readonly keys: KeyringHolder;
   readonly extensions: Extensions;
@@ -21,6 +22,7 @@ export interface ServedNode {
 
 export function servicesOn({
   configuration,
+  certificates,
   raft,
   keys,
   trail,
@@ -41,6 +43,7 @@ export function servicesOn({
     clock,
     entropy: systemEntropy,
     identity: { region, account },
+    ownCa: () => certificates.peer.ca,
     limits: serviceLimits(limits.quotas),
     ...accessOn({ view: () => raft.view, region, nodeId, clock, entropy: systemEntropy }),
   };

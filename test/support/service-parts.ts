@@ -39,6 +39,7 @@ export function servicePartsOf(
     callCounts: new CallCounts(clock, () => `${nodeId}/${randomUUID()}`),
     extensions: extensionsOf(features),
     trail: new ToldTrail(),
+    ownCa: () => "",
     functionRules: { builtIn: builtInFunctionNames, plainOnLoopback: true, hosts: undefined },
     ...accessOn({ view, region: identity.region, nodeId, clock, entropy }),
     limits: { secret, secretsPerRegion: 1_000 },

@@ -45,6 +45,7 @@ export function testPipeline({
     ...shared,
     isSealed: () => false,
     isOnHold: () => false,
+    caDigest: () => undefined,
     authenticator: {
       credentials,
       standsInFor: () => [],

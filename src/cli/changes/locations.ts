@@ -1,9 +1,8 @@
 // The two locations of `holdfast diff` and `copy`: a secret or a prefix, in any region.
 import type { Command } from "commander";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
-import { optionsFromEnvironment } from "../../client/environment.ts";
 import { describeIfAllowed } from "../../contract/skip-leased.ts";
-import { clientOptionsOf, connect, settingsOf } from "../core/connection.ts";
+import { clientOptionsOf, connect, optionsOfProfile } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { readProfiles } from "../core/profiles.ts";
 import { readProblem } from "./read-secrets.ts";
@@ -93,7 +92,7 @@ function accessTo(place: string, self: Command): ClientOptions | undefined {
   if (profile === undefined) {
     return clientOptionsOf(self).otherRegions?.find(({ region }) => region === place);
   }
-  if (profile.token !== undefined) return optionsFromEnvironment(settingsOf(profile));
+  if (profile.token !== undefined) return optionsOfProfile(profile);
   throw new UsageError(
     `The profile "${place}" is logged out: run ${quotedCommand("login", { profile: place })}`,
   );

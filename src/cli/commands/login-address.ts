@@ -2,7 +2,7 @@
 // and the way of signing in. No credential is sent before all of that is settled.
 import { createHash, X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { connect as connectTcp, isIP } from "node:net";
 import { dirname, join } from "node:path";
 import { connect, type DetailedPeerCertificate } from "node:tls";
@@ -15,7 +15,8 @@ import { oneLine } from "../../base/terminal.ts";
 import { readFailure } from "../../base/text-file.ts";
 import { writeWholeFile } from "../../base/whole-file.ts";
 import { CommandError, CommandFailure, exitCodes, UsageError } from "../core/errors.ts";
-import { profilesPath } from "../core/profiles.ts";
+import { withRegionCas } from "../../client/region-cas.ts";
+import { profilesPath, readProfiles, regionCasPath, type Profile } from "../core/profiles.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface Found {
@@ -67,13 +68,21 @@ export async function findRegion(address: string, given: Given): Promise<Found> 
   const next = typed.port === "" ? usualHttpsPort : Number(typed.port) + 1;
   const [web, first] = await firstServer([typed, withPort(typed, next)], "http/1.1");
   const pinned = pinnedFile(web.url);
-  const known = [given.caFile, pinned].filter((file) => file !== undefined);
+  const earlier = profilesAt(web.url);
+  const files = [given.caFile, ...earlier.map(({ caFile }) => caFile), pinned];
+  const known = [...new Set(files)].filter((file) => file !== undefined);
   // Of a server that is not yet verified, only the CA is used, and only once the person accepts it.
   const unverified = { ca: first.chain[0], allowPartialTrustChain: true };
   const early = await discover(web.url, first.distrust === undefined ? {} : unverified);
   const trusted = new Trust(known, pinned, early.ca ?? "", given.prompt);
-  const file = await trusted.fileFor(web, first);
-  const discovery = file === undefined ? early : await discover(web.url, { ca: textIn(file) });
+  const ca = (
+    await trusted.verify(
+      web,
+      first,
+      earlier.map(({ endpoint }) => endpoint),
+    )
+  )?.ca;
+  const discovery = ca === undefined ? early : await discover(web.url, { ca });
   const port = Number(web.url.port || 443);
   const ports = [discovery.grpcPort ?? port - 1, usualGrpcPort];
   const hosts = [
@@ -85,12 +94,22 @@ export async function findRegion(address: string, given: Given): Promise<Found> 
       ? hosts.flatMap((host) => ports.map((each) => withPort(host, each)))
       : [urlOf(given.endpoint.replace(/,.*/, ""))];
   const [grpc, handshake] = await firstServer(candidates, "h2");
+  const endpoint = given.endpoint ?? `${grpc.url.hostname}:${grpc.url.port || 443}`;
   return {
     origin: web.url.origin,
-    endpoint: given.endpoint ?? `${grpc.url.hostname}:${grpc.url.port || 443}`,
-    caFile: await trusted.fileFor(grpc, handshake),
+    endpoint,
+    caFile: (await trusted.verify(grpc, handshake, [endpoint]))?.file,
     hasSso: (discovery.sso?.length ?? 0) > 0,
   };
+}
+
+/** The earlier logins to this host. */
+function profilesAt({ hostname, origin }: URL): Profile[] {
+  return [...readProfiles().byName.values()].filter(
+    ({ endpoint, console }) =>
+      console === origin ||
+      endpoint.split(",").some((each) => each.trim().startsWith(`${hostname}:`)),
+  );
 }
 
 function urlOf(address: string): URL {
@@ -174,6 +193,12 @@ function pinnedFile({ host }: URL): string {
   return join(dirname(profilesPath()), "ca", `${name}.pem`);
 }
 
+function bundlesOf(file: string, endpoints: readonly string[]): Set<string> {
+  const ca = textIn(file);
+  const learned = endpoints.map((endpoint) => withRegionCas(ca, regionCasPath(endpoint, file)));
+  return new Set(learned.length === 0 ? [ca] : learned);
+}
+
 /** The CAs that the person has named or accepted for this address. */
 class Trust {
   readonly #known: readonly string[];
@@ -191,17 +216,28 @@ class Trust {
     this.#prompt = prompt;
   }
 
-  /** The file that verifies the server, if the system's CAs do not. Throws if there is none. */
-  async fileFor(server: Server, { distrust, chain }: Handshake): Promise<string | undefined> {
+  /**
+   * The file that verifies the server if the system's CAs do not, together with the CAs that were
+   * learned at one of `endpoints`. Throws if there is none.
+   */
+  async verify(
+    server: Server,
+    { distrust, chain }: Handshake,
+    endpoints: readonly string[],
+  ): Promise<Readonly<{ file: string; ca: string }> | undefined> {
     if (distrust === undefined) return undefined;
     const verifies = async (ca: string): Promise<boolean> =>
       ca !== "" &&
       (await shakeHands(server, ca).catch(() => ({ distrust }))).distrust === undefined;
-    for (const file of this.#known) if (await verifies(textIn(file))) return file;
+    for (const file of this.#known) {
+      for (const ca of bundlesOf(file, endpoints)) if (await verifies(ca)) return { file, ca };
+    }
     for (const ca of [...chain.slice(-1), ...this.#offered]) {
       if (!(await verifies(ca))) continue;
       await this.#accept(new X509Certificate(ca), server.url);
-      return this.#pinned;
+      // What was learned from the replaced CA goes with it.
+      for (const each of endpoints) rmSync(regionCasPath(each, this.#pinned), { force: true });
+      return { file: this.#pinned, ca };
     }
     throw new CommandFailure(
       "certificate_untrusted",

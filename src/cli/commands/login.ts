@@ -9,7 +9,13 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment } from "../../client/environment.ts";
 import { openBrowser } from "../core/browser.ts";
 import { command } from "../core/command.ts";
-import { connect, givenSettings, settingsOf, type Settings } from "../core/connection.ts";
+import {
+  connect,
+  givenSettings,
+  optionsOfProfile,
+  settingsOf,
+  type Settings,
+} from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import {
@@ -176,7 +182,7 @@ async function withToken(
     return { ...profile, token: await promptForToken(prompt) };
   }
   const origin = consoleOriginOf(sso === true ? profile.console : sso, profile.endpoint);
-  const { ca } = optionsFromEnvironment(settingsOf({ ...profile, token: "not yet known" }));
+  const { ca } = optionsOfProfile({ ...profile, token: "not yet known" });
   const where = browser && !isRemoteShell() ? "here" : "remote";
   return { ...profile, console: origin, token: await tokenBySingleSignOn({ origin, ca }, where) };
 }
@@ -197,7 +203,7 @@ async function login(url: string | undefined, typed: LoginOptions, self: Command
   const name = named ?? (isRenewal ? current : undefined) ?? "default";
   const profile = await withToken(profileFrom(given, byName.get(name)), options, given);
 
-  using client = await connect(optionsFromEnvironment(settingsOf(profile)));
+  using client = await connect(optionsOfProfile(profile));
   const { arn: principal } = await client.whoAmI();
   const stored = { ...profile, principal };
   const nowCurrent = await changeProfiles((profiles) => {
@@ -284,7 +290,7 @@ async function logout({ all }: { all?: true }, self: Command): Promise<Output> {
 async function revokeSignOn(profile: Profile): Promise<boolean> {
   if (profile.token?.startsWith("hfc_") !== true) return false;
   try {
-    using client = await connect(optionsFromEnvironment(settingsOf(profile)));
+    using client = await connect(optionsOfProfile(profile));
     await client.endConsoleSession();
     return true;
   } catch {

@@ -5,9 +5,17 @@ import { isSameSecret } from "../../base/same-secret.ts";
 import { maxFileBytes } from "../../base/text-file.ts";
 import type { AnswerNote, ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment, readSetting, SettingsError } from "../../client/environment.ts";
+import { withRegionCas } from "../../client/region-cas.ts";
 import { isSettingsError } from "./errors.ts";
 import { holdNotices, printWarning, showProgress } from "./output.ts";
-import { namedProfile, noProfile, readProfiles, requireProfile, type Profile } from "./profiles.ts";
+import {
+  namedProfile,
+  noProfile,
+  readProfiles,
+  regionCasPath,
+  requireProfile,
+  type Profile,
+} from "./profiles.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -152,11 +160,25 @@ function withProfile(given: Settings, name: string, profile: Profile): ClientOpt
   const own = "HOLDFAST_ENDPOINT" in given ? { ...profile, otherRegions: undefined } : profile;
   const settings = { ...settingsOf(own), ...given };
   if (settings["HOLDFAST_TOKEN"] !== undefined) {
-    return explained(settings, `check the profile "${name}" too`);
+    return withProfileCas(explained(settings, `check the profile "${name}" too`), profile);
   }
   throw new SettingsError(
     `The profile "${name}" is logged out: run ${quotedCommand("login", { profile: name })}`,
   );
+}
+
+/** The profile alone, whatever the options and variables say. */
+export function optionsOfProfile(profile: Profile): ClientOptions {
+  return withProfileCas(optionsFromEnvironment(settingsOf(profile)), profile);
+}
+
+/** Adds the CAs that the profile has learned, unless its endpoint or CA file is overridden. */
+function withProfileCas(options: ClientOptions, profile: Profile): ClientOptions {
+  const { ca, caFile = "", endpoints } = options;
+  const isOwn = caFile === profile.caFile && hasEndpoints(profile, endpoints.join());
+  if (ca === undefined || !isOwn) return options;
+  const regionCasFile = regionCasPath(profile.endpoint, caFile);
+  return { ...options, ca: withRegionCas(ca, regionCasFile), regionCasFile };
 }
 
 function explained(settings: Settings, advice: string): ClientOptions {

@@ -1,7 +1,8 @@
 // Named connection settings, which `holdfast login` stores in one JSON file of mode 0600.
+import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, realpathSync, statSync } from "node:fs";
 import { homedir } from "node:os";
-import { dirname, isAbsolute, join } from "node:path";
+import { dirname, isAbsolute, join, resolve } from "node:path";
 import type { Command } from "commander";
 import { shellWord } from "../../base/env-file.ts";
 import { privateFileFault } from "../../base/private-file.ts";
@@ -40,6 +41,14 @@ export function profilesPath(): string {
   const configured = process.env["XDG_CONFIG_HOME"] ?? "";
   const folder = isAbsolute(configured) ? configured : join(homeFolder(), ".config");
   return join(folder, "holdfast", "profiles.json");
+}
+
+/** Where the CAs are kept that were learned at `endpoint`, by trusting `caFile`. */
+export function regionCasPath(endpoint: string, caFile: string): string {
+  const name = createHash("sha256")
+    .update(`${endpoint} ${resolve(caFile)}`)
+    .digest("hex");
+  return join(dirname(profilesPath()), "ca", `${name.slice(0, 16)}.json`);
 }
 
 /** A container's user may have neither HOME nor an entry in /etc/passwd. */

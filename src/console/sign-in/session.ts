@@ -5,6 +5,8 @@ export interface Session {
   readonly state: "signed_in" | "signed_out" | "sealed" | "unreachable";
   readonly region?: string;
   readonly hasLeader?: boolean;
+  /** The browser has the cookie of another region that shares identities with this one. */
+  readonly hasOtherSession?: true;
   /** The origin to which identity providers redirect. */
   readonly url?: string;
   readonly sso?: readonly {

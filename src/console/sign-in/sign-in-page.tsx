@@ -29,6 +29,10 @@ const notices = new Map<string | undefined, Notice>(
       "The region has no leader. You can sign in to see this node's status, but secrets are unavailable until a majority of the nodes is running.",
     ],
     ended: ["info", "Your session has ended. Sign in again to continue."],
+    other_region: [
+      "info",
+      "Your session is from another region, as happens after a failover or switchover. Each region has its own sessions, so sign in again.",
+    ],
     signed_out: ["success", "You are signed out."],
     not_revoked: [
       "warning",
@@ -75,7 +79,7 @@ export function SignInPage({ session, arrival, onSignedIn }: Props): ReactNode {
   const { state, region, hasLeader } = session;
   const isAvailable = state === "signed_out" || state === "signed_in";
   const leaderless = hasLeader === false ? "no_leader" : undefined;
-  const shown = [isAvailable ? leaderless : state, arrival.notice].filter((name) =>
+  const shown = [isAvailable ? leaderless : state, noticeOf(session, arrival)].filter((name) =>
     notices.has(name),
   );
   const isForCli = (arrival.cli ?? arrival.code) !== undefined;
@@ -107,6 +111,11 @@ export function SignInPage({ session, arrival, onSignedIn }: Props): ReactNode {
       </Container>
     </main>
   );
+}
+
+function noticeOf({ hasOtherSession }: Session, { notice, code }: Arrival): string | undefined {
+  const isUnexplained = (notice ?? "ended") === "ended" && code === undefined;
+  return hasOtherSession && isUnexplained ? "other_region" : notice;
 }
 
 function Methods({ session, arrival, onSignedIn }: Props): ReactNode {

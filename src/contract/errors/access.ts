@@ -96,9 +96,12 @@ export const accessErrors = {
     ["ABORTED", "ThrottlingException"],
     "The request with this signature was received before. Sign it again to repeat it.",
   ),
-  unrecognized_client: error<Decided>(
+  unrecognized_client: error<Decided & { signOnRegion?: string }>(
     ["UNAUTHENTICATED", "UnrecognizedClientException"],
-    "The security token included in the request is invalid.",
+    ({ signOnRegion }) =>
+      signOnRegion === undefined
+        ? "The security token included in the request is invalid."
+        : `Your sign-in is not valid in ${signOnRegion}. A single sign-on session works only in the region where it began, so a failover, switchover or failback needs a new one.`,
   ),
   credentials_expired: error<Decided>(
     ["UNAUTHENTICATED", "ExpiredTokenException"],

@@ -63,6 +63,7 @@ export interface PipelineDeps {
   readonly isSealed: () => boolean;
   readonly isOnHold: () => boolean;
   readonly authenticator: Pick<Authenticator, keyof Authenticator>;
+  readonly caDigest: () => string | undefined;
   readonly throttle: Pick<LoginThrottle, "hold">;
   readonly rates: Pick<RateLimits, "admit">;
   readonly audit: AuditGate;
@@ -109,6 +110,8 @@ export interface ApiRequest {
   readonly isOnHold: boolean;
   /** The decision ID of each denial. A successful batch has one for each secret it withholds. */
   readonly denials: readonly string[] | undefined;
+  /** Changes with the CAs of the regions that share identities. */
+  readonly caDigest: string | undefined;
   /**
    * Returns what the caller may learn of an error: nothing, if it is internal. An error of the
    * transport's own is audited and counted here; the pipeline's errors already are. Rethrows an
@@ -203,6 +206,10 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
 
   get isOnHold(): boolean {
     return this.#principal !== undefined && this.#deps.isOnHold();
+  }
+
+  get caDigest(): string | undefined {
+    return this.#deps.caDigest();
   }
 
   requireUnsealed(): void {

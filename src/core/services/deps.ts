@@ -35,6 +35,8 @@ export interface ServiceDeps {
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly identity: RegionIdentity;
+  /** The region's CA bundle, in PEM. */
+  readonly ownCa: () => string;
   readonly limits: ServiceLimits;
   readonly authorize: Authorize;
   /** Set while a request is only simulated: its denials are not recorded. */

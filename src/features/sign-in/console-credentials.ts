@@ -13,6 +13,7 @@ import {
   sessionsEndedOf,
   effectivePolicies,
 } from "../../core/services/authorization/effective-policies.ts";
+import { sharingRegions } from "../../core/services/authorization/shared-cas.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { OperationCall, HandlersFor } from "../../core/services/operation-call.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
@@ -47,7 +48,7 @@ const shortLifetimesMs = { link: 600_000, code: 300_000 } as const;
 /** The content, encrypted and base64-encoded, must fit into a cookie of 4,096 bytes. */
 const maxContentBytes = 2_800;
 
-type Deps = Pick<ServiceDeps, "keys" | "access" | "clock" | "entropy">;
+type Deps = Pick<ServiceDeps, "keys" | "access" | "clock" | "entropy" | "group" | "identity">;
 
 /** Every method throws `node_locked` on a sealed node. */
 export class ConsoleCredentials {
@@ -91,10 +92,19 @@ export class ConsoleCredentials {
     return { token, expiresAt: grant.expiresAt };
   }
 
-  /** Throws `credentials_expired`. */
+  /** The regions that have the same people as this one, but sessions of their own. */
+  otherRegions(): readonly string[] {
+    const { group, identity } = this.#deps;
+    return sharingRegions(group.view).filter((region) => region !== identity.region);
+  }
+
+  /** Throws `credentials_expired`, and `unrecognized_client` for what may be another region's token. */
   principalOf(credential: ConsoleCredential): Principal | undefined {
     const content = this.#contentOf(credential);
-    if (content === undefined) return undefined;
+    if (content === undefined) {
+      if (credential.kind !== "cli" || this.otherRegions().length === 0) return undefined;
+      throw refuseCall("unrecognized_client", { signOnRegion: this.#deps.identity.region });
+    }
     const { principal, activeAt, administrator } = content;
     const isAdministrator = principal.kind === "administrator";
     if (isAdministrator && administrator !== this.settings.administrator) return undefined;

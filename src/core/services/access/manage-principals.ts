@@ -27,7 +27,7 @@ import { readPage } from "../all-records.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 
 /** Every authenticated caller may read its own identity. */
-export const whoAmI: Handler<"WhoAmI"> = async ({ caller, deps }) => {
+export const whoAmI: Handler<"WhoAmI"> = async ({ caller, deps }, { includeCaBundle }) => {
   const { arn, account, userId, credential } = caller.principal;
   using id = Plaintext.take(utf8(deps.membership.members().clusterId));
   // No secret has an empty name, so this cannot collide with a secret's fingerprint.
@@ -42,6 +42,7 @@ export const whoAmI: Handler<"WhoAmI"> = async ({ caller, deps }) => {
     credential,
     person: personOf(caller.principal),
     clusterFingerprint,
+    ...(includeCaBundle === true && { caBundle: deps.access.known.sharedCas(deps.ownCa()).bundle }),
   };
 };
 

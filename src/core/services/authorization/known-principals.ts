@@ -24,6 +24,7 @@ import { readRecord, recordsIn, type RecordReader } from "../../storage/codecs/r
 import { holdPlace, relinkPlace } from "../../storage/new-cluster.ts";
 import { holderOfIdentity, issuerId } from "./outside-identity.ts";
 import { RecordCache, type Cached, type TrackedView } from "./record-cache.ts";
+import { sharedCasIn, type SharedCas } from "./shared-cas.ts";
 import { trustedSessionKey } from "./session-key.ts";
 import { personId, type FederatedPerson, foldedAddress } from "../../access/principal.ts";
 import { digestOf } from "../../crypto/digest.ts";
@@ -80,6 +81,7 @@ export class KnownPrincipals {
   readonly #grants: Cached<readonly GrantedPolicy[]>;
   readonly #standsInFor: Cached<readonly string[]>;
   readonly #isOnHold: Cached<boolean>;
+  readonly #sharedCas: Cached<SharedCas>;
   readonly #sessionKey: Cached<SessionKey | undefined>;
   /** By their text, so they outlive a change of their record. */
   readonly #compiled = new LruCache<string, CompiledPolicy>(maxCompiledPolicies);
@@ -103,6 +105,7 @@ export class KnownPrincipals {
     this.#grants = cache.section(maxCachedRecords);
     this.#standsInFor = cache.section(2);
     this.#isOnHold = cache.section(2);
+    this.#sharedCas = cache.section(2);
     this.#sessionKey = cache.section(2);
   }
 
@@ -240,6 +243,11 @@ export class KnownPrincipals {
       "",
       (view) => readRecord(view, recordTables.standIn, standInId)?.regions ?? [],
     );
+  }
+
+  /** `own` is this region's CA bundle. Cached, because every gRPC response has the digest. */
+  sharedCas(own: string): SharedCas {
+    return this.#sharedCas(own, (view) => sharedCasIn(view, own));
   }
 
   /** The shared key with which this region verifies other regions' sessions, if there is one. */

@@ -343,9 +343,10 @@ async function respond(
   }
 }
 
-function trailersOf({ requestId, index, denials, isOnHold }: ApiRequest): Trailers {
+function trailersOf({ requestId, index, denials, isOnHold, caDigest }: ApiRequest): Trailers {
   const trailers: [string, string][] = [["holdfast-request-id", requestId]];
   if (index !== undefined) trailers.push(["holdfast-index", String(index)]);
+  if (caDigest !== undefined) trailers.push(["holdfast-ca-digest", caDigest]);
   if (denials !== undefined) trailers.push(["holdfast-decision-id", denials.join(", ")]);
   if (isOnHold) trailers.push(["holdfast-on-hold", "true"]);
   return trailers;

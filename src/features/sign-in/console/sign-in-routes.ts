@@ -60,6 +60,8 @@ interface SignOn extends Attempt, Pick<z.infer<typeof signOnRequest>, "path" | "
 
 /** In place of a port: the command runs on another machine, so the person pastes its code. */
 const pastedCode = "0";
+/** The names of session cookies, with their region. */
+const sessionCookies = /-holdfast-([a-z\d-]{1,64})-[\da-f]{8}=/g;
 const signOnMs = 600_000;
 const maxBodyBytes = 8 * 1024;
 
@@ -111,9 +113,16 @@ export class SignInRoutes {
     const tested = (): unknown => credentials.decrypt("sso-test", this.#signOn.read(http) ?? "");
     sendJson(response, 200, {
       ...session,
+      ...(state === "signed_out" && this.#hasOtherSession(http) && { hasOtherSession: true }),
       ...(state === "signed_in" && { sso: sso.settings(), tested: tested() }),
       ...(http.headers[consoleHeader] === "login" && access?.()),
     });
+  }
+
+  /** Whether the browser signed in at this address while it led to another region. */
+  #hasOtherSession({ headers: { cookie = "" } }: IncomingMessage): boolean {
+    const others = this.#deps.credentials.otherRegions();
+    return [...cookie.matchAll(sessionCookies)].some(([, region = ""]) => others.includes(region));
   }
 
   /** With a token or a link in the Authorization header. */
