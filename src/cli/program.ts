@@ -273,7 +273,8 @@ const helpStyle: Partial<Help> = {
   styleTitle: (text) => styled("stdout", "bold", text),
   styleSubcommandTerm: (text) => styled("stdout", "cyan", text),
   styleOptionTerm: (text) => styled("stdout", "cyan", text),
-  visibleCommands: (command) => command.commands.filter(isListed),
+  visibleCommands: (command) =>
+    command.commands.filter((each) => isListed(each) && !(each as CliCommand).isHidden),
   subcommandTerm: (command) => plainHelp.subcommandTerm(command).replace(/^(\S+?)\|\S+/, "$1"),
   commandUsage: (command) => plainHelp.commandUsage(command).replace(/\|[\w-]+ /, " "),
 };

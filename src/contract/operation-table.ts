@@ -356,8 +356,8 @@ export const publicRows: {
 
   // Regions
   ListRegions: { kind: "lead", on: "*", audit: [] },
-  InviteRegion: { kind: "write", on: "*", audit: ["lifetimeSeconds"] },
-  JoinRegion: { kind: "write", on: "*", audit: [] },
+  InviteRegion: { kind: "write", on: "*", audit: ["lifetimeSeconds", "standby"] },
+  JoinRegion: { kind: "write", on: "*", audit: ["standby"] },
   ForgetRegion: { kind: "write", on: "*", audit: ["region", "dryRun", "stolen"] },
   CompareRegion: {
     kind: "write",
@@ -370,6 +370,7 @@ export const publicRows: {
   UnprotectRegion: { kind: "write", on: "*", audit: ["to", "prefix", "tags"] },
   ListProtection: { kind: "read", on: "*", audit: [] },
   CheckReadiness: {
+    isRelayed: true,
     kind: "lead",
     on: "*",
     audit: ["to"],

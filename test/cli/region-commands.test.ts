@@ -100,7 +100,7 @@ describe("holdfast region", () => {
 
     assert.equal(exitCode, 0, stderr);
     assert.match(stdout, /^Secrets moved to eu-west-1: 150\n/);
-    assert.match(stdout, /created in eu-west-1 may get no replica/);
+    assert.match(stdout, /Remove us-east-1 from the load balancer/);
   });
 
   it("takes nothing over when something else was typed, or in another region", async () => {

@@ -167,7 +167,7 @@ describe("docs/operate/deployment.md", function () {
     const [PEERING_TOKEN = ""] = /hfr_\S+/.exec(await next(/region invite/)) ?? [];
     await next(/admin\.env/);
     await next(/region join/, { PEERING_TOKEN });
-    await next(/secret replicate/);
+    machine("21").environment["HOLDFAST_TOKEN"] = machine("11").environment["HOLDFAST_TOKEN"] ?? "";
 
     const read = "holdfast secret get app/password --value-only";
     await eventually(async () => (await machine("21").run(read)).stdout === "s3cret");

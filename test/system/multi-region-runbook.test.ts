@@ -55,7 +55,10 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
     assert.ok(steps.length > 0, `"${section}" has commands left`);
     let printed = "";
     for (const [region = "", ...words] of steps) {
-      const { exitCode, stdout, stderr } = await holdfast(region, ...words);
+      const { exitCode, stdout, stderr } = await runHoldfast(
+        words.map((word) => (word === "TOKEN" ? (/hfr_\S+/.exec(printed)?.[0] ?? "") : word)),
+        { environment: fleet.environment(region), stdin: "yes\n" },
+      );
       assert.equal(exitCode, 0, `${words.join(" ")}: ${stderr}${stdout}`);
       printed += `${stderr}${stdout}`;
     }
@@ -167,14 +170,15 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
 
     assert.equal(exitCode, 1);
     assert.match(stdout, /Secrets with no replica in eu-west-1: 2\n {2}root\n {2}app\/db\n/);
-    assert.match(stdout, /Fix, in eu-west-1: holdfast region identities follow us-east-1/);
+    assert.match(stdout, /Fix, in eu-west-1: holdfast region join TOKEN/);
     assert.match(stdout, /user\/app policy own\n.*holdfast region stand-in enable us-east-1/);
   });
 
   it("is ready after the setup, and a client sees no replica", async () => {
+    await europe.createSecret({ name: "taken", secretString: "theirs" });
     const printed = await follow("Set up");
 
-    assert.match(printed, /Protected in eu-west-1: 2 of 2 secrets/);
+    assert.match(printed, /Secrets in sync: 2 of 2/);
     assert.match(printed, /eu-west-1 is ready to take over from us-east-1/);
     const { PrimaryRegion, ReplicationStatus } = await sdkFor(lost).describeSecret({
       SecretId: arn,
@@ -189,7 +193,6 @@ describe("the multi-region runbook, under an unchanged AWS SDK application", fun
     );
 
     // The name is taken there, so this one fails.
-    await europe.createSecret({ name: "taken", secretString: "theirs" });
     await america.createSecret({ name: "taken", secretString: "ours" });
     const finding =
       'holdfast_region_readiness_findings{region="eu-west-1",kind="failed_replica"} 1';

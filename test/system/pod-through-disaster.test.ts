@@ -86,16 +86,8 @@ describe("a boto3 program with only a service account token", function () {
   }
 
   async function link(fresh: Region, source: Region): Promise<void> {
-    const invited = await holdfast(source, "region invite");
-    await holdfast(fresh, `region join ${invited.trim()}`, "own");
-  }
-
-  async function follow(fresh: Region, source: Region): Promise<void> {
-    await holdfast(fresh, `region identities follow ${source} --yes`, "own");
-    await until(
-      "the identities arrive",
-      async () => (await attempt(fresh, "secret list")).exitCode === 0,
-    );
+    const invited = await holdfast(source, "region invite --standby");
+    await holdfast(fresh, `region join ${invited.trim()} --yes`, "own");
   }
 
   function repoint(region: Region): void {
@@ -147,11 +139,7 @@ describe("a boto3 program with only a service account token", function () {
     await Promise.all([start(lost), start(survivor)]);
     sharedToken = { HOLDFAST_TOKEN: environmentOf(lost)["HOLDFAST_TOKEN"] ?? "" };
     await link(survivor, lost);
-    await holdfast(lost, `region identities share ${survivor}`);
-    await follow(survivor, lost);
     await holdfast(lost, "secret create app/db --value-stdin", "shared", "first");
-    await holdfast(lost, `region protect --to ${survivor}`);
-    await holdfast(survivor, `region stand-in enable ${lost}`);
     const certificate = await loopbackCertificate();
     file("balancer.pem", certificate.cert);
     balancer = new LoadBalancer(certificate);
@@ -217,7 +205,7 @@ describe("a boto3 program with only a service account token", function () {
   });
 
   it("reads what is written after the failover, as does a program that starts then", async () => {
-    await holdfast(survivor, `region failover --to ${survivor} --yes`);
+    await holdfast(survivor, "region failover --yes");
     startPod();
 
     await write(survivor, "second");
@@ -227,9 +215,11 @@ describe("a boto3 program with only a service account token", function () {
     rmSync(join(home, lost), { recursive: true });
     await start(lost);
     await link(lost, survivor);
-    const documented = [[lost, "region", "identities", "follow", survivor]];
+    const documented = [
+      [survivor, "region", "invite", "--standby"],
+      [lost, "region", "join", "TOKEN"],
+    ];
     assert.deepEqual(runbookCommands().get("Rebuild a region"), documented);
-    await follow(lost, survivor);
 
     await write(survivor, "third");
   });

@@ -21,7 +21,7 @@ import { isCallError, UsageError, CommandFailure } from "../core/errors.ts";
 import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
-import { findingsText } from "./region-protection.ts";
+import { findingsText, onlyLinked } from "./region-protection.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface MoveFlags extends PlanOptions {
@@ -29,7 +29,7 @@ interface MoveFlags extends PlanOptions {
   readonly secret?: string;
   readonly wait: number;
 }
-type FailoverFlags = MoveFlags & { readonly to: string; readonly from?: string };
+type FailoverFlags = MoveFlags & { readonly to?: string; readonly from?: string };
 
 type FailbackFlags = MoveFlags & { readonly keepNew?: true; readonly takeNew?: true };
 
@@ -56,11 +56,11 @@ export const failoverCommands = [
     "make another region the primary, without data loss",
     "--to eu-west-1",
   )
-    .requiredOption("--to <region>", "the new primary region")
+    .option("--to <region>", "the new primary region, if there are several others")
     .addOptions(moveOptions)
     .option("--force", "even if that region has errors that stop applications")
     .call(async (client, flags: FailoverFlags & { readonly force?: true }) => {
-      const { to } = flags;
+      const { to = await onlyLinked(client) } = flags;
       await reportReadiness(
         client,
         to,
@@ -68,16 +68,12 @@ export const failoverCommands = [
       );
       await confirm(flags, to, `${to} will become the primary for this region's secrets.`);
       const moved = await move(flags, (scope) => client.switchOver({ to, ...scope }));
-      const text = movedText(flags, moved, to) + newSecretsText(flags, moved);
+      const text = movedText(flags, moved, to);
       return moveOutput("SwitchOverResponse", flags, moved, text);
     }, regionTimeout),
 
-  command(
-    "region failover",
-    "promote replicas whose primary region is unavailable",
-    "--to eu-west-1 --dry-run",
-  )
-    .requiredOption("--to <region>", "the region that takes over; the request is sent there")
+  command("region failover", "promote replicas whose primary region is unavailable", "--dry-run")
+    .option("--to <region>", "the region that takes over; default: the standby")
     .option("--from <region>", "the unavailable region, if there are several others")
     .addOptions(moveOptions)
     .run(async (flags: FailoverFlags, self: Command) => {
@@ -87,16 +83,20 @@ export const failoverCommands = [
         using client = await connect({ ...access, ...regionTimeout });
         try {
           const { region = "" } = await client.clusterStatus();
-          if (region === flags.to) return await failOver(client, flags);
+          const isMeant = flags.to === undefined ? await mayTakeOver(client) : region === flags.to;
+          if (isMeant) return await failOver(client, { ...flags, to: region });
         } catch (error) {
           if (!isCallError(error) || error.code !== "unreachable") throw error;
           unreachable = error;
         }
       }
+      const { to = "the standby" } = flags;
       const cause = "neither HOLDFAST_ENDPOINT nor HOLDFAST_OTHER_REGIONS names it";
-      const advice = `The request goes to ${flags.to} itself: name it with --endpoint or --profile`;
+      const orHere =
+        flags.to === undefined ? ", or add --to if the active region is to take over" : "";
+      const advice = `The request goes to ${to} itself: name it with --endpoint or --profile${orHere}`;
       if (unreachable !== undefined) printWarning(`${advice}.`, self);
-      throw unreachable ?? new UsageError(`Cannot fail over to ${flags.to}: ${cause}. ${advice}`);
+      throw unreachable ?? new UsageError(`Cannot fail over to ${to}: ${cause}. ${advice}`);
     }),
 
   command(
@@ -105,8 +105,7 @@ export const failoverCommands = [
     "",
   )
     .addOptions(moveOptions)
-    .option("--take-new", "also move the secrets that were created here since the failover")
-    .option("--keep-new", "accept that such secrets stay here")
+    .addOptions([new Option("--take-new").hideHelp(), new Option("--keep-new").hideHelp()])
     .call(async (client, { keepNew, takeNew, ...flags }: FailbackFlags) => {
       const { to } = await client.failBack({ ...scopeOf(flags), keepNew, takeNew, dryRun: true });
       const back = to.join(", ");
@@ -121,6 +120,12 @@ export const failoverCommands = [
       return moveOutput("FailBackResponse", flags, { ...moved, to }, text);
     }, regionTimeout),
 ];
+
+/** The active region is no default for a failover, unless it has taken over and is to continue. */
+async function mayTakeOver(client: HoldfastClient): Promise<boolean> {
+  const { region, identityHome } = await client.listRegions({});
+  return identityHome !== region || (await client.listProtection({})).standsInFor.length > 0;
+}
 
 const stopping = ["target_failing", "key_unusable"];
 
@@ -147,7 +152,7 @@ async function reportReadiness(
 
 async function failOver(
   client: HoldfastClient,
-  flags: FailoverFlags & { readonly isStolen?: true },
+  flags: FailoverFlags & { readonly to: string; readonly isStolen?: true },
 ): Promise<Output> {
   const { to, from } = flags;
   const preview = await client.failOver({ from, ...scopeOf(flags), dryRun: true });
@@ -157,7 +162,7 @@ async function failOver(
   const moved = await move(flags, (scope) => client.failOver({ from, ...scope }));
   const after = consultedText(moved, flags.dryRun ? "would be" : "were") + problemsText(moved);
   const losses = lossText(moved) + (flags.isStolen ? "" : orphansText(moved));
-  const advice = newSecretsText(flags, moved) + standInText(moved);
+  const advice = balancerText(flags, moved) + standInText(moved);
   const text = movedText(flags, moved, to) + after + losses + advice;
   return moveOutput("FailOverResponse", flags, moved, text);
 }
@@ -212,9 +217,13 @@ function movedText({ dryRun }: MoveFlags, response: Moved, to: string): string {
   return `Secrets moved to ${to}: ${secrets}\n${left}${rest}${left && waitingHint}`;
 }
 
-function newSecretsText({ to, secret }: FailoverFlags, { secrets = 0 }: Moved): string {
-  if (secret !== undefined || secrets === 0) return "";
-  return `Protection rules do not move, so secrets that are created in ${to} may get no replica. ${quotedCommand("doctor")} there reports them.\n`;
+/** A move of only some secrets does not change which region is active. */
+function balancerText(
+  { prefix, secret, dryRun }: MoveFlags,
+  { from = "" }: FailOverResponse,
+): string {
+  if ((prefix ?? secret ?? dryRun) !== undefined) return "";
+  return `Remove ${from} from the load balancer until the regions are in contact again: if it is only cut off, it still reports that it is active.\n`;
 }
 
 function riskText({ from = "", heardAt }: FailOverResponse): string {

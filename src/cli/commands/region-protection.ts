@@ -5,15 +5,15 @@ import { printable, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { readinessVerdict } from "../../contract/health/readiness-checks.ts";
 import type { CheckReadinessResponse, ReadinessFinding } from "../../generated/public-contract.ts";
-import { collectTag, command, group, type KeyValue } from "../core/command.ts";
-import { CommandFailure, isCallError, unlessDenied } from "../core/errors.ts";
+import { collectTag, command, group, type CliCommand, type KeyValue } from "../core/command.ts";
+import { CommandFailure, isCallError, unlessDenied, UsageError } from "../core/errors.ts";
 import { confirm, yesOption, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface RuleFlags {
-  readonly to: string;
+  readonly to?: string;
   readonly prefix?: string;
   readonly tag?: readonly KeyValue[];
 }
@@ -23,7 +23,7 @@ const scanTimeout = { deadlineMs: 30_000 };
 
 const ruleExample = "--to eu-west-1 --prefix prod/";
 const ruleOptions = [
-  new Option("--to <region>", "the region that holds the replicas").makeOptionMandatory(),
+  new Option("--to <region>", "the region that holds the replicas, if there are several others"),
   new Option("--prefix <prefix>", "only secrets whose names start with this"),
   new Option("--tag <key=value>", "only secrets with this tag; repeatable").argParser(collectTag),
 ];
@@ -41,7 +41,7 @@ export const protectionCommands = [
   command("region unprotect", "remove a rule, and the replicas that only it requires", ruleExample)
     .addOptions([...ruleOptions, yesOption])
     .call(async (client, flags: RuleFlags & PlanOptions) => {
-      const { to, prefix, tag: tags } = flags;
+      const { to = await onlyLinked(client), prefix, tag: tags } = flags;
       await confirm(flags, to, `The replicas of this rule in ${to} would be deleted.`);
       const message = await client.unprotectRegion({ to, prefix, tags });
       const isFailure = message.removed !== true;
@@ -66,39 +66,27 @@ export const protectionCommands = [
 
   command(
     "region readiness",
-    "show what would break if this region were lost; exits with 1 if not ready",
+    "show what would break if the active region were lost; exits with 1 if not ready",
     "--to eu-west-1",
   )
-    .requiredOption("--to <region>", "the region that would take over")
+    .option("--to <region>", "the region that would take over; default: the standby")
     .option("--max-lag <duration>", "replication lag to tolerate; 5s by default", seconds)
-    .call(async (client, { to, maxLag }: { to: string; maxLag?: number }) => {
+    .call(async (client, flags: { to?: string; maxLag?: number }) => {
+      const { to = await standbyOf(client), maxLag } = flags;
       const message = await client.checkReadiness({ to, maxLagSeconds: maxLag });
-      const { region: from = "", ready = false, secrets = 0, inSync = 0, findings } = message;
-      const warnings = findingsText(message.warnings);
-      const heading = `${to} is ${ready ? "ready" : "NOT ready"} to take over from ${from}.`;
-      const text =
-        `${heading} Secrets in sync: ${inSync} of ${secrets}\n${findingsText(findings)}` +
-        (warnings && `Warnings:\n${warnings}`);
+      const { ready = false, findings } = message;
+      const text = readinessText(message);
       const verdict = readinessVerdict(findings);
       return reply("CheckReadinessResponse", message, { text, verdict, isFailure: !ready });
     }, scanTimeout),
 
   group("region stand-in", "accept requests that are addressed to another region"),
 
-  ...Object.entries({
-    enable: "accept requests signed for a region, and its ARNs, with its policy decisions",
-    disable: "stop accepting requests addressed to a region",
-  }).map(([verb, description]) =>
-    command(`region stand-in ${verb}`, description, "us-east-1")
-      .argument("<region>", "the region that applications are configured for")
-      .call(async (client, region: string) => {
-        const enabled = verb === "enable";
-        const before = enabled ? undefined : await unlessDenied(client.listProtection({}));
-        if (before?.standsInFor.includes(region) === false) await requireLinked(client, [region]);
-        const text = `This region ${enabled ? "accepts" : "rejects"} requests addressed to ${region}.`;
-        return reply("SetStandInResponse", await client.setStandIn({ region, enabled }), text);
-      }),
-  ),
+  standInCommand(
+    "enable",
+    "accept requests signed for a region, and its ARNs, with its policy decisions",
+  ).hideHelp(),
+  standInCommand("disable", "stop accepting requests addressed to a region"),
 
   command("region stand-in list", "list the regions that this one stands in for", "")
     .replacedBy(commandLine("region rules"))
@@ -108,6 +96,46 @@ export const protectionCommands = [
       return reply("ListProtectionResponse", message, text);
     }),
 ];
+
+function standInCommand(verb: "enable" | "disable", description: string): CliCommand {
+  return command(`region stand-in ${verb}`, description, "us-east-1")
+    .argument("<region>", "the region that applications are configured for")
+    .call(async (client, region: string) => {
+      const enabled = verb === "enable";
+      const before = enabled ? undefined : await unlessDenied(client.listProtection({}));
+      if (before?.standsInFor.includes(region) === false) await requireLinked(client, [region]);
+      const text = `This region ${enabled ? "accepts" : "rejects"} requests addressed to ${region}.`;
+      return reply("SetStandInResponse", await client.setStandIn({ region, enabled }), text);
+    });
+}
+
+/** The default of `--to`. Throws `UsageError` unless exactly one region is linked. */
+export async function onlyLinked(client: HoldfastClient): Promise<string> {
+  const names = (await client.listRegions({})).regions.map(({ region = "" }) => region);
+  const [only, second] = names;
+  if (only === undefined) {
+    throw new UsageError(
+      `No region is linked with this one: begin with ${quotedCommand("region invite", { standby: true })}`,
+    );
+  }
+  if (second !== undefined) throw new UsageError(`Add --to with one of ${names.join(", ")}`);
+  return only;
+}
+
+async function standbyOf(client: HoldfastClient): Promise<string> {
+  const { region = "", identityHome = region } = await client.listRegions({});
+  return identityHome === region ? onlyLinked(client) : region;
+}
+
+export function readinessText(message: CheckReadinessResponse): string {
+  const { region: from = "", to = "", ready = false, secrets = 0, inSync = 0 } = message;
+  const warnings = findingsText(message.warnings);
+  const heading = `${to} is ${ready ? "ready" : "NOT ready"} to take over from ${from}.`;
+  return (
+    `${heading} Secrets in sync: ${inSync} of ${secrets}\n${findingsText(message.findings)}` +
+    (warnings && `Warnings:\n${warnings}`)
+  );
+}
 
 /** For a call that accepts any region, and would do nothing. */
 export async function requireLinked(
@@ -123,8 +151,9 @@ export async function requireLinked(
 
 async function protect(
   client: HoldfastClient,
-  { to, prefix, tag: tags, wait }: RuleFlags & { readonly wait: number },
+  flags: RuleFlags & { readonly wait: number },
 ): Promise<Output> {
+  const { to = await onlyLinked(client), prefix, tag: tags, wait } = flags;
   const added = await client.protectRegion({ to, prefix, tags });
   const rule = added.added === true ? "Added the rule.\n" : "The rule already exists.\n";
   if (wait === 0) return reply("ProtectRegionResponse", added, rule);

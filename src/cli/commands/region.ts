@@ -12,12 +12,14 @@ import {
   confirmPlan,
   dryRunOption,
   planOptions,
+  yesOption,
   type PlanOptions,
 } from "../core/input.ts";
 import { isStructured, printWarning, reply } from "../core/output.ts";
 import { failoverCommands, regionTimeout } from "./region-failover.ts";
 import { forgetCommand } from "./region-forget.ts";
 import { protectionCommands } from "./region-protection.ts";
+import { followPlan, joinAsStandby, standbyInviter } from "./region-standby.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 const orphanArgument = ["<id>", 'the ID from "region orphans list", quoted'] as const;
@@ -32,24 +34,43 @@ export const commands = [
     },
   ),
 
-  command("region invite", "create a peering token with which one region can link to this one", "")
+  command(
+    "region invite",
+    "create a peering token with which one region can link to this one",
+    "--standby",
+  )
     .addOptions(lifetimeOptions("how long the token is valid; 1h by default"))
-    .call(async (client, options: { for?: number }) => {
-      const message = await client.inviteRegion({ lifetimeSeconds: options.for });
+    .option("--standby", "make that region the standby: it receives all identities and secrets")
+    .call(async (client, { for: lifetimeSeconds, standby }: { for?: number; standby?: true }) => {
+      const message = await client.inviteRegion({ lifetimeSeconds, standby });
+      // An earlier release ignores the field.
+      if (standby && (await standbyInviter(message.ticket ?? "")) === undefined) {
+        throw new CommandFailure(
+          "upgrade_under_way",
+          "This region runs an earlier release, which cannot invite a standby",
+          "Upgrade every node of both regions, and repeat the command.",
+        );
+      }
       return reply("InviteRegionResponse", message, message.ticket ?? "");
     }),
 
   command("region join", "link this region to the one that issued a peering token", "hfr_…")
     .argument("<token>", `the output of ${quotedCommand("region invite")} in the other region`)
     .option("--follow", "also replace this region's identities with that region's")
-    .call(async (client, ticket: string, { follow }: { follow?: true }) => {
-      const message = await client.joinRegion({ ticket });
-      const { region = "" } = message;
-      const { waiting } = follow ? await followIdentities(client, { region }) : {};
-      if (waiting) throw new CommandFailure("identities_not_shared", ...waiting);
-      const text = `This region and ${region} are linked.${follow ? ` ${followedText(region)}` : ""}`;
-      return reply("JoinRegionResponse", message, text);
-    }, regionTimeout),
+    .addOption(yesOption)
+    .call(
+      async (client, ticket: string, { follow }: { follow?: true }, self: Command) => {
+        const active = await standbyInviter(ticket);
+        if (active !== undefined) return joinAsStandby(client, { ticket, active }, self);
+        const message = await client.joinRegion({ ticket });
+        const { region = "" } = message;
+        const { waiting } = follow ? await followIdentities(client, { region }) : {};
+        if (waiting) throw new CommandFailure("identities_not_shared", ...waiting);
+        const text = `This region and ${region} are linked.${follow ? ` ${followedText(region)}` : ""}`;
+        return reply("JoinRegionResponse", message, text);
+      },
+      { deadlineMs: 30_000 },
+    ),
 
   ...protectionCommands,
   ...failoverCommands,
@@ -110,6 +131,7 @@ export const commands = [
     "allow a region to replicate this one's identities and credentials",
     "eu-west-1",
   )
+    .hideHelp()
     .argument("<region>", "the region that may follow this one")
     .call(async (client, region: string) => {
       const response = await client.shareIdentities({ region });
@@ -145,6 +167,7 @@ export const commands = [
         const text = waiting ? `Waiting for the identities of ${region}.` : followedText(region);
         return reply("FollowIdentitiesResponse", message, text);
       },
+      regionTimeout,
     ),
 
   group("region orphans", "recover writes that were not replicated before a failover"),
@@ -229,22 +252,4 @@ function followedText(region: string): string {
     `${region} manages identities from now on. If that is another region, only its ` +
     "credentials work here: use them with this region's endpoint and CA."
   );
-}
-
-async function followPlan(client: HoldfastClient, source: string): Promise<string[]> {
-  const { region = "" } = await client.listRegions({});
-  if (region === source) return [`${region} will keep its identities and manage them itself.`];
-  // A caller may be allowed to follow a region but not to list principals.
-  const listed = await client.listPrincipals({}).catch((error: unknown) => {
-    if (!isCallError(error)) throw error;
-  });
-  const names = listed?.principals.map(({ principal = "" }) => principal) ?? [];
-  const more = names.length > 20 || listed?.nextToken !== undefined ? " and more" : "";
-  return [
-    `The principals, groups, policies and credentials of ${region} will be replaced by those of ${source}.`,
-    ...(names.length === 0
-      ? []
-      : [`Principals in ${region} now: ${names.slice(0, 20).join(", ")}${more}`]),
-    `Credentials issued in ${region} will stop working. Make sure that you have one from ${source}.`,
-  ].map(oneLine);
 }

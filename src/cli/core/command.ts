@@ -22,6 +22,7 @@ export class CliCommand extends Command {
   readonly examples: readonly string[];
   /** What to use in place of a command that still runs, but is in no list of commands. */
   replacement: string | undefined;
+  isHidden = false;
   #details = "";
 
   constructor(path: string, examples: readonly string[]) {
@@ -43,6 +44,12 @@ export class CliCommand extends Command {
   replacedBy(replacement: string): this {
     this.replacement = replacement;
     return this.addHelpText("before", `The current spelling is: ${replacement}\n`);
+  }
+
+  /** Takes it out of the help. Unlike a replaced command, a message may still recommend it. */
+  hideHelp(): this {
+    this.isHidden = true;
+    return this;
   }
 
   /** Adds options that several commands share. */
@@ -95,13 +102,13 @@ export function subcommand(parent: Command, word: string): Command | undefined {
   return parent.commands.find((each) => [each.name(), ...each.aliases()].includes(word));
 }
 
-/** Whether help and completion show it. A group is listed if one of its commands is. */
+/** Whether it is a current spelling. A group is listed if one of its commands is. */
 export function isListed(command: Command): boolean {
   if (command.commands.length > 0) return command.commands.some(isListed);
   return !(command instanceof CliCommand) || command.replacement === undefined;
 }
 
-/** The commands that help shows, without the groups. */
+/** The commands in their current spelling, without the groups. */
 export function listedCommands(parent: Command): CliCommand[] {
   return parent.commands
     .filter(isListed)

@@ -182,7 +182,7 @@ export interface CommandTable {
   "backup extract": [[Word?, Word?], "unsealFile" | "rootKeyFile" | "keyFile" | "keyProgram" | "config" | "versionId" | "stage", "unseal" | "valueOnly"];
   "backup restore-secret": [[Word?, Word?], "unsealFile" | "rootKeyFile" | "keyFile" | "keyProgram" | "config" | "kmsKey", "unseal" | "dryRun" | "yes" | "noPolicy"];
   "region status": [[], never, never];
-  "region invite": [[], "for", never];
+  "region invite": [[], "for", "standby"];
   "region join": [[Word?], never, "follow"];
   "region protect": [[], "to" | "prefix" | "tag" | "wait", never];
   "region unprotect": [[], "to" | "prefix" | "tag", "yes"];

@@ -27,6 +27,17 @@ const peeringProblems = {
   too_many: "this region has reached its limit of peer regions",
 };
 
+const standbyProblems = {
+  unconfirmed: (region: string): string =>
+    `This token would replace this region's principals, policies and credentials with those of ${region}. To confirm that, run ${quotedCommand("region join", "TOKEN")} with the command line of this release.`,
+  inactive: (region: string): string =>
+    `Only the active region, ${region}, can invite a standby. If it is lost, run ${quotedCommand("region failover")} first.`,
+  takeover: (region: string): string =>
+    `The inviting region has taken over from ${region}. Fail back before you add a standby, or run ${quotedCommand("region forget", region)} there if that region will never return.`,
+  shared: (region: string): string =>
+    `This region shares the identities that ${region} manages, and would lose them. Create the token in ${region}, and use it in the region that is to be the standby.`,
+};
+
 const replicaConflict: ErrorStatus = ["FAILED_PRECONDITION", "InvalidParameterException"];
 
 export const regionErrors = {
@@ -82,6 +93,10 @@ export const regionErrors = {
     invalidState,
     ({ reason }) => `The regions cannot be peered: ${peeringProblems[reason]}.`,
   ),
+  standby_impossible: error<{ reason: keyof typeof standbyProblems; region: string }>(
+    invalidState,
+    ({ reason, region }) => `Nothing was changed. ${standbyProblems[reason](region)}`,
+  ),
   region_parcel_refused: error<{ reason: "out_of_order" | "not_authentic" }>(
     ["ABORTED", "InvalidRequestException"],
     ({ reason }) =>
@@ -99,8 +114,8 @@ export const regionErrors = {
   identities_not_shared: error<{ region: string }>(
     invalidState,
     ({ region }) =>
-      `This region does not share identities with ${region}. Run ${quotedCommand("region identities share", "REGION")} ` +
-      `in the region that manages them, and ${quotedCommand("region identities follow", "REGION")} in the other.`,
+      `This region does not share identities with ${region}. To set up a standby, run ${quotedCommand("region invite", { standby: true })} ` +
+      `in the region that manages them, and ${quotedCommand("region join", "TOKEN")} in the other.`,
   ),
   identities_elsewhere: error<{ region: string }>(
     invalidState,

@@ -65,18 +65,18 @@ export const readiness = {
     summary:
       "Regions that lack the principals, policies and keys of FROM, and would lose their own by following it",
     fixes: [
-      ["from", commandLine("region identities share", "TO")],
-      ["to", commandLine("region identities follow", "FROM")],
+      ["from", commandLine("region invite", { standby: true })],
+      ["to", commandLine("region join", "TOKEN")],
     ],
     standbyFixes: [
       ["to", commandLine("region readiness", { to: "FROM" })],
       [
         "from",
-        `only if this region, which has no secrets of its own, is to be the primary, run ${quotedCommand("region identities share", "TO")}`,
+        `only if this region, which has no secrets of its own, is to be the primary, run ${quotedCommand("region invite", { standby: true })}`,
       ],
       [
         "to",
-        `only in that case, run ${quotedCommand("region identities follow", "FROM")}, which deletes the users and credentials of TO`,
+        `only in that case, run ${quotedCommand("region join", "TOKEN")}, which deletes the users and credentials of TO`,
       ],
     ],
   },

@@ -65,7 +65,7 @@ export const replication = defineFeature({
         ...regionHandlers({ service, links, wire, join, ...node.providedBy(rotation) }),
         ...protectionHandlers(protection),
         CallRegion: callRegion(wire),
-        ...identityHandlers,
+        ...identityHandlers(wire),
         ...listenerHandlers,
       },
       checks: replicationChecks({ list: listRegions({ service, links }), protection }),

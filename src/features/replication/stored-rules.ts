@@ -1,4 +1,5 @@
 // A region's protection rules and stand-ins as they are stored, and which secrets a rule matches.
+import { refuseCall } from "../../contract/errors/errors.ts";
 import type { StoredRule } from "../../generated/record-types.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
@@ -35,6 +36,22 @@ export function isSameFilter(one: RuleFilter, other: RuleFilter): boolean {
   const text = ({ prefix, tags }: RuleFilter): string =>
     JSON.stringify([prefix, tags.map(({ key, value }) => [key, value])]);
   return text(one) === text(other);
+}
+
+/** Returns whether the rule is new. One with the same filter only gains the `standby` setting. */
+export function putRule(records: PlannedRecords, to: string, rule: StoredRule): boolean {
+  const { protectionRules: table } = replicationTables;
+  const rules = records.get(table, to)?.rules ?? [];
+  const known = rules.find((each) => isSameFilter(each, rule));
+  if (known === undefined) {
+    if (rules.length >= maxRules) throw refuseCall("too_many_rules", { limit: maxRules });
+    records.put(table, to, { rules: [...rules, rule] });
+  } else if (rule.standby === true && known.standby !== true) {
+    records.put(table, to, {
+      rules: rules.with(rules.indexOf(known), { ...known, standby: true }),
+    });
+  }
+  return known === undefined;
 }
 
 export function writeStandIn(

@@ -299,10 +299,10 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     check: "readiness/identities_not_shared",
     when: "a region that stopped following",
     cause: ({ europe }) => europe.call("FollowIdentities", { region: to }),
-    prints: /lack the principals/,
-    remedy: async (_site, follow) => {
-      await follow("region identities share");
-      await follow("region identities follow", {}, "--yes");
+    prints: /lack the principals[^]*region invite --standby[^]*region join TOKEN/,
+    remedy: async ({ america, europe }) => {
+      const { ticket } = await america.call("InviteRegion", { standby: true });
+      await europe.call("JoinRegion", { ticket, standby: true });
     },
   },
   {

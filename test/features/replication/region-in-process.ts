@@ -181,7 +181,7 @@ export class RegionInProcess {
       ...leaseHandlers(this.leases),
       ...webhookHandlers,
       ...incidentHandlers,
-      ...identityHandlers,
+      ...identityHandlers(this.#wire),
       ...listenerHandlers,
       ResumeCluster: resumeCluster,
     });

@@ -123,10 +123,7 @@ describe("following identities", () => {
       return fixes.map((fix) => `${fix.region}: ${fix.command}`).join("\n");
     };
 
-    assert.match(
-      await adviceIn(america, asia.name),
-      /^ap-south-1: holdfast region identities follow us-east-1$/m,
-    );
+    assert.match(await adviceIn(america, asia.name), /^ap-south-1: holdfast region join TOKEN$/m);
     assert.match(
       await adviceIn(asia, here),
       /^us-east-1: holdfast region readiness --to ap-south-1\nap-south-1: only if .*\nus-east-1: only .*deletes/,

@@ -81,6 +81,7 @@ export function hasEndedWithCreator(
   deps: ServiceDeps,
   operation: "InviteMember" | "InviteRegion",
   digest: string,
+  request: { readonly standby?: boolean } = {},
 ): boolean {
   const creator = readRecord(deps.group.view, creators, digest);
   if (creator === undefined) return false;
@@ -95,7 +96,7 @@ export function hasEndedWithCreator(
     (principal.session !== undefined && isSessionRevoked(principal.session, known)) ||
     isPersonRevoked(principal.person, known) ||
     isSignInRevoked({ binding }, known) ||
-    !isMet(call, required(invitations, call, operation, {}))
+    !isMet(call, required(invitations, call, operation, request))
   );
 }
 

@@ -3,12 +3,17 @@
 import type { OperationOf } from "../../../contract/operations.ts";
 import { unlimited } from "../access/requirements.ts";
 import { ownedByNode } from "../node-caller.ts";
-import { nothing, onRegion, type RequirementTable } from "../requirements.ts";
+import { nothing, onRegion, own, type RequirementTable } from "../requirements.ts";
 
 /** A member receives the region's keys, and a peer the values that are replicated to it. */
 export const invitations: RequirementTable<"InviteMember" | "InviteRegion"> = {
   InviteMember: unlimited,
-  InviteRegion: unlimited,
+  *InviteRegion(scope, { standby }) {
+    yield* unlimited(scope);
+    if (standby !== true) return;
+    yield own({ operation: "ProtectRegion", context: {} });
+    yield own({ operation: "ShareIdentities", context: {} });
+  },
 };
 
 type Name =

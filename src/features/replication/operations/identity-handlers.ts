@@ -18,6 +18,7 @@ import {
   withoutRegion,
   changeIdentityHome,
 } from "../identity-source.ts";
+import { isLinkError, probe, type RegionWire } from "../region-wire.ts";
 import { putGaps, requireNotRebuilt } from "../peer-gaps.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
@@ -29,13 +30,22 @@ export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region
   await changeRecords(call, (records) => {
     requireDecidesHere(records, region);
     requireKnown(call, other);
-    const home =
-      records.get(table, identityHomeId) ?? withSource({ regions: [region] }, { region, epoch: 1 });
-    if (home.regions.includes(other)) return;
-    records.put(table, identityHomeId, { ...home, regions: [...home.regions, other] });
+    putShared(records, region, other);
   });
   return {};
 };
+
+export function putShared(records: PlannedRecords, region: string, other: string): void {
+  const home =
+    records.get(table, identityHomeId) ?? withSource({ regions: [region] }, { region, epoch: 1 });
+  if (home.regions.includes(other)) return;
+  records.put(table, identityHomeId, { ...home, regions: [...home.regions, other] });
+}
+
+export function putFollowed(records: PlannedRecords, region: string, other: string): void {
+  const followed = withSource({ regions: [other, region] }, { region: other, epoch: 0 });
+  records.put(table, identityHomeId, followed);
+}
 
 /** This region's own identities are replaced when the other region's arrive. */
 const followIdentities: Handler<"FollowIdentities"> = async (call, { region: other, force }) => {
@@ -56,8 +66,7 @@ const followIdentities: Handler<"FollowIdentities"> = async (call, { region: oth
       return;
     }
     if (!isForgotten && records.get(table, identityHomeId)?.region === other) return;
-    const followed = withSource({ regions: [other, region] }, { region: other, epoch: 0 });
-    records.put(table, identityHomeId, followed);
+    putFollowed(records, region, other);
   });
   return {};
 };
@@ -72,10 +81,35 @@ function requireNotFollowed(records: PlannedRecords, region: string): void {
   throw refuseCall("identities_decided_here", { region });
 }
 
-export const identityHandlers: HandlersFor<"ShareIdentities" | "FollowIdentities"> = {
-  ShareIdentities: shareIdentities,
-  FollowIdentities: followIdentities,
-};
+/** A region may follow this one before this one shares, and then only that region knows it. */
+async function requireNotFollowedBy(
+  call: OperationCall,
+  wire: RegionWire,
+  other: string,
+): Promise<void> {
+  const {
+    group,
+    identity: { region },
+  } = call.deps;
+  if (other === region || identityHome(group.view)?.regions.includes(other) === true) return;
+  const response = await probe(wire, requireKnown(call, other)).catch((error: unknown) => {
+    if (!isLinkError(error)) throw error;
+  });
+  if (response?.identities?.region === region)
+    throw refuseCall("identities_decided_here", { region });
+}
+
+export function identityHandlers(
+  wire: RegionWire,
+): HandlersFor<"ShareIdentities" | "FollowIdentities"> {
+  return {
+    ShareIdentities: shareIdentities,
+    FollowIdentities: async (call, request) => {
+      if (request.force !== true) await requireNotFollowedBy(call, wire, request.region);
+      return followIdentities(call, request);
+    },
+  };
+}
 
 /**
  * A full failover also makes this region the source of identities. `relay` was asked to hand them

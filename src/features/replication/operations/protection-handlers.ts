@@ -13,13 +13,7 @@ import { knownRegions, requireKnown } from "../known-regions.ts";
 import { explained, isBlocking } from "../protection/findings.ts";
 import type { RegionProtection } from "../protection/region-protection.ts";
 
-import {
-  isSameFilter,
-  maxRules,
-  rulesFor,
-  writeStandIn,
-  type RuleFilter,
-} from "../stored-rules.ts";
+import { isSameFilter, putRule, rulesFor, writeStandIn, type RuleFilter } from "../stored-rules.ts";
 import { isRebuilt, isSharedWith } from "../peer-gaps.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
@@ -50,19 +44,8 @@ const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
   requireKnown(call, to);
   const filter = filterOf(request);
   if (!isSharedWith(group.view, to)) await shareIdentities(call, { region: to });
-  return changeRecords(call, (records) => {
-    const rules = records.get(table, to)?.rules ?? [];
-    const known = rules.find((rule) => isSameFilter(rule, filter));
-    if (known !== undefined) {
-      if (standby && known.standby !== true) {
-        records.put(table, to, { rules: rules.with(rules.indexOf(known), { ...known, ...standby }) });
-      }
-      return { added: false };
-    }
-    if (rules.length >= maxRules) throw refuseCall("too_many_rules", { limit: maxRules });
-    records.put(table, to, { rules: [...rules, { ...filter, ...standby, createdAt: clock.now() }] });
-    return { added: true };
-  });
+  const rule = { ...filter, ...standby, createdAt: clock.now() };
+  return changeRecords(call, (records) => ({ added: putRule(records, to, rule) }));
 };
 
 const unprotectRegion: Handler<"UnprotectRegion"> = async (call, request) => {

@@ -1,5 +1,12 @@
 // The operations on regions: peering, status and comparison, and the table of all region handlers.
-import * as z from "zod";
+import {
+  decodeToken,
+  encodeToken,
+  standbyMark,
+  type PeeringToken,
+} from "../../../contract/peering-token.ts";
+import { requireSupport } from "../../../core/machine/feature-level.ts";
+import { awaitReadiness, becomeStandby, requireActive } from "./standby-setup.ts";
 import { epochMs, optionalTime } from "../../../base/ids.ts";
 import { describeRefusal, refuseCall } from "../../../contract/errors/errors.ts";
 import type { QueryView, StateView } from "../../../core/machine/state-view.ts";
@@ -25,7 +32,7 @@ import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
 import type { LinkState, RegionLinks } from "../sending/region-links.ts";
 import { repairReplicas } from "../sending/repair-replicas.ts";
-import { changeRecords } from "../../../core/services/change-records.ts";
+import { changeRecords, PlannedRecords } from "../../../core/services/change-records.ts";
 import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
@@ -165,12 +172,15 @@ function replicationTrouble(view: QueryView, region: string, lag: RegionLag): st
 }
 
 function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
-  return async (call, { lifetimeSeconds = defaultLifetimeSeconds }) => {
+  return async (call, { lifetimeSeconds = defaultLifetimeSeconds, standby = false }) => {
     const { clock, entropy, identity, group } = call.deps;
-    const token = Buffer.from(entropy.bytes(32)).toString("base64url");
+    if (standby) requireSupport(group.view, "standby");
+    const token =
+      (standby ? standbyMark : "") + Buffer.from(entropy.bytes(32)).toString("base64url");
     const expiresAt = epochMs(clock.now() + lifetimeSeconds * 1_000);
     const { "region-ticket": table } = recordTables;
     await changeRecords(call, (records) => {
+      if (standby) requireActive(records, identity.region);
       records.put(table, peeringTokenId(token), { expiresAt });
     });
     const tokenId = await recordCreator(call, peeringTokenId(token), expiresAt);
@@ -188,26 +198,51 @@ function inviteRegion({ service }: RegionHandlerDeps): Handler<"InviteRegion"> {
   };
 }
 
-function joinRegion({ service, join, links }: RegionHandlerDeps): Handler<"JoinRegion"> {
-  return async (call, { ticket: text }) => {
+function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<"JoinRegion"> {
+  return async (call, { ticket: text, standby: isConfirmed, waitSeconds = 0 }) => {
     const ticket = decodeToken(text);
     if (ticket === undefined) throw refuseCall("region_ticket_refused", { reason: "malformed" });
     const { identity, clock, group } = call.deps;
     if ((await knownRegions(group.view)).length >= maxKnownRegions) {
       throw refuseCall("region_join_impossible", { reason: "too_many" });
     }
+    const standby = ticket.token.startsWith(standbyMark);
+    if (standby) requireSupport(group.view, "standby");
+    if (standby && isConfirmed !== true) {
+      throw refuseCall("standby_impossible", { reason: "unconfirmed", region: ticket.region });
+    }
     const keys = await ownLinkKeys(call, call.keyring);
     const card = await ownCard(service, keys);
-    const response = await reached(() => join(ticket, { token: ticket.token, card }));
-    const known = cardFrom(response, identity, clock.now());
-    if (known.region !== ticket.region || known.clusterId !== ticket.clusterId) {
-      throw refuseCall("region_join_impossible", { reason: "not_authentic" });
-    }
-    await changeRecords(call, (records) => {
+    const present = (request: LinkRequest<"join">): Promise<LinkResponse<"join">> =>
+      reached(() => join(ticket, { ...request, token: ticket.token, card, standby }));
+    const plan = (
+      records: PlannedRecords,
+      response: LinkResponse<"join">,
+    ): ResponseOf<"JoinRegion"> => {
+      const known = cardFrom(response, identity, clock.now());
+      const { region, clusterId } = known;
+      if (region !== ticket.region || clusterId !== ticket.clusterId) {
+        throw refuseCall("region_join_impossible", { reason: "not_authentic" });
+      }
       putLinked(records, known);
-    });
+      if (!standby) return { region, clusterId };
+      const awaitsFailback = response.hasTakenOver === true;
+      becomeStandby(records, { here: identity.region, region, awaitsFailback });
+      return { region, clusterId, awaitsFailback };
+    };
+    // The other region must not commit a set-up that this one then rejects.
+    if (standby) plan(new PlannedRecords(group.view), await present({ dryRun: true }));
+    const admitted = await present({});
+    const joined = await changeRecords(call, (records) => plan(records, admitted));
     links.poll();
-    return { region: known.region, clusterId: known.clusterId };
+    const { inviter } = admitted;
+    if (!standby || !inviter?.length) return joined;
+    const readiness = await awaitReadiness(call, wire, {
+      region: ticket.region,
+      inviter,
+      waitSeconds,
+    });
+    return { ...joined, readiness };
   };
 }
 
@@ -228,38 +263,6 @@ function compareRegion({
       isVisible(name) ? name : "(a secret that you may not see)";
     return { ...found, stranded: found.stranded.map(shown), undecided: found.undecided.map(shown) };
   };
-}
-
-// A peering token is one line that holds the addresses to call, the CA to trust and a credential.
-
-const prefix = "hfr_";
-
-const tokenSchema = z.strictObject({
-  region: z.string(),
-  clusterId: z.string(),
-  authority: z.string(),
-  addresses: z.array(z.string()).min(1),
-  token: z.string(),
-});
-
-export type PeeringToken = z.infer<typeof tokenSchema>;
-
-function encodeToken(ticket: PeeringToken): string {
-  return `${prefix}${Buffer.from(JSON.stringify(ticket)).toString("base64url")}`;
-}
-
-/** Undefined for a malformed token. */
-function decodeToken(text: string): PeeringToken | undefined {
-  if (!text.startsWith(prefix)) return undefined;
-  try {
-    const content: unknown = JSON.parse(
-      Buffer.from(text.slice(prefix.length), "base64url").toString("utf8"),
-    );
-    return tokenSchema.parse(content);
-  } catch {
-    // The parser's message would quote the token, which is a credential.
-    return undefined;
-  }
 }
 
 /** The record of a holder's grants has a digest for its ID. */

@@ -23,7 +23,12 @@ export const regionRequirements: RequirementTable<Name> = {
   ListRegions: onRegion,
   // A peer receives the values that are replicated to it, without GetSecretValue.
   InviteRegion: invitations.InviteRegion,
-  JoinRegion: unlimited,
+  *JoinRegion(scope, { standby }) {
+    yield* unlimited(scope);
+    if (standby !== true) return;
+    yield own({ operation: "FollowIdentities", context: {} });
+    yield own({ operation: "SetStandIn", context: {} });
+  },
   ForgetRegion: (scope, { stolen }) => (stolen === true ? unlimited(scope) : onRegion(scope)),
   *CompareRegion(scope, { decide }) {
     yield own(scope);

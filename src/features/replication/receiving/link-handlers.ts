@@ -4,6 +4,8 @@ import { createHash } from "node:crypto";
 import { hasSameBytes, utf8 } from "../../../base/bytes.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { KnownRegion } from "../../../generated/record-types.ts";
+import { standbyMark } from "../../../contract/peering-token.ts";
+import { admitStandby } from "../operations/standby-setup.ts";
 import { serveRelayed } from "../relayed-calls.ts";
 import { listReads } from "../replica-reads.ts";
 import { differentBuckets } from "../document-digests.ts";
@@ -20,11 +22,12 @@ import { cursorFor, narrowedRecords } from "./take-identities.ts";
 import { maxNamedFailures } from "../sending/failed-replicas.ts";
 import { isHolder } from "../../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
-import { changeRecords } from "../../../core/services/change-records.ts";
+import { changeRecords, PlannedRecords } from "../../../core/services/change-records.ts";
 import { requireKeyring } from "../../../core/services/deps.ts";
 import { WorkSlices } from "../../../core/services/work-slices.ts";
 import { counterOf, present, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { textOr } from "../../../core/storage/codecs/message-fields.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { hasEndedWithCreator } from "../../../core/services/cluster/join-tokens.ts";
 import { noteRelease, putLinked, isRebuilt } from "../peer-gaps.ts";
 import { copyDigest, storeCopy } from "../rules-copy.ts";
@@ -154,33 +157,47 @@ function keepsKey({ kmsKeyId = "" }: SecretRecord, offered: Fields<"OfferedSecre
 /** Links a region that presents a peering token. A repeated call with the same keys succeeds. */
 export async function admitRegion(
   deps: RegionServiceDeps,
-  { token, card }: LinkRequest<"join">,
+  { token, card, standby: canFollow, dryRun }: LinkRequest<"join">,
 ): Promise<LinkResponse<"join">> {
   const { keys, call } = await prepareLeaderCall(deps);
   const { identity, clock } = deps.services;
   const joining = cardFrom(present(card, "who a region is"), identity, clock.now());
   const ticket = peeringTokenId(textOr(token));
   const { region: regions, "region-ticket": tickets } = recordTables;
-  await changeRecords(call, (records) => {
+  const standby = textOr(token).startsWith(standbyMark);
+  // The caller runs an earlier release, so it gets an error that it knows.
+  if (standby && canFollow !== true) throw refuseCall("upgrade_under_way", {});
+  const plan = (records: PlannedRecords): boolean => {
     const known = records.get(regions, joining.region);
     const isAgain =
       known?.clusterId === joining.clusterId && hasSameBytes(known.signingKey, joining.signingKey);
     const presented = records.get(tickets, ticket);
-    if (presented === undefined && isAgain) return;
-    if (presented === undefined) throw refuseCall("region_ticket_refused", { reason: "unknown" });
+    const setUp = (): boolean => standby && admitStandby(records, call.deps, joining.region);
+    if (presented === undefined) {
+      const hasTakenOver = isAgain && setUp();
+      // Without a valid token, a call can only confirm what is already set up.
+      if (isAgain && records.writes.length === 0) return hasTakenOver;
+      throw refuseCall("region_ticket_refused", { reason: "unknown" });
+    }
     if (presented.expiresAt < clock.now()) {
       throw refuseCall("region_ticket_refused", { reason: "expired" });
     }
-    if (hasEndedWithCreator(call.deps, "InviteRegion", ticket)) {
+    if (hasEndedWithCreator(call.deps, "InviteRegion", ticket, { standby })) {
       throw refuseCall("region_ticket_refused", { reason: "revoked" });
     }
     records.remove(tickets, ticket);
     // The region's cursor is never reset, so that an earlier batch cannot be replayed.
     putLinked(records, joining);
-  });
+    return setUp();
+  };
+  const own = await ownCard(deps, keys);
+  if (dryRun === true)
+    return { ...own, hasTakenOver: plan(new PlannedRecords(call.deps.group.view)) };
+  const hasTakenOver = await changeRecords(call, plan);
   const { region, clusterId } = joining;
-  deps.services.trail.record("AdmitRegion", { region, clusterId });
-  return ownCard(deps, keys);
+  deps.services.trail.record("AdmitRegion", { region, clusterId, ...(standby && { standby }) });
+  const creator = readRecord(call.deps.group.view, recordTables.tokenCreator, ticket);
+  return { ...own, hasTakenOver, inviter: standby ? creator?.principal : undefined };
 }
 
 export function peeringTokenId(token: string): string {

@@ -1,0 +1,108 @@
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "mocha";
+import { startDevNode, type DevNode } from "./dev-node.ts";
+import { runHoldfast, type Run } from "./run-holdfast.ts";
+
+describe("setting up a standby", () => {
+  let america: DevNode;
+  let europe: DevNode;
+  let token: string;
+  let signedIn: { environment: Record<string, string> };
+
+  const run = (
+    { environment }: Pick<DevNode, "environment">,
+    line: string,
+    stdin = "",
+  ): Promise<Run> => runHoldfast(line.split(" "), { environment, stdin });
+  const must = async (...command: Parameters<typeof run>): Promise<string> => {
+    const { exitCode, stdout, stderr } = await run(...command);
+    assert.equal(exitCode, 0, stdout + stderr);
+    return stdout;
+  };
+  const invite = async (): Promise<string> =>
+    (await must(america, "region invite --standby")).trim();
+
+  before(async () => {
+    america = await startDevNode();
+    europe = await startDevNode({ region: "eu-west-1" });
+    await america.client.createSecret({ name: "app/db", secretString: "value" });
+    await europe.user("erika");
+  });
+
+  after(async () => {
+    await america[Symbol.asyncDispose]();
+    await europe[Symbol.asyncDispose]();
+  });
+
+  it("names the people whom it would replace, and changes nothing without consent", async () => {
+    token = await invite();
+
+    const { exitCode, stderr } = await run(europe, `region join ${token}`);
+
+    assert.equal(exitCode, 2);
+    assert.match(stderr, /will be replaced[^]*user\/erika/);
+    await assert.rejects(europe.client.joinRegion({ ticket: token }), /would replace/);
+    assert.deepEqual((await america.client.listRegions({})).regions, []);
+  });
+
+  it("is rejected by a region below the feature level, which leaves the token valid", async () => {
+    await using old = await startDevNode({
+      region: "sa-east-1",
+      settings: { maxFeatureLevel: 15 },
+    });
+
+    for (const line of [`region join ${token} --yes`, "region invite --standby"]) {
+      const { exitCode, stderr } = await run(old, line);
+      assert.notEqual(exitCode, 0);
+      assert.match(stderr, /upgrade/i);
+    }
+    assert.deepEqual((await america.client.listRegions({})).regions, []);
+  });
+
+  it("reports readiness, and prints lines that sign the operator in", async () => {
+    const printed = await must(europe, `region join ${token}`, "yes\n");
+
+    assert.match(printed, /eu-west-1 is ready to take over from us-east-1.* 1 of 1/);
+    const [, unset = "", HOLDFAST_PROFILE = "", login = ""] =
+      /unset (.*)\n +export HOLDFAST_PROFILE=(.*)\n +holdfast (.*)/.exec(printed) ?? [];
+    const kept = Object.entries(europe.environment).filter(([name]) => !unset.includes(name));
+    const home = { HOME: europe.folder, XDG_CONFIG_HOME: europe.folder };
+    signedIn = { environment: { ...Object.fromEntries(kept), ...home, HOLDFAST_PROFILE } };
+    await must(signedIn, login, `${america.environment["HOLDFAST_TOKEN"]}\n`);
+    assert.equal(await must(signedIn, "secret get app/db --value-only"), "value");
+    assert.match(await must(signedIn, "region rules"), /stands in for us-east-1/);
+  });
+
+  it("can be repeated, and says how to sign in if the credentials have ended", async () => {
+    assert.match((await run(europe, `region join ${token} --yes`)).stderr, /unset HOLDFAST_TOKEN/);
+    for (const each of [token, await invite()]) {
+      assert.doesNotMatch(await must(signedIn, `region join ${each} --yes`), /unset/);
+    }
+    const { rules } = await america.client.listProtection({});
+    assert.deepEqual(
+      rules.map(({ prefix, standby }) => [prefix, standby]),
+      [["", true]],
+    );
+  });
+
+  it("needs no region's name while there is only one other", async () => {
+    for (const each of [america, signedIn]) {
+      assert.match(await must(each, "region readiness"), /^eu-west-1 is ready/);
+    }
+    assert.equal((await run(america, "region failover --yes")).exitCode, 2);
+    assert.match(await must(america, "region switchover --yes"), /moved to eu-west-1: 1/);
+    await must(signedIn, "region failback --yes");
+    assert.match(await must(signedIn, "region failover --yes"), /Remove us-east-1 from the load/);
+    await must(signedIn, "region failback --yes");
+  });
+
+  it("adds a second standby, and names the link that remains to be made", async () => {
+    await using asia = await startDevNode({ region: "ap-south-1" });
+
+    const { exitCode, stdout } = await run(asia, `region join ${await invite()} --yes`);
+
+    assert.equal(exitCode, 1);
+    assert.match(stdout, /1 of 1[^]*not linked with.*\n {2}eu-west-1/);
+    assert.match((await run(america, "region switchover --yes")).stderr, /--to.*ap-south-1, eu/);
+  });
+});
