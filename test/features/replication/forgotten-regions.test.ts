@@ -53,3 +53,36 @@ describe("a region that was forgotten, and lived on while another took over", ()
     assert.equal(europe.group.view.secret(secretId), undefined);
   });
 });
+
+describe("a forgotten region that is restored to a time when a third was the primary", () => {
+  it("has its replica reported as stranded, and can be given it again", async () => {
+    const [us, eu, ap] = ["us-east-1", "eu-west-1", "ap-south-1"] as const;
+    const fleet = await FleetInProcess.open(us, eu, ap);
+    const [america, asia] = [fleet.region(us), fleet.region(ap)];
+    await asia.call("CreateSecret", {
+      name: secretId,
+      clientRequestToken: versionToken(1),
+      secretString: "first",
+      addReplicaRegions: [{ region: us }, { region: eu }],
+    });
+    await fleet.settle();
+    const backup = fleet.region(eu).keep();
+    await asia.call("SwitchOver", { to: us });
+    await fleet.settle();
+    await america.call("ForgetRegion", { region: eu });
+    await america.push(ap);
+    const europe = await fleet.restoreOnHold(fleet.region(eu), backup);
+    await europe.call("ResumeCluster", {});
+    for (const host of [america, asia]) await fleet.introduce(host, europe);
+    await fleet.settle();
+
+    assert.deepEqual((await asia.call("CompareRegion", { region: eu })).stranded, [secretId]);
+
+    await america.call("ReplicateSecretToRegions", {
+      secretId,
+      addReplicaRegions: [{ region: eu }],
+    });
+    await fleet.settle();
+    assert.equal((await europe.call("DescribeSecret", { secretId })).primaryRegion, us);
+  });
+});

@@ -2,7 +2,7 @@
 // applications still depend on this region standing in for it, or it is to return with new keys.
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { requireSupport, supports } from "../../../core/machine/feature-level.ts";
-import { withoutOrigin } from "../../../core/secrets/placement.ts";
+import { grown, isReplica, withoutOrigin } from "../../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { changeShared } from "../../../core/services/access/change-access.ts";
 import { nextMark } from "../../../core/services/access/revocations.ts";
@@ -74,10 +74,15 @@ async function dropReplicas(
   let secrets = 0;
   let batch: string[] = [];
   const forget = async (): Promise<void> => {
-    const placed = await placeSecrets(call, batch, ({ placement }) => {
+    const placed = await placeSecrets(call, batch, (secret) => {
+      const { placement } = secret;
       if (placement === undefined) return undefined;
       const copies = placement.copies.filter((copy) => copy.region !== region);
-      return { kind: "placed", placement: { ...withoutOrigin(placement, region), copies } };
+      const next = { ...withoutOrigin(placement, region), copies };
+      // The other replicas learn of this only from a new document. Until then, they assume that the
+      // primary updates the forgotten replica, and do not report it as stranded.
+      const hasOthers = !isReplica(secret) && copies.length > 0;
+      return { kind: "placed", placement: hasOthers ? grown(next, call.deps.clock.now()) : next };
     });
     secrets += placed.length;
     batch = [];
