@@ -102,9 +102,14 @@ function asModelShape(shape: Shape): object {
   }
 }
 
+/** The one deviation from the model: operators choose the names of their regions. */
+const awsPatterns = new Map<unknown, string>([
+  ["^[a-z0-9]([a-z0-9-]*[a-z0-9])?$", "^([a-z]+-)+\\d+$"],
+]);
+
 function restrictions(shape: StringShape | BlobShape): object {
   return {
-    ...("pattern" in shape ? { pattern: shape.pattern } : {}),
+    ...("pattern" in shape ? { pattern: awsPatterns.get(shape.pattern) ?? shape.pattern } : {}),
     ...("sensitive" in shape ? { sensitive: true } : {}),
   };
 }

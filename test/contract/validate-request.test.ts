@@ -65,9 +65,9 @@ const violations: readonly Violation[] = [
   ],
   [
     "CreateSecret",
-    { name: "db", addReplicaRegions: [{ region: "us-east-1" }, { region: "moon" }] },
-    `Value 'moon' at 'addReplicaRegions.2.member.region' ${failed} ` +
-      "satisfy regular expression pattern: ^([a-z]+-)+\\d+$",
+    { name: "db", addReplicaRegions: [{ region: "us-east-1" }, { region: "Moon" }] },
+    `Value 'Moon' at 'addReplicaRegions.2.member.region' ${failed} ` +
+      "satisfy regular expression pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$",
   ],
   [
     "TagResource",

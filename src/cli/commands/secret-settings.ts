@@ -225,5 +225,5 @@ function collectRegion(text: string, before: readonly string[] = []): readonly s
 }
 
 function isRegion(text: string): boolean {
-  return /^[a-z]+(-[a-z0-9]+)+$/.test(text);
+  return /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(text);
 }
