@@ -5,19 +5,23 @@ import { parseAddress } from "../base/host-and-port.ts";
 import type { ConsoleSettings } from "../features/sign-in/console-credentials.ts";
 
 export function consoleSettingsOf(configuration: Configuration): ConsoleSettings {
-  const { enabled, url, idleMinutes, sessionHours } = configuration.console;
+  const { enabled, idleMinutes, sessionHours } = configuration.console;
   const { administratorFile: file } = configuration;
   const administrator = file === undefined ? undefined : loadAdministrator(file);
   const { listen, advertise = listen, tls } = configuration;
   return {
     enabled,
-    url: new URL(url ?? ownUrl(configuration)).origin,
+    url: consoleUrlOf(configuration),
     access: () => ({ grpcPort: parseAddress(advertise.grpc)?.port, ca: textIn(tls.peer.ca) }),
     idleMs: idleMinutes * 60_000,
     lifetimeMs: sessionHours * 3_600_000,
     administrator:
       administrator && `${administrator.tokenSha256} ${administrator.accessKeyId ?? ""}`,
   };
+}
+
+export function consoleUrlOf(configuration: Configuration): string {
+  return new URL(configuration.console.url ?? ownUrl(configuration)).origin;
 }
 
 /** The advertised address may be a wildcard, or missing from the certificate. */

@@ -3,6 +3,7 @@ import type { NodeSettings } from "../contract/health/finding.ts";
 import { coversName } from "../core/crypto/certificate-text.ts";
 import { RegionHealth } from "../core/health/region-health.ts";
 import { ownCertificate } from "./certificates/certificate-check.ts";
+import { consoleUrlOf } from "./console-settings.ts";
 import { statusOf, type OpenedNode } from "./node-status.ts";
 
 export function nodeHealth(node: OpenedNode): RegionHealth {
@@ -10,6 +11,7 @@ export function nodeHealth(node: OpenedNode): RegionHealth {
     status: () => statusOf(node),
     report: async () => ({
       ...settingsOf(node),
+      consoleUrl: node.configuration.console.enabled ? consoleUrlOf(node.configuration) : "",
       unsealing: await node.keys.restartProblem(),
       isAuditWritable: node.audit.health()?.isWritable ?? true,
       auditFileLostAt: node.audit.health()?.lostFileAt,

@@ -65,7 +65,7 @@ export async function checkRegionNow(
 ): Promise<Finding[]> {
   if (healthObstacle(survey.first) !== undefined) return checkRegion(options, survey);
   const served = await leaderFindings(options);
-  const standbys = typeof served === "string" ? [] : standbysIn(served);
+  const standbys = typeof served === "string" ? [] : standbysIn(served, survey.first.region);
   if (standbys.length === 0) return regionFindings(survey, served, Date.now());
   // A hold is among the findings, so it needs no warning of its own.
   using client = await connect(without(briefly(options), "onAnswer"));
@@ -73,11 +73,13 @@ export async function checkRegionNow(
   return await checkRegion(options, survey);
 }
 
-/** The regions that the leader has tried to reach, and whose readiness the caller may check. */
-function standbysIn(findings: readonly HealthFinding[]): string[] {
+/** Of this region and those that the leader has tried to reach, the ones the caller may check. */
+function standbysIn(findings: readonly HealthFinding[], own = ""): string[] {
   const regionsOf = (name: string): string[] =>
     findings.flatMap(({ check, region }) => (check === name && region ? [region] : []));
-  return regionsOf("replication").filter((region) => regionsOf("failover").includes(region));
+  return [own, ...regionsOf("replication")].filter((region) =>
+    regionsOf("failover").includes(region),
+  );
 }
 
 /** Returns the leader's findings, or the reason why they are unavailable. */

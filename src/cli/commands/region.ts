@@ -179,7 +179,16 @@ export const commands = [
     .call(async (client, { prefix, nextToken }: { prefix?: string; nextToken?: string }) => {
       const page = (after = nextToken) => client.listOrphans({ prefix, after });
       return reply("ListOrphansResponse", await allPages("orphans", page, "next"), {
-        columns: ["Orphans", "Id", "Name", "VersionId", "WrittenIn", "WrittenAt", "Labels"],
+        columns: [
+          "Orphans",
+          "Id",
+          "Name",
+          "VersionId",
+          "WrittenIn",
+          "WrittenAt",
+          "Labels",
+          "WrittenBy",
+        ],
       });
     }),
 

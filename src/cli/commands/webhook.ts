@@ -2,7 +2,7 @@
 import { Option } from "commander";
 import { printErr } from "../../base/terminal.ts";
 import { collect, command } from "../core/command.ts";
-import { UsageError } from "../core/errors.ts";
+import { CommandFailure, UsageError } from "../core/errors.ts";
 import { readText } from "../core/input.ts";
 import { reply } from "../core/output.ts";
 
@@ -13,6 +13,7 @@ interface CreateOptions {
   readonly event?: string[];
   readonly prefix?: string[];
   readonly trust?: string;
+  readonly signingKeyFile?: string;
 }
 
 const nameArgument = ["<webhook>", "the webhook's name"] as const;
@@ -43,13 +44,26 @@ The webhook receives only what you are allowed to see.`,
     .option("--event <type>", "an event type, or a group such as rotation.*; repeatable", collect)
     .option("--prefix <prefix>", "only secrets whose name has this prefix; repeatable", collect)
     .option("--trust <file>", "the CA certificates for the receiver, in PEM")
+    .option("--signing-key-file <file>", "use this key, as in another region; - for stdin")
     .call(async (client, name: string, options: CreateOptions) => {
       const { format, event: eventTypes, prefix: secretPrefixes, trust } = options;
       const url = await urlOf(options);
       const input = { what: "certificates", limitBytes: 65_536 };
       const caCertificates = trust === undefined ? undefined : await readText(trust, input);
       const request = { name, url, format, eventTypes, secretPrefixes, caCertificates };
-      const message = await client.createWebhook(request);
+      const signingKey = await signingKeyOf(options);
+      const message = await client.createWebhook({ ...request, signingKey });
+      if (signingKey !== undefined) {
+        if (message.signingKey === signingKey) {
+          return reply("CreateWebhookResponse", { webhook: message.webhook });
+        }
+        await client.deleteWebhook({ name });
+        throw new CommandFailure(
+          "upgrade_under_way",
+          "The webhook was not kept, because a node of an earlier release ignored its signing key.",
+          "Upgrade every node of this region, and try again.",
+        );
+      }
       if (format !== "slack") printErr("Store the signing key now: it is not shown again.\n");
       return reply("CreateWebhookResponse", message);
     }),
@@ -83,6 +97,11 @@ The webhook receives only what you are allowed to see.`,
       reply("DeleteWebhookResponse", await client.deleteWebhook({ name })),
     ),
 ];
+
+async function signingKeyOf({ signingKeyFile: file }: CreateOptions): Promise<string | undefined> {
+  if (file === undefined) return undefined;
+  return (await readText(file, { what: "the signing key", limitBytes: 256 })).trim();
+}
 
 async function urlOf({ url, urlFile, format }: CreateOptions): Promise<string> {
   if (urlFile !== undefined) {

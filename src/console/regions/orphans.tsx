@@ -32,7 +32,7 @@ export function Orphans(): ReactNode {
           <ListPanel
             {...list}
             title="Unreplicated writes"
-            textOf={({ name = "", id = "" }) => `${name} ${id}`}
+            textOf={({ name = "", id = "", writtenBy = "" }) => `${name} ${id} ${writtenBy}`}
             empty="This region retains none."
             description="Writes that only this region had when another took over. They are kept until you adopt or discard them."
             columns={{
@@ -46,6 +46,7 @@ export function Orphans(): ReactNode {
                     <Secondary>{versionId}</Secondary>
                   </>
                 ),
+              Author: ({ writtenBy = "Unknown" }) => <span className="wrap">{writtenBy}</span>,
               "Written in": ({ writtenIn }) => writtenIn,
               Written: ({ writtenAt }) => <Time at={writtenAt} format="exact" />,
               Actions: (orphan) => <OrphanActions {...orphan} />,

@@ -149,7 +149,7 @@ export interface CommandTable {
   "server run": [[], "config", never];
   "status": [[], "dataDir" | "config" | "socket" | "node", never];
   "doctor": [[], "config" | "dataDir" | "dismiss", "strict"];
-  "webhook create": [[Word?], "url" | "urlFile" | "format" | "event" | "prefix" | "trust", never];
+  "webhook create": [[Word?], "url" | "urlFile" | "format" | "event" | "prefix" | "trust" | "signingKeyFile", never];
   "webhook list": [[], never, never];
   "webhook show": [[Word?], never, never];
   "webhook test": [[Word?], never, never];

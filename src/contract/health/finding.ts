@@ -42,6 +42,8 @@ export interface NodeSettings {
 
 /** What only a member itself knows. The leader collects it. */
 export interface NodeReport extends NodeSettings {
+  /** Empty if the console is disabled. Absent before 0.6.0. */
+  readonly consoleUrl?: string;
   /** Why its configured key would not unseal it after a restart. */
   readonly unsealing?: Problem | undefined;
   readonly isAuditWritable: boolean;

@@ -22,11 +22,15 @@ export interface ReadinessCheck {
   readonly fixes: readonly (readonly [where: keyof RegionPair, what: string])[];
   /** Replaces `fixes` if `from` is the primary of no secret, and so is probably the standby. */
   readonly standbyFixes?: ReadinessCheck["fixes"];
+  /** Replaces `fixes` during a takeover, when a rule towards `to` would outlast the failback. */
+  readonly takeoverFixes?: ReadinessCheck["fixes"];
 }
 
 export interface AssessedPair extends RegionPair {
   /** The number of secrets whose primary region is `from`, if it is known. */
   readonly secrets?: number;
+  /** Whether `from` has taken over from `to`, and has yet to fail back. */
+  readonly isTakeover?: boolean;
 }
 
 const secrets = ["ListSecrets"] as const;
@@ -104,6 +108,7 @@ export const readiness = {
     names: secrets,
     summary: "Secrets with no replica in TO",
     fixes: [["from", commandLine("region protect", { to: "TO" })]],
+    takeoverFixes: [["from", commandLine("secret replicate", "SECRET", "TO")]],
   },
   failed_replica: {
     names: secrets,
@@ -132,6 +137,7 @@ export const readiness = {
     names: secrets,
     summary: "Rotations and leases whose superuser secret (masterarn) has no replica in TO",
     fixes: [["from", commandLine("region protect", { to: "TO", prefix: "SUPERUSER" })]],
+    takeoverFixes: [["from", commandLine("secret replicate", "SUPERUSER", "TO")]],
   },
   rotation_principal_missing: {
     names: secrets,
@@ -168,6 +174,10 @@ export const readiness = {
       "Identity providers whose keys TO may not fetch, so that their tokens would be rejected",
     fixes: [["to", "restart every node with HOST in outbound.identityProviderHosts"]],
   },
+  sso_redirect_differs: {
+    summary: "Console URLs of FROM that TO does not use, so that single sign-on would fail there",
+    fixes: [["to", "restart every node with the console enabled, and URL in console.url"]],
+  },
   target_not_checked: {
     isGap: true,
     summary: "Regions that report no health or settings until their leader is upgraded",
@@ -185,7 +195,21 @@ export const readiness = {
     isWarning: true,
     names: ["ListWebhooks"],
     summary: "Webhooks that TO lacks",
-    fixes: [["to", commandLine("webhook create", "NAME", { url: "URL" })]],
+    fixes: [["to", commandLine("webhook create", "NAME", { url: "URL", signingKeyFile: "FILE" })]],
+  },
+  webhook_key_differs: {
+    isWarning: true,
+    names: ["ListWebhooks"],
+    summary: "Webhooks that TO signs with another key, which their receivers may reject",
+    fixes: [
+      ["to", commandLine("webhook delete", "NAME")],
+      ["to", commandLine("webhook create", "NAME", { url: "URL", signingKeyFile: "FILE" })],
+    ],
+  },
+  console_url_differs: {
+    isWarning: true,
+    summary: "Console URLs of FROM that TO does not use in its links",
+    fixes: [["to", "restart every node with the console enabled, and URL in console.url"]],
   },
   backups_missing: {
     isWarning: true,

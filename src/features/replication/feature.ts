@@ -63,7 +63,7 @@ export const replication = defineFeature({
     return {
       handlers: {
         ...regionHandlers({ service, links, wire, join, ...node.providedBy(rotation) }),
-        ...protectionHandlers(protection),
+        ...protectionHandlers(protection, wire),
         CallRegion: callRegion(wire),
         ...identityHandlers(wire),
         ...listenerHandlers,
@@ -78,6 +78,7 @@ export const replication = defineFeature({
           onContact: links.onContact.bind(links),
           onSuperseded: links.compareSoon.bind(links),
           onHandover: protection.visitSoon.bind(protection),
+          onAssessed: protection.noteAssessed.bind(protection),
           dispatcher: node.dispatcher,
         };
         const serve = (received: LinkCallReceived): Promise<Uint8Array> =>

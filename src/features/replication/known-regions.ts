@@ -6,7 +6,7 @@ import { nodeId, type EpochMs, type ClusterId } from "../../base/ids.ts";
 import type { WaitOptions } from "../../core/consensus/raft-group.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { LinkPublicKeys, LinkKeys } from "../../core/crypto/curve-keys.ts";
-import type { KnownRegion } from "../../generated/record-types.ts";
+import type { KnownRegion, ReportedFinding } from "../../generated/record-types.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { members } from "../../core/raft/configuration.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
@@ -110,6 +110,10 @@ export function cardFrom(card: Fields<"RegionCard">, own: HomeIdentity, now: Epo
 /** A region's local setup, which is not replicated. */
 export interface RegionSetup extends NodeSettings {
   readonly webhooks: readonly string[];
+  /** The digests of their signing keys, by name. */
+  readonly webhookKeys: ReadonlyMap<string, string>;
+  /** Each `consoleUrl` that a member reports. */
+  readonly consoleUrls: readonly string[];
 }
 
 /** A region's own findings, each a message with its remedy, and its setup. */
@@ -138,6 +142,8 @@ export interface RegionServiceDeps {
   readonly onSuperseded?: () => void;
   /** Another region has made this one the primary of these secrets. */
   readonly onHandover?: (names: readonly string[]) => void;
+  /** Another region has assessed whether this one could take over from it. */
+  readonly onAssessed?: (from: string, findings: readonly ReportedFinding[]) => void;
   /** Serves relayed calls. */
   readonly dispatcher?: Pick<Dispatcher, "call">;
   /** Aborts when the calling region disconnects; read-only work may then stop. */

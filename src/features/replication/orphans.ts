@@ -6,7 +6,7 @@ import type { EpochMs } from "../../base/ids.ts";
 import type { Orphan } from "../../generated/record-types.ts";
 import type { RecordWrite } from "../../core/machine/change-records.ts";
 import { supports } from "../../core/machine/feature-level.ts";
-import { newestEntry } from "../../core/machine/history-records.ts";
+import { historyOf, newestEntry } from "../../core/machine/history-records.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { labelsOn } from "../../core/secrets/labels.ts";
 import {
@@ -73,6 +73,7 @@ export function orphansOf(
           ...identityOf(secret, written, now),
           versionId,
           writtenAt: createdAt,
+          writtenBy: writerOf(view, secret, versionId),
           labels,
           sealedValue: value?.sealedValue,
           sealedDataKey: value?.sealedDataKey,
@@ -85,12 +86,25 @@ export function orphansOf(
   const settings = orphanWrite(undefined, {
     ...identityOf(secret, placement, now),
     writtenAt: secret.changedAt,
+    writtenBy: writerOf(view, secret, undefined),
     labels: [],
     binary: false,
     settings: encodeSecret(secret),
     policy: view.resourcePolicy(name),
   });
   return [...versions, settings];
+}
+
+/** Who wrote a version, or without one the last change. The successor replaces this history. */
+function writerOf(
+  view: StateView,
+  secret: SecretRecord,
+  versionId: VersionId | undefined,
+): string | undefined {
+  if (!supports(view, "standby")) return undefined;
+  return historyOf(view, secret).entries.findLast(({ versions = [], at, latest = at }) =>
+    versionId === undefined ? secret.changedAt <= latest : versions.includes(versionId),
+  )?.by;
 }
 
 /** Replicas, rules and moves between regions also make a new document, but are no one's write. */

@@ -2,14 +2,14 @@
 // value.
 import { epochMs } from "../../base/ids.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
-import { decodePurged, purgedTable, parseAuthor } from "../../core/machine/history.ts";
+import { decodePurged, purgedTable } from "../../core/machine/history.ts";
 import { historyOf } from "../../core/machine/history-records.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
 import type { HistoryEntry, PurgedSecret } from "../../core/secrets/history-entry.ts";
 import { isCreation, markMerged, stateAt } from "../../core/secrets/past-state.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
-import { addressOf } from "../../core/services/authorization/persons.ts";
+import { authorOf } from "../../core/services/secrets/author.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { findSecret, resourceOfEvent } from "../../core/services/secrets/find-secret.ts";
@@ -57,15 +57,6 @@ function withUnrecordedVersions(
     all.splice(next === -1 ? all.length : next, 0, entry);
   }
   return all;
-}
-
-/** A person is stored as ISSUER#SUBJECT, and shown by the address that they have now. */
-function authorOf({ deps }: OperationCall, by: string) {
-  const { known } = deps.access;
-  const author = parseAuthor(by);
-  const [, issuer, subject = ""] = /^([^#]*)#(.*)$/s.exec(author.person ?? "") ?? [];
-  const person = issuer === undefined ? undefined : known.person({ issuer, subject });
-  return { ...author, personName: person && addressOf(known.records, person) };
 }
 
 function entryView(

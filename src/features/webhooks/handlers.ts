@@ -2,7 +2,7 @@
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf, OperationOf } from "../../contract/operations.ts";
 import { epochMs, optionalTime } from "../../base/ids.ts";
-import { generateSigningKey } from "../../core/crypto/webhook-signature.ts";
+import { generateSigningKey, isSigningKey } from "../../core/crypto/webhook-signature.ts";
 import type { Webhook, WebhookProgress } from "../../generated/record-types.ts";
 import { requireSupport } from "../../core/machine/feature-level.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
@@ -16,7 +16,8 @@ import {
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { changeEvents, eventId, isOfType } from "./events.ts";
 import { allWebhooks, Subscription } from "./registry.ts";
-import { attemptTimeoutMs, checkUrl, encryptCredentials, send } from "./send.ts";
+import { attemptTimeoutMs, checkUrl, send } from "./send.ts";
+import { encryptCredentials } from "../../core/services/cluster/webhook-credentials.ts";
 import { pageAfter } from "./sender.ts";
 import { isOnHold, requireNotOnHold } from "../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
@@ -54,7 +55,8 @@ const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
   if (problem !== undefined) throw refuseCall("webhook_invalid", { problem });
   // An older leader would send nothing, and would apply a checkpoint differently.
   requireSupport(deps.group.view, "webhook");
-  const [id, signingKey] = [deps.entropy.uuid(), generateSigningKey(deps.entropy)];
+  const id = deps.entropy.uuid();
+  const signingKey = request.signingKey ?? generateSigningKey(deps.entropy);
   const webhook: Webhook = {
     name,
     id,
@@ -80,13 +82,16 @@ const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
 };
 
 function problemOf(
-  { url, eventTypes: patterns = [], caCertificates }: RequestOf<"CreateWebhook">,
+  { url, eventTypes: patterns = [], caCertificates, signingKey }: RequestOf<"CreateWebhook">,
   { functionRules }: ServiceDeps,
 ): string | undefined {
   const checked = checkUrl(url, functionRules);
   if ("problem" in checked) return checked.problem;
   if (caCertificates?.includes("-----BEGIN CERTIFICATE-----") === false) {
     return "The CA certificates are not in PEM format.";
+  }
+  if (signingKey !== undefined && !isSigningKey(signingKey)) {
+    return "The signing key must be whsec_ followed by 32 random bytes in Base64.";
   }
   const unknown = patterns.find((pattern) => !eventTypes.some((type) => isOfType(type, pattern)));
   if (unknown === undefined) return undefined;

@@ -3,9 +3,7 @@
 import type { LookupAddress } from "node:dns";
 import { once } from "node:events";
 import { isIP } from "node:net";
-import { textOf, utf8 } from "../../base/bytes.ts";
-import { Plaintext } from "../../base/plaintext.ts";
-import type { Keyring } from "../../core/crypto/keyring.ts";
+import { decryptCredentials } from "../../core/services/cluster/webhook-credentials.ts";
 import { signatureHeaders } from "../../core/crypto/webhook-signature.ts";
 import type { Webhook } from "../../generated/record-types.ts";
 import { allowedAddresses, post } from "../rotation/external/post.ts";
@@ -24,21 +22,6 @@ import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import { bodyOf, eventId } from "./events.ts";
 import type { OutboundResponse } from "../../base/outbound-http.ts";
 import type { WebhookEvent } from "../../core/services/conditions.ts";
-
-interface Credentials {
-  readonly url: string;
-  readonly signingKey: string;
-}
-
-export function encryptCredentials(keyring: Keyring, id: string, plain: Credentials): Uint8Array {
-  using plaintext = Plaintext.take(utf8(JSON.stringify(plain)));
-  return keyring.sealField("webhook", id, plaintext);
-}
-
-function decryptCredentials(keyring: Keyring, { id, credentials }: Webhook): Credentials {
-  using plaintext = keyring.openField("webhook", id, credentials);
-  return JSON.parse(textOf(plaintext.reveal()) ?? "") as Credentials;
-}
 
 /** Returns the receiver's address, or why it may not be called, without quoting the URL. */
 export function checkUrl(url: string, all: FunctionRules): FunctionAddress | { problem: string } {

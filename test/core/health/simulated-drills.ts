@@ -12,7 +12,7 @@ import { underNewKeys } from "../../node/new-keys/under-new-keys.ts";
 import { allow, from, to } from "../../features/replication/protected-fleet.ts";
 import { addressDrill } from "./address-drill.ts";
 import type { Drill } from "./drill.ts";
-import { standbyDrills } from "./standby-drills.ts";
+import { createWithKey, signingKey, standbyDrills } from "./standby-drills.ts";
 import type { SimulatedSite } from "./simulated-site.ts";
 import { shippingDrills } from "./shipping-drills.ts";
 
@@ -273,9 +273,9 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
   {
     check: "leader/standby",
     when: "a warning of readiness",
-    cause: ({ america }) => america.call("CreateWebhook", { name: "ops", url }),
+    cause: ({ america }) => america.call("CreateWebhook", { name: "ops", url, signingKey }),
     prints: /^warning: Webhooks that eu-west-1 lacks: 1/,
-    remedy: (_site, follow) => follow("webhook create", { NAME: "ops", URL: url }),
+    remedy: (_site, follow) => createWithKey(follow, url),
   },
   {
     check: "readiness/upgrade_needed",
@@ -407,8 +407,8 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
   {
     check: "readiness/webhook_missing",
     when: "a webhook that only this region has",
-    cause: ({ america }) => america.call("CreateWebhook", { name: "ops", url }),
+    cause: ({ america }) => america.call("CreateWebhook", { name: "ops", url, signingKey }),
     prints: /^ {2}ops$/m,
-    remedy: (_site, follow) => follow("webhook create", { NAME: "ops", URL: url }),
+    remedy: (_site, follow) => createWithKey(follow, url),
   },
 ];

@@ -146,6 +146,8 @@ export class RegionInProcess {
     this.service = {
       ...service,
       onContact: this.links.onContact.bind(this.links),
+      onAssessed: this.protection.noteAssessed.bind(this.protection),
+      dispatcher: { call: (...call) => this.#dispatcher.call(...call) },
       onHandover: this.protection.visitSoon.bind(this.protection),
     };
     const join = (ticket: { readonly region: string }, request: LinkRequest<"join">) =>
@@ -176,7 +178,7 @@ export class RegionInProcess {
       ...serviceHandlers,
       ...rotationHandlers,
       ...regionHandlers({ service, links: this.links, wire: this.#wire, join, requireLogin }),
-      ...protectionHandlers(this.protection),
+      ...protectionHandlers(this.protection, this.#wire),
       ...this.health.handlers,
       ...leaseHandlers(this.leases),
       ...webhookHandlers,

@@ -14,7 +14,13 @@ import {
 } from "../../../contract/health/finding.ts";
 import { durationOf } from "../../../base/time-text.ts";
 import { defaultMaxLagSeconds } from "../../../contract/limits.ts";
-import { type Explanation, isBlocking, explanationOf } from "../protection/findings.ts";
+import {
+  type Explanation,
+  activeElsewhere,
+  assessedPair,
+  isBlocking,
+  explanationOf,
+} from "../protection/findings.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
 import { identityHome } from "../identity-source.ts";
 import { knownRegions } from "../known-regions.ts";
@@ -30,7 +36,7 @@ type Links = ResponseOf<"ListRegions">;
 
 interface LinkedRegions {
   readonly list: ReturnType<typeof listRegions>;
-  readonly protection: Pick<RegionProtection, "recentAssessment">;
+  readonly protection: Pick<RegionProtection, "recentAssessment" | "ownFindings">;
 }
 
 interface LinkEvidence extends Pick<LinkedRegions, "protection"> {
@@ -47,6 +53,7 @@ export function replicationChecks({
     // A forgotten region has no address. Only its link is reported, with what to do about it.
     const links = { ...all, regions: all.regions?.filter(({ addresses }) => addresses?.length) };
     const linkProblems = (all.regions ?? []).map((link) => linkProblem(link, all.region));
+    const evidence = { deps, links, protection };
     return {
       "follow-ups": [await unfinishedTakeovers(deps.group.view, deps.identity.region), noFollowUps],
       replication: [[...linkProblems, ...missingLinks(all)], noLinks],
@@ -58,8 +65,14 @@ export function replicationChecks({
         ],
         "No region retains an unreplicated write.",
       ],
-      failover: [readinessProblems({ deps, links, protection }, "blocking"), noLinks],
-      standby: [readinessProblems({ deps, links, protection }, "warnings"), noLinks],
+      failover: [
+        [...ownProblems(evidence, "blocking"), ...readinessProblems(evidence, "blocking")],
+        noLinks,
+      ],
+      standby: [
+        [...ownProblems(evidence, "warnings"), ...readinessProblems(evidence, "warnings")],
+        noLinks,
+      ],
     };
   };
 }
@@ -140,13 +153,48 @@ function readinessProblems(
       return [{ status: "ok", region, message: `${region} ${state}.` }];
     }
     const verdict = isWanted ? `${region} is not ready to take over. ` : "";
-    const pair = { from: deps.identity.region, to: region, secrets };
+    const pair = assessedPair(deps, region, secrets);
     return found.map(({ kind, count }) => {
       const { summary, fixes } = explanationOf(kind, pair);
       const steps = fixes.map(stepOf).join(" ");
       const remedy = `${steps} For details, run ${quotedCommand("region readiness", { to: region })}.`;
       return { region, ...warningOf(`${verdict}${summary}: ${count}.`, remedy) };
     });
+  });
+}
+
+/** In a standby: what the active region has found this one to lack. */
+function ownProblems(
+  { deps, protection }: LinkEvidence,
+  which: "blocking" | "warnings",
+): Problem[] {
+  const [from, region] = [activeElsewhere(deps), deps.identity.region];
+  if (from === undefined) return [];
+  const command = quotedCommand("region readiness", { to: region });
+  const all = protection.ownFindings(from);
+  if (all === undefined) {
+    return [
+      {
+        region,
+        ...notChecked(`${from} has sent no recent assessment of ${region}. Run ${command}`),
+      },
+    ];
+  }
+  const isWanted = which === "blocking";
+  // This region's other checks already show what `target_at_risk` counts.
+  const found = all.filter(
+    (each) => isBlocking(each) === isWanted && each.kind !== "target_at_risk",
+  );
+  if (found.length === 0 && isWanted) {
+    return [{ status: "ok", region, message: `${region} is ready to take over from ${from}.` }];
+  }
+  const verdict = isWanted ? `${region} is not ready to take over. ` : "";
+  return found.map(({ kind, count }) => {
+    const { summary } = explanationOf(kind, { from, to: region });
+    return {
+      region,
+      ...warningOf(`${verdict}${summary}: ${count}.`, `For the fix, run ${command}.`),
+    };
   });
 }
 

@@ -29,6 +29,7 @@ import {
   exposedValueWrites,
   recordExposed,
 } from "../../../core/services/exposure/exposed-values.ts";
+import { authorOf } from "../../../core/services/secrets/author.ts";
 import { sealFor } from "../../../core/services/secrets/request-value.ts";
 import { internal } from "../../../core/storage/codecs/internal-codec.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
@@ -58,8 +59,19 @@ const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after })
   const found = await call.deps.group.view.records(range);
   return {
     orphans: found.map(({ id, content }) => {
-      const { name, versionId, home: writtenIn, writtenAt: at, labels } = table.decode(content);
-      return { id: id.trimEnd(), name, versionId, writtenIn, writtenAt: epochMs(at), labels };
+      const orphan = table.decode(content);
+      const { name, versionId, home: writtenIn, writtenAt: at, labels } = orphan;
+      const { personName, person, principal } = authorOf(call, orphan.writtenBy ?? "");
+      const writtenBy = personName ?? person ?? principal;
+      return {
+        id: id.trimEnd(),
+        name,
+        versionId,
+        writtenIn,
+        writtenAt: epochMs(at),
+        writtenBy,
+        labels,
+      };
     }),
     next: found.length < pageSize ? undefined : found.at(-1)?.id,
   };

@@ -5,15 +5,23 @@ import { epochMs } from "../../../base/ids.ts";
 import { requireSupport } from "../../../core/machine/feature-level.ts";
 import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
-import type { Handler, OperationCall, HandlersFor } from "../../../core/services/operation-call.ts";
+import type {
+  AuthorizedCall,
+  Handler,
+  OperationCall,
+  HandlersFor,
+} from "../../../core/services/operation-call.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { requireDistinctKeys } from "../../../core/services/request-tags.ts";
 import { shareIdentities } from "./identity-handlers.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
-import { explained, isBlocking } from "../protection/findings.ts";
+import { activeElsewhere, assessedPair, explained, isBlocking } from "../protection/findings.ts";
 import type { RegionProtection } from "../protection/region-protection.ts";
 
 import { isSameFilter, putRule, rulesFor, writeStandIn, type RuleFilter } from "../stored-rules.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import { isLinkError, type RegionWire } from "../region-wire.ts";
+import { callRegion } from "../relayed-calls.ts";
 import { isRebuilt, isSharedWith } from "../peer-gaps.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
@@ -23,6 +31,7 @@ const { protectionCopy } = recordTables;
 
 export function protectionHandlers(
   protection: RegionProtection,
+  wire: RegionWire,
 ): HandlersFor<
   "ProtectRegion" | "UnprotectRegion" | "ListProtection" | "CheckReadiness" | "SetStandIn"
 > {
@@ -30,7 +39,7 @@ export function protectionHandlers(
     ProtectRegion: protectRegion,
     UnprotectRegion: unprotectRegion,
     ListProtection: listProtection,
-    CheckReadiness: checkReadiness(protection),
+    CheckReadiness: checkReadiness(protection, wire),
     SetStandIn: setStandIn,
   };
 }
@@ -72,9 +81,16 @@ const listProtection: Handler<"ListProtection"> = async (call) => {
 };
 
 /** Also requires permission to list secrets, because the findings name them. */
-function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness"> {
-  return async (call, { to, maxLagSeconds, cached }) => {
+function checkReadiness(protection: RegionProtection, wire: RegionWire): Handler<"CheckReadiness"> {
+  return async (call, request) => {
+    const { to, maxLagSeconds, cached } = request;
     const { region } = call.deps.identity;
+    const active = to === region ? activeElsewhere(call.deps) : undefined;
+    if (active !== undefined) {
+      // The active region reports this assessment here. If it fails to, the last must not count.
+      if (cached !== true && maxLagSeconds === undefined) protection.forgetAssessed(active);
+      return ownReadiness(call, wire, active, request);
+    }
     const known = requireKnown(call, to);
     const isCached = cached === true && maxLagSeconds === undefined;
     const recent = isCached ? protection.recentAssessment(to) : undefined;
@@ -83,11 +99,31 @@ function checkReadiness(protection: RegionProtection): Handler<"CheckReadiness">
     // This is normal in a standby, so only a caller who asks there is told.
     const isStandby = readiness.secrets === 0 && replicas > 0;
     const gaps = isStandby ? [{ kind: "only_replicas", count: replicas, examples: [] }] : [];
-    const pair = { from: region, to, secrets: readiness.secrets };
+    const pair = assessedPair(call.deps, to, readiness.secrets);
     const all = explained(call, [...gaps, ...readiness.findings], pair);
     const [findings, warnings] = [all.filter(isBlocking), all.filter((each) => !isBlocking(each))];
     return { ...readiness, region, to, ready: findings.length === 0, findings, warnings };
   };
+}
+
+/** Only the active region knows what a standby lacks. It authorizes the caller again. */
+async function ownReadiness(
+  call: AuthorizedCall,
+  wire: RegionWire,
+  region: string,
+  request: RequestOf<"CheckReadiness">,
+): Promise<ResponseOf<"CheckReadiness">> {
+  const { to } = request;
+  try {
+    const relayed = { region, operation: "CheckReadiness", request: JSON.stringify(request) };
+    const { response = "" } = await callRegion(wire)(call, relayed);
+    return JSON.parse(response) as ResponseOf<"CheckReadiness">;
+  } catch (error) {
+    if (!isLinkError(error) || !(error instanceof Error)) throw error;
+    const advice = `If ${region} is up, run ${quotedCommand("region readiness", { to })} there.`;
+    const gap = { kind: "unreachable", count: 1, examples: [`${error.message} ${advice}`] };
+    return { region, to, ready: false, findings: explained(call, [gap], { from: to, to: region }) };
+  }
 }
 
 /** While enabled, policies that name the other region can also allow requests served here. */

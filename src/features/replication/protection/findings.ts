@@ -3,6 +3,11 @@ import { checksOf, readinessChecks, type CheckOf } from "../../../contract/healt
 import type { AssessedPair } from "../../../contract/health/readiness-checks.ts";
 import type { ReportedFinding } from "../../../generated/record-types.ts";
 import { isMet, own, type CallerInState } from "../../../core/services/requirements.ts";
+import type { ServiceDeps } from "../../../core/services/deps.ts";
+import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { identityHome } from "../identity-source.ts";
 
 export type FindingKind = CheckOf<"readiness">;
 const findingKinds = checksOf("readiness");
@@ -54,10 +59,33 @@ export interface Explanation {
   readonly fixes: readonly { readonly region: string; readonly command: string }[];
 }
 
+/** The loss of this region, which is the primary of so many secrets. */
+export function assessedPair(
+  { group, identity }: ServiceDeps,
+  to: string,
+  secrets: number,
+): AssessedPair {
+  const isTakeover = readRecord(group.view, recordTables.takeover, to) !== undefined;
+  return { from: identity.region, to, secrets, isTakeover };
+}
+
+/** The active region, unless that is this one. */
+export function activeElsewhere({ group, identity }: ServiceDeps): string | undefined {
+  const home = identityHome(group.view);
+  const active = home && decidingRegion(home);
+  return active === identity.region ? undefined : active;
+}
+
 /** A kind that only a newer release knows is shown by its name. */
 export function explanationOf(kind: string, regions: AssessedPair): Explanation {
-  const { summary = kind, fixes = [], standbyFixes = fixes } = readinessChecks.get(kind) ?? {};
-  const steps = regions.secrets === 0 ? standbyFixes : fixes;
+  const {
+    summary = kind,
+    fixes = [],
+    standbyFixes = fixes,
+    takeoverFixes,
+  } = readinessChecks.get(kind) ?? {};
+  const usual = regions.secrets === 0 ? standbyFixes : fixes;
+  const steps = regions.isTakeover === true ? (takeoverFixes ?? usual) : usual;
   const filled = (text: string): string =>
     text.replace(/\b(?:FROM|TO)\b/g, (word) => (word === "TO" ? regions.to : regions.from));
   return {

@@ -5,6 +5,7 @@ import type { HealthSource, RegionSetup, TargetHealth } from "../known-regions.t
 import { isProblem, type NodeSettings } from "../../../contract/health/finding.ts";
 import { regionChecks } from "../../../contract/health/checks.ts";
 import type { Evidence } from "../../../core/services/extensions.ts";
+import { signingKeyDigests } from "../../../core/services/cluster/webhook-credentials.ts";
 import { webhookNames } from "../../../core/services/cluster/webhook-names.ts";
 
 type Call = Omit<OperationCall, "keyring">;
@@ -21,7 +22,15 @@ export function healthSource(health: RegionHealth): HealthSource {
       const fixed = new Set([...addresses, "localhost", "127.0.0.1", "[::1]"]);
       const movable = (names: readonly string[]) => names.filter((name) => !fixed.has(name));
       const { hostNames, certifiedNames } = setup;
-      return { ...setup, hostNames: movable(hostNames), certifiedNames: movable(certifiedNames) };
+      const consoleUrls = setup.consoleUrls.filter(
+        (url) => url !== "" && !fixed.has(new URL(url).hostname),
+      );
+      return {
+        ...setup,
+        consoleUrls,
+        hostNames: movable(hostNames),
+        certifiedNames: movable(certifiedNames),
+      };
     },
 
     /**
@@ -58,6 +67,8 @@ function setupOf({ deps }: Call, byMember: Evidence["reports"]): RegionSetup {
   }
   return {
     webhooks: webhookNames(deps.group.view),
+    webhookKeys: signingKeyDigests(deps),
+    consoleUrls: [...new Set(reports.flatMap(({ consoleUrl }) => consoleUrl ?? []))],
     hostNames: common("hostNames"),
     certifiedNames: common("certifiedNames"),
     outboundHosts: common("outboundHosts"),

@@ -33,6 +33,8 @@ import { principalIn } from "../../../core/services/principal-codec.ts";
 import { isMatched, rulesFor } from "../stored-rules.ts";
 import { isSharedWith } from "../peer-gaps.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";
+import { signOnClients } from "../../../core/services/access/sign-on-clients.ts";
+import { recordsIn } from "../../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
 import type { ProducedKind } from "../../../contract/secret-kinds.ts";
@@ -112,7 +114,11 @@ export async function reportFindings(
       .map((each) => (isTrusted ? each : { ...each, examples: [] })),
     reportedAt: deps.clock.now(),
   });
-  await orTrouble(fetchTargetStatus(wire, to, { report }));
+  const assessment = replicationTables.readinessReport.encode({
+    findings: findings.map((each) => ({ ...each, examples: [] })),
+    reportedAt: deps.clock.now(),
+  });
+  await orTrouble(fetchTargetStatus(wire, to, { report, assessment }));
 }
 
 async function orTrouble(asking: Promise<TargetStatus>): Promise<TargetStatus | string> {
@@ -263,8 +269,12 @@ class Survey {
     for (const each of health.failing) findings.add("target_failing", each);
     for (const each of health.atRisk) findings.add("target_at_risk", each);
     this.#addProvidersOf(health, setup);
-    const needed = isTransparent ? setup : { ...setup, hostNames: [], certifiedNames: [] };
-    addSetupFindings(findings, { to, needed, found: health });
+    const needed = isTransparent
+      ? setup
+      : { ...setup, hostNames: [], certifiedNames: [], consoleUrls: [] };
+    const clients = signOnClients(recordsIn(this.#call.deps.group.view));
+    const hasSignOn = clients.length + setup.ssoProviders.length > 0;
+    addSetupFindings(findings, { to, needed, found: health, hasSignOn });
   }
 
   #addProvidersOf(found: RegionSetup, needed: RegionSetup): void {

@@ -2,12 +2,13 @@
 // assessment of readiness current for the metrics and for that region's failover. Both are driven
 // by the rounds of the region's link, so they run only where and when replication does.
 import { defaultMaxLagSeconds } from "../../../contract/limits.ts";
-import type { KnownRegion } from "../../../generated/record-types.ts";
+import type { KnownRegion, ReportedFinding } from "../../../generated/record-types.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { isLinkError } from "../region-wire.ts";
 import type { RegionLinksDeps } from "../sending/region-links.ts";
 import { RuleApplier } from "./apply-rules.ts";
+import { boundedFindings } from "./findings.ts";
 import { assessReadiness, reportFindings, type Readiness } from "./readiness.ts";
 import { BackgroundJob, jobCall, type JobDeps } from "../../../core/services/background-job.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
@@ -45,6 +46,7 @@ interface Target {
 export class RegionProtection {
   readonly #deps: RegionProtectionDeps;
   readonly #targets = new Map<string, Target>();
+  readonly #assessedBy = new Map<string, Pick<Readiness, "findings"> & { atMs: number }>();
   readonly #closing = new AbortController();
 
   constructor(deps: RegionProtectionDeps) {
@@ -72,13 +74,26 @@ export class RegionProtection {
    * as after a time without leadership.
    */
   recentAssessment(region: string): (Readiness & { readonly ageSeconds: number }) | undefined {
-    const { group, clock } = this.#deps.service.services;
     const last = this.#targets.get(region)?.assessment;
-    if (last === undefined) return undefined;
-    const { idleMs, perSecretMs } = assessmentInterval;
-    const ageMs = clock.monotonicMs() - last.atMs;
-    if (ageMs > 2 * (idleMs + perSecretMs * group.view.counters().secretCount)) return undefined;
+    if (last === undefined || !this.#isRecent(last.atMs)) return undefined;
+    const ageMs = this.#deps.service.services.clock.monotonicMs() - last.atMs;
     return { ...last.readiness, ageSeconds: Math.floor(ageMs / 1_000) };
+  }
+
+  noteAssessed(from: string, findings: readonly ReportedFinding[]): void {
+    const atMs = this.#deps.service.services.clock.monotonicMs();
+    this.#assessedBy.set(from, { findings: boundedFindings(findings), atMs });
+  }
+
+  forgetAssessed(from: string): void {
+    this.#assessedBy.delete(from);
+  }
+
+  /** What this region lacks to take over from `from`, if that one is in contact and has said so. */
+  ownFindings(from: string): readonly ReportedFinding[] | undefined {
+    const last = this.#assessedBy.get(from);
+    const isInContact = this.#deps.troubleWith(from) === undefined;
+    return last && isInContact && this.#isRecent(last.atMs) ? last.findings : undefined;
   }
 
   /** Assesses readiness now. With the default lag limit, also updates the metrics and the peer. */
@@ -115,6 +130,13 @@ export class RegionProtection {
     this.#closing.abort();
     const jobs = [...this.#targets.values()].flatMap((target) => target.jobs);
     await Promise.all(jobs.map((job) => job.close()));
+  }
+
+  #isRecent(atMs: number): boolean {
+    const { group, clock } = this.#deps.service.services;
+    const { idleMs, perSecretMs } = assessmentInterval;
+    const intervalMs = idleMs + perSecretMs * group.view.counters().secretCount;
+    return clock.monotonicMs() - atMs <= 2 * intervalMs;
   }
 
   async #assessIfDue(to: KnownRegion): Promise<void> {

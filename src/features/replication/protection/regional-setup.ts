@@ -9,13 +9,15 @@ interface Setups {
   readonly to: string;
   readonly needed: RegionSetup;
   readonly found: RegionSetup;
+  /** Whether people use single sign-on, whose redirect URI derives from the console's URL. */
+  readonly hasSignOn: boolean;
 }
 
 type Comparison = (setups: Setups) => readonly [kind: FindingKind, examples: readonly string[]];
 
 function missing(
   { needed, found }: Setups,
-  list: Exclude<keyof RegionSetup, "hasBackups" | "limits">,
+  list: Exclude<keyof RegionSetup, "hasBackups" | "limits" | "webhookKeys">,
 ): readonly string[] {
   return needed[list].filter((name) => !found[list].includes(name));
 }
@@ -28,7 +30,15 @@ type NeededKind = {
 
 /** The compiler requires a comparison for each kind of state that every region must set up. */
 const comparisons: Readonly<Record<NeededKind, readonly [Comparison, ...Comparison[]]>> = {
-  webhooks: [(setups) => ["webhook_missing", missing(setups, "webhooks")]],
+  webhooks: [
+    (setups) => ["webhook_missing", missing(setups, "webhooks")],
+    ({ needed, found }) => [
+      "webhook_key_differs",
+      [...needed.webhookKeys]
+        .filter(([name, digest]) => (found.webhookKeys.get(name) ?? digest) !== digest)
+        .map(([name]) => name),
+    ],
+  ],
   backups: [
     ({ to, needed, found }) => [
       "backups_missing",
@@ -37,6 +47,13 @@ const comparisons: Readonly<Record<NeededKind, readonly [Comparison, ...Comparis
   ],
   settings: [
     (setups) => ["sso_missing", missing(setups, "ssoProviders")],
+    // A URL whose host the other region does not accept is meant for this region only.
+    ({ needed, found, hasSignOn }) => [
+      hasSignOn ? "sso_redirect_differs" : "console_url_differs",
+      found.consoleUrls.every((url) => needed.consoleUrls.includes(url))
+        ? []
+        : needed.consoleUrls.filter((url) => found.hostNames.includes(new URL(url).hostname)),
+    ],
     // If the regions share one host name, the other names may be meant for this region only.
     (setups) => {
       const names = missing(setups, "hostNames");

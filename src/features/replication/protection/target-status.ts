@@ -41,6 +41,7 @@ const ofSetup = [
   "certifiedNames",
   "outboundHosts",
   "ssoProviders",
+  "consoleUrls",
 ] as const;
 const healthLists = ["failing", "atRisk", ...ofSetup] as const;
 
@@ -88,7 +89,14 @@ export async function fetchTargetStatus(
 function healthFrom(health: Fields<"RegionHealth">): TargetHealth {
   const limits = (health.limits ?? []).map(({ key, value }) => [key ?? "", value ?? 0] as const);
   const lists = Object.fromEntries(healthLists.map((name) => [name, health[name] ?? []]));
-  const rest = { limits: Object.fromEntries(limits), hasBackups: health.hasBackups === true };
+  const webhookKeys = new Map(
+    health.webhookKeys?.map(({ name, digest }) => [name ?? "", digest ?? ""]),
+  );
+  const rest = {
+    webhookKeys,
+    limits: Object.fromEntries(limits),
+    hasBackups: health.hasBackups === true,
+  };
   return { ...(lists as Record<(typeof healthLists)[number], string[]>), ...rest };
 }
 
@@ -119,6 +127,7 @@ export async function serveReadiness(
     health: own && {
       ...Object.fromEntries(healthLists.map((name) => [name, [...own[name]]])),
       hasBackups: own.hasBackups,
+      webhookKeys: [...own.webhookKeys].map(([name, digest]) => ({ name, digest })),
       limits: Object.entries(own.limits).map(([key, value]) => ({ key, value })),
     },
   };

@@ -33,6 +33,7 @@ import { noteRelease, putLinked, isRebuilt } from "../peer-gaps.ts";
 import { copyDigest, storeCopy } from "../rules-copy.ts";
 import { cursorOf, prepareLeaderCall, takeBatch, type LeaderCall } from "./take-batch.ts";
 import { serveFetch, serveSurvey } from "../sending/serve-survey.ts";
+import { replicationTables } from "../tables.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { takePurged } from "../purged-records.ts";
 
@@ -120,6 +121,10 @@ export const linkHandlers: {
 
   readiness: async (deps, request, from) => {
     const { call } = await prepareLeaderCall(deps);
+    if (request.assessment) {
+      const { findings } = replicationTables.readinessReport.decode(request.assessment);
+      deps.onAssessed?.(from.region, findings);
+    }
     return serveReadiness(call, deps.health, from.region, request);
   },
 
