@@ -50,7 +50,10 @@ export function commandLinesOf(program: Command): string[] {
       ...options.flatMap((option) => spellingsOf(option).map((flag) => line(option, flag))),
     ];
   });
-  const globals = program.options.filter(({ long }) => long !== "--version").flatMap(spellingsOf);
+  // These print and exit in place of the command.
+  const globals = program.options
+    .filter(({ long }) => long !== "--version" && long !== "--help-all")
+    .flatMap(spellingsOf);
   return [...new Set([...globals.map((flag) => `${flag} ${lines[0]}`), ...lines])];
 }
 

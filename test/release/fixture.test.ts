@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { promisify } from "node:util";
 import { GetSecretValueCommand, SecretsManagerClient } from "@aws-sdk/client-secrets-manager";
 import { afterEach, before, beforeEach, describe, it, type Context } from "mocha";
@@ -13,7 +13,6 @@ import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces, regionPlaces } from "../../cluster/local/places.ts";
-import { packageFolder } from "../../src/base/package-folder.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { loadConfiguration } from "../../src/node/config/config.ts";
@@ -21,6 +20,7 @@ import { installedFromTarball } from "../support/installed-package.ts";
 import { redisServer } from "../support/redis-server.ts";
 import type { ScriptedProvider } from "../support/scripted-provider.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
+import { copyFixture, write } from "./copy-fixture.ts";
 import {
   ownHost,
   startNode,
@@ -41,6 +41,7 @@ import {
   type Credentials,
   verifyOffline,
 } from "./observations.ts";
+import { observeProject } from "./project-contents.ts";
 import type { Version } from "./released-build.ts";
 import {
   EarlierClock,
@@ -346,6 +347,42 @@ function storedWithTeam(version: Version): void {
   });
 }
 
+describe("what release 0.5.0 stored", () => {
+  const host = ownHost();
+  let home: TemporaryFolder;
+  let observed: Readonly<Record<string, unknown>>;
+  const inHome = (path: string): string => join(home.path, path);
+
+  before(install);
+
+  beforeEach(async () => {
+    home = await temporaryFolder();
+    observed = copyFixture("0.5.0", home.path, (address) => address.replace(/[^:]+/, host));
+  });
+
+  afterEach(() => home[Symbol.asyncDispose]());
+
+  async function assertServed(directory: string, args: readonly string[]): Promise<void> {
+    await using _node = await startNode(cli, inHome(directory), [...args, "--advertise", host]);
+    const project = { cli, folder: home.path, environment: { XDG_CONFIG_HOME: inHome("config") } };
+    assertIncludes(await observeProject(project), observed["served"]);
+  }
+
+  it("is reported the same by the offline commands: data, audit files and backup", async () => {
+    assertIncludes(await observeNodeFiles(cli, home.path), observed["files"]);
+  });
+
+  it("gives each environment of its project the same variables, through its profile", async () => {
+    await assertServed("node", ["init", "--region", primaryRegion]);
+    await assertTrailContinues(inHome("node/audit"), observed["files"]);
+  });
+
+  it("is restored from its backup", async () => {
+    const key = ["--unseal-file", inHome("node/unseal.key")];
+    await assertServed("restored", ["restore", inHome("backup.hfb"), ...key]);
+  });
+});
+
 /** New records continue the hash chain that the release verified. */
 async function assertTrailContinues(directory: string, observed: unknown): Promise<void> {
   const trailOf = (report: unknown): Trail =>
@@ -415,29 +452,4 @@ async function layOut(home: string): Promise<Readonly<Record<string, unknown>>> 
     }
   }
   return observed;
-}
-
-/** Copies a fixture, with its addresses moved. Returns what the release observed in it. */
-function copyFixture(
-  version: Version,
-  home: string,
-  moved: (address: string) => string,
-): Readonly<Record<string, unknown>> {
-  const fixture = join(packageFolder(), "test/release/fixtures", version);
-  for (const entry of readdirSync(fixture, { recursive: true, withFileTypes: true })) {
-    if (!entry.isFile()) continue;
-    const path = join(entry.parentPath, entry.name);
-    let contents: string | Buffer = readFileSync(path);
-    if (/\.(json|env)$/.test(path)) contents = contents.toString().replaceAll("@HOME@", home);
-    if (/\/((config|cluster|profiles)\.json|join-tokens|[^/]+\.env)$/.test(path)) {
-      contents = contents.toString().replaceAll(/127\.0\.\d+\.\d+:\d+/g, moved);
-    }
-    write(path.replace(fixture, home).replace(/\.wal$/, ".log"), contents);
-  }
-  return JSON.parse(readFileSync(join(home, "observed.json"), "utf8")) as Record<string, unknown>;
-}
-
-function write(path: string, contents: string | Buffer): void {
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  writeFileSync(path, contents, { mode: 0o600 });
 }

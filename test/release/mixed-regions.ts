@@ -21,6 +21,7 @@ export function describeMixedRegions(version: Exclude<Version, "0.1.0">): void {
 
 function describeRegions(version: Version, older: string): void {
   const hasGrants = version !== "0.2.0";
+  const searchesCopies = !["0.3.0", "0.4.0"].includes(version);
   describe(`two regions, of which ${older} runs ${version}`, function () {
     this.bail(true);
     const nodes = new Map<Region, InitializedNode>();
@@ -114,7 +115,7 @@ function describeRegions(version: Version, older: string): void {
         await access("grant company:person/dana@example.com write app/");
         await until("she reads in the other region", () => readsIn(replicaRegion));
         const offboarding = access("offboard company:person/dana@example.com");
-        await (older === primaryRegion
+        await (older === primaryRegion || searchesCopies
           ? offboarding
           : assert.rejects(offboarding, /Copies between regions were not searched/));
 

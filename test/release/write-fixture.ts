@@ -4,6 +4,7 @@
 // - 0.2.0: the directory of `holdfast server init` with its audit files; a backup; a profile.
 // - 0.3.0: the same directory with a team; a backup; an audit archive; a project file.
 // - 0.4.0: all of that after a failover and a theft, with a leased secret; its command lines.
+// - 0.5.0: a node with variables; a project of version 2; a backup; a profile; its command lines.
 //
 //   node dist/test/release/write-fixture.js test/release/fixtures/0.2.0
 import assert from "node:assert/strict";
@@ -40,6 +41,7 @@ import {
   scheduledSecret,
   type Credentials,
 } from "./observations.ts";
+import { observeProject, writeProject } from "./project-contents.ts";
 import { releasedBuild, type Version } from "./released-build.ts";
 import {
   EarlierClock,
@@ -64,7 +66,7 @@ const writers: Record<Version, () => Promise<object>> = {
   "0.2.0": writeInitializedNode,
   "0.3.0": writeNodeWithTeam,
   "0.4.0": writeNodeAfterDisasters,
-  "0.5.0": writeNodeAfterDisasters,
+  "0.5.0": writeNodeWithProject,
 };
 keep("observed.json", JSON.stringify(await writers[version]()));
 
@@ -208,6 +210,29 @@ async function writeNodeAfterDisasters(): Promise<object> {
   await using _restarted = await start(primaryRegion);
   const [level15, disasters] = [await observeLevel15(team), await observeDisasters(team)];
   return { writtenAt, token, files, level15, disasters, served: await observeTeam(team) };
+}
+
+async function writeNodeWithProject(): Promise<object> {
+  await writeCommandLines();
+  const init = ["init", "--region", primaryRegion, "--advertise", "127.0.210.1"];
+  // The join tokens have expired whenever the tests run.
+  const clock = new EarlierClock(home, Date.now() - 3 * 86_400_000);
+  clock.setBack();
+  let served: unknown;
+  {
+    await using node = await startNode(released.cli, join(home, "node"), init, clock.environment);
+    environment = node.environment();
+    const project = { cli: released.cli, folder: home, environment };
+    await writeProject(project);
+    await runCli(released.cli, ["login"], {
+      ...environment,
+      XDG_CONFIG_HOME: join(home, "config"),
+    });
+    await cli("backup create", join(home, "backup.hfb"));
+    served = await observeProject(project);
+  }
+  copyToTarget();
+  return { served, files: await observeNodeFiles(released.cli, home) };
 }
 
 async function writeBackupAndProject(): Promise<void> {
