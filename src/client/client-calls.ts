@@ -249,8 +249,9 @@ export class ClientCalls {
       this.#routes.answered(node);
       const file = this.#settings.regionCasFile;
       // A region on hold may have been restored with the CA of one that was stolen since.
-      if (file !== undefined && !result.isOnHold)
+      if (file !== undefined && !result.isOnHold) {
         await this.#refreshCas(node, file, result.caDigest);
+      }
       const { endpoint } = node;
       const note = { method: call.method, endpoint, index: result.index };
       this.#settings.onAnswer?.(result.isOnHold ? { ...note, onHold: true } : note);

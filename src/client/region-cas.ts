@@ -41,7 +41,7 @@ export function storeRegionCas(file: string, digest: string, bundle: string | un
   writeDurableFile(file, JSON.stringify({ version: formatVersion, ...content }), "owner");
 }
 
-/** What to trust in place of the bundle `ca`. Only trust in one region's CA extends to the others. */
+/** What to trust in place of the bundle `ca`. One without any region's CA stays as it is. */
 export function withRegionCas(ca: string, file: string): string {
   const { current, retired } = readRegionCas(file);
   const reported = new Set([...current, ...retired]);

@@ -6,7 +6,7 @@ import { connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { after, before, describe, it } from "mocha";
-import { sendRequest } from "../../src/base/outbound-http.ts";
+import { findChromium, launchBrowser } from "../console/browser.ts";
 import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
 import { hangMs, until } from "../support/waiting.ts";
 import { fourFreePorts, startDevNode, type DevNode } from "./dev-node.ts";
@@ -20,17 +20,6 @@ async function succeeds(running: Promise<Run>): Promise<string> {
   const { exitCode, stdout, stderr } = await running;
   assert.equal(exitCode, 0, stdout + stderr);
   return stdout;
-}
-
-function post(node: DevNode, path: string, headers: Readonly<Record<string, string>>) {
-  return sendRequest(`${setting(node, "AWS_ENDPOINT_URL_SECRETS_MANAGER")}/console/api/${path}`, {
-    method: "POST",
-    headers: { "content-type": "application/json", "x-holdfast-console": "user", ...headers },
-    body: "{}",
-    ca: readFileSync(caFileOf(node), "utf8"),
-    signal: AbortSignal.timeout(hangMs),
-    maxBytes: 65_536,
-  });
 }
 
 describe("a login to an address that moves between regions", function () {
@@ -139,13 +128,26 @@ describe("a login to an address that moves between regions", function () {
     assert.match(stderr, /"unrecognized_client".*not valid in eu-west-1.*failover.*holdfast login/);
   });
 
-  it("tells the sign-in page that the browser's session is from the other region", async () => {
-    const { headers } = await post(us, "sign-in", { authorization: `Bearer ${token}` });
-    const cookie = String(headers["set-cookie"]).replace(/;.*/, "");
+  it("says the same on the console's sign-in page", async function () {
+    await using browser = await launchBrowser(findChromium(this));
+    const page = await browser.newPage({ ignoreHTTPSErrors: true });
+    page.setDefaultTimeout(hangMs);
+    const notice = page.getByText("Your session is from another region");
+    // A browser sends its cookies to every port of a host.
+    const open = (node: DevNode) =>
+      page.goto(`${setting(node, "AWS_ENDPOINT_URL_SECRETS_MANAGER")}/console/`);
 
-    assert.match((await post(eu, "session", { cookie })).body, /"hasOtherSession":true/);
-    assert.doesNotMatch((await post(eu, "session", {})).body, /hasOtherSession/);
-    assert.doesNotMatch((await post(us, "session", { cookie })).body, /hasOtherSession/);
+    await open(us);
+    await page.getByLabel("Token", { exact: true }).fill(token);
+    assert.equal(await notice.count(), 0);
+    await page.keyboard.press("Enter");
+    await page
+      .getByRole("button", { name: /^Signed in as/ })
+      .first()
+      .waitFor();
+    await open(eu);
+
+    await notice.waitFor();
   });
 
   it("stops trusting a stolen region, even if --ca-file names its CA", async () => {

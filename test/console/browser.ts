@@ -254,7 +254,7 @@ export function chromiumPlaces(): readonly string[] {
   return chosen === undefined ? onPath : [chosen];
 }
 
-function findChromium(test: Context): string {
+export function findChromium(test: Context): string {
   const install = "apt-get install chromium-headless-shell, or set HOLDFAST_CHROMIUM to its path";
   return requireProgram(test, { places: chromiumPlaces(), install });
 }

@@ -98,7 +98,7 @@ export class ConsoleCredentials {
     return sharingRegions(group.view).filter((region) => region !== identity.region);
   }
 
-  /** Throws `credentials_expired`, and `unrecognized_client` for what may be another region's token. */
+  /** Throws `credentials_expired`, and `unrecognized_client` for another region's token. */
   principalOf(credential: ConsoleCredential): Principal | undefined {
     const content = this.#contentOf(credential);
     if (content === undefined) {
