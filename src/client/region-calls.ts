@@ -33,6 +33,7 @@ const down: ReadonlySet<CallErrorCode> = new Set([
 /** The request had no effect, and another region may be able to serve it. */
 const elsewhere: ReadonlySet<CallErrorCode> = new Set([
   "replica_read_only",
+  "region_inactive",
   "lease_elsewhere",
   "lease_unavailable",
   ...down,
@@ -85,7 +86,9 @@ export class RegionCalls {
     const { service, nearOnly = service !== "SecretsManager", anyRegion } = operations[call.method];
     if (anyRegion === true) return this.#callAny(call);
 
-    if (this.#others.length === 0 || nearOnly) return this.#near.call(call);
+    if (this.#others.length === 0) return this.#near.call(call);
+    if (operations[call.method].orActive === true) return this.#callInTurn(call, this.#near);
+    if (nearOnly) return this.#near.call(call);
     const arn = arnOf(call.request);
     const named = arn && this.#others.find(({ name }) => name === regionOf(arn));
     return this.#callInTurn(call, named ?? this.#near);
@@ -293,8 +296,21 @@ async function callIn(
     arn !== undefined && regionOf(arn) === meant.name && region.name !== undefined
       ? { ...call.request, secretId: inRegion(arn, region.name) }
       : call.request;
-  const mayAsk = call.repeatability === "read" || (await isHomeFor(region, request, meant));
+  const mayAsk =
+    call.repeatability === "read" ||
+    (operations[call.method].orActive !== true && (await isHomeFor(region, request, meant))) ||
+    (await isActiveFor(region, meant));
   return mayAsk ? region.call({ ...call, request }) : undefined;
+}
+
+/** Whether one of the two is the other's standby, and `region` is the active one. */
+async function isActiveFor(region: Region, meant: Region): Promise<boolean> {
+  const statusOf = (each: Region): Promise<Partial<StatusResponse>> =>
+    each.call({ method: "Status", request: {}, repeatability: "read" });
+  const { region: own, standby } = await statusOf(region);
+  if (standby === undefined || standby.activeRegion !== own) return false;
+  const name = meant.name ?? (await statusOf(meant).catch(() => undefined))?.region;
+  return name !== undefined && standby.otherRegions.includes(name);
 }
 
 /** Two regions may have unrelated secrets of the same name. */

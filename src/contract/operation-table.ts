@@ -41,6 +41,8 @@ export interface Row<Input extends string = string, Output extends string = stri
    * another. This holds anyway for every service but SecretsManager.
    */
   readonly nearOnly?: true;
+  /** Like `nearOnly`, except that it goes to the region that is active in the nearest one's place. */
+  readonly orActive?: true;
   /** The client tries other regions if the nearest is down, or does not manage identities. */
   readonly anyRegion?: true;
   /** CallRegion may pass it to another region. It must be safe to repeat, and return no value. */
@@ -117,7 +119,7 @@ export const publicRows: {
       "type",
     ],
     retry: "token",
-    nearOnly: true,
+    orActive: true,
   },
   PutSecretValue: {
     kind: "write",
@@ -183,7 +185,7 @@ export const publicRows: {
     on: "secret",
     rate: "deleteSecret",
     audit: ["secretId", "recoveryWindowInDays", "forceDeleteWithoutRecovery"],
-    nearOnly: true,
+    orActive: true,
   },
   RestoreSecret: { kind: "write", on: "secret", rate: "restoreSecret", audit: ["secretId"] },
   TagResource: { kind: "write", on: "secret", rate: "tagResource", audit: ["secretId", "tags"] },
@@ -247,6 +249,7 @@ export const publicRows: {
     on: "arn",
     audit: ["clientRequestToken", "dryRun"],
     retry: "token",
+    orActive: true,
   },
   GetSecretHistory: {
     kind: "read",
@@ -421,6 +424,7 @@ export const publicRows: {
   // Leases
   CreateLeasedSecret: {
     kind: "write",
+    orActive: true,
     on: "arn",
     audit: [
       "name",

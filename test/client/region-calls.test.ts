@@ -17,6 +17,7 @@ class Region {
   ruleRegions: readonly string[] | undefined;
   refusal: CallErrorCode | undefined;
   probes = 0;
+  status: object = {};
 
   constructor(refusal?: CallErrorCode) {
     this.refusal = refusal;
@@ -45,7 +46,7 @@ class Region {
     if (method === "Status") {
       this.probes += 1;
       if (this.refusal === "unreachable") return Promise.reject(refused(this.refusal));
-      return Promise.resolve(this.refusal === "no_leader" ? {} : { leader: "n1" });
+      return Promise.resolve(this.refusal === "no_leader" ? {} : { leader: "n1", ...this.status });
     }
     this.ids.push("secretId" in request && request.secretId);
     return this.refusal === undefined
@@ -78,6 +79,35 @@ describe("an access request", () => {
     for (const code of ["outcome_unknown", "access_request_denied"] as const) {
       const calls = new RegionCalls(new Region(code), [new Region()]);
       await assert.rejects(calls.call(call), isRefused(code));
+    }
+  });
+});
+
+describe("a create, a deletion and a batch", () => {
+  it("go only to a region that is active in place of the nearest", async () => {
+    for (const method of ["CreateSecret", "DeleteSecret", "ChangeSecrets"] as const) {
+      for (const code of ["region_inactive", "replica_read_only", "unreachable"] as const) {
+        const [near, other] = [new Region(code), new Region()];
+        near.name = "near";
+        const send = (standby?: object): Promise<object> => {
+          other.status = { region: "far", standby };
+          const calls = new RegionCalls(near, [other]);
+          calls.close();
+          return calls.call(write(method));
+        };
+        await assert.rejects(send(), isRefused(code));
+        await assert.rejects(
+          send({ activeRegion: "near", otherRegions: ["near"] }),
+          isRefused(code),
+        );
+        await assert.rejects(
+          send({ activeRegion: "far", otherRegions: ["third"] }),
+          isRefused(code),
+        );
+        assert.deepEqual(await send({ activeRegion: "far", otherRegions: ["near"] }), {
+          from: other,
+        });
+      }
     }
   });
 });

@@ -130,6 +130,12 @@ export const campaigns: readonly Campaign[] = [
     figures: { seeds: /(\d+) seeds/ },
   },
   {
+    command: "test:regions -- standby --plays 100",
+    smallest: "--plays 1",
+    seedOption,
+    figures: { seeds: /(\d+) seeds/ },
+  },
+  {
     command: "test:regions -- oracle --plays 25",
     smallest: "--plays 1",
     seedOption,

@@ -1,6 +1,7 @@
 // The program of `npm run test:regions`.
 import { Argument, Command } from "commander";
 import { FleetPlay } from "../features/replication/fleet-play.ts";
+import { StandbyPlay } from "../features/replication/standby-play.ts";
 import { judge } from "../features/replication/oracle/oracle.ts";
 import { scriptOf } from "../features/replication/oracle/script.ts";
 import { anyNumber, positiveNumber, wholeNumber } from "../support/number-options.ts";
@@ -9,7 +10,7 @@ import { measureCut, measureLag } from "./measure-link.ts";
 import { FarRegions } from "./far-regions.ts";
 import { measureProtect } from "./measure-protect.ts";
 
-const campaigns = ["lag", "cut", "protect", "drills", "plays", "oracle"] as const;
+const campaigns = ["lag", "cut", "protect", "drills", "plays", "standby", "oracle"] as const;
 type Name = (typeof campaigns)[number];
 
 const program = new Command("npm run test:regions --")
@@ -25,8 +26,13 @@ const program = new Command("npm run test:regions --")
   .option("--changes <count>", "cut: the changes while the link is down", wholeNumber, 100_000)
   .option("--minutes <minutes>", "cut: how long the link is down", anyNumber, 10)
   .option("--drills <count>", "drills: how many failovers", wholeNumber, 50)
-  .option("--plays <count>", "plays and oracle: how many seeds to simulate", wholeNumber, 100)
-  .option("--seed <seed>", "plays and oracle: the first seed", wholeNumber, 1)
+  .option(
+    "--plays <count>",
+    "plays, standby and oracle: how many seeds to simulate",
+    wholeNumber,
+    100,
+  )
+  .option("--seed <seed>", "plays, standby and oracle: the first seed", wholeNumber, 1)
   .parse();
 const values =
   program.opts<
@@ -52,6 +58,26 @@ function spread(times: readonly number[]): string {
   const at = (share: number): string =>
     `${Math.round(sorted[Math.floor((sorted.length - 1) * share)] ?? 0)} ms`;
   return `median ${at(0.5)}, p99 ${at(0.99)}, most ${at(1)}`;
+}
+
+/** `play` resolves with the simulated milliseconds. */
+async function playSeeds(
+  play: (seed: number, regions: readonly string[]) => Promise<number>,
+): Promise<void> {
+  const [first, plays] = [values.seed, values.plays];
+  let [simulatedMs, failed] = [0, 0];
+  const names = ["us-east-1", "eu-west-1", "ap-south-1"];
+  for (let seed = first; seed < first + plays; seed += 1) {
+    try {
+      simulatedMs += await play(seed, names.slice(0, 2 + (seed % 2)));
+    } catch (error) {
+      console.log(`seed ${seed} fails:`, error);
+      failed += 1;
+      process.exitCode = 1;
+    }
+  }
+  const days = Math.round(simulatedMs / 86_400_000);
+  console.log(`${plays} seeds from ${first}: ${failed} failed, ${days} simulated days passed`);
 }
 
 const commands: Readonly<Record<Name, () => Promise<void>>> = {
@@ -90,22 +116,8 @@ const commands: Readonly<Record<Name, () => Promise<void>>> = {
     }
     console.log(`${takeovers.length} drills; first write: ${spread(takeovers)}`);
   },
-  plays: async () => {
-    const [first, plays] = [values.seed, values.plays];
-    let [simulatedMs, failed] = [0, 0];
-    const names = ["us-east-1", "eu-west-1", "ap-south-1"];
-    for (let seed = first; seed < first + plays; seed += 1) {
-      try {
-        simulatedMs += await FleetPlay.run(seed, names.slice(0, 2 + (seed % 2)));
-      } catch (error) {
-        console.log(`seed ${seed} fails:`, error);
-        failed += 1;
-        process.exitCode = 1;
-      }
-    }
-    const days = Math.round(simulatedMs / 86_400_000);
-    console.log(`${plays} seeds from ${first}: ${failed} failed, ${days} simulated days passed`);
-  },
+  plays: () => playSeeds((seed, regions) => FleetPlay.run(seed, regions)),
+  standby: () => playSeeds((seed, regions) => StandbyPlay.run(seed, regions)),
   oracle: async () => {
     const [first, plays] = [values.seed, values.plays];
     const total = { failed: 0, compared: 0, lost: 0, unsure: 0 };

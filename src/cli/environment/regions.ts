@@ -27,7 +27,10 @@ export async function openEnvironment(
     const session = await openIn(access, environment, failures, "any failure");
     const isCopy = session !== undefined && (await primaryElsewhere(session)) !== undefined;
     // Another region that lacks the folder says nothing about it.
-    if (session !== undefined && hasHome(session) && (!isCopy || purpose === "read")) {
+    const hasFolder =
+      session !== undefined &&
+      (hasHome(session) || (await isActiveFor(session, near.region, primary)));
+    if (hasFolder && (!isCopy || purpose === "read")) {
       const other = `the region at ${access.endpoints.join()}`;
       if (isCopy) {
         session.fallback = `The nearest region does not serve, and ${other} has only its replicas.`;
@@ -68,6 +71,13 @@ function hasHome({ folders }: Session): boolean {
   return folders.at(-1)?.secrets.some(hasVariables) === true;
 }
 
+/** Whether a new folder of the nearest region belongs in this session's region. */
+async function isActiveFor({ client }: Session, nearest = "", primary = ""): Promise<boolean> {
+  const { region, standby } = await client.status();
+  if (standby === undefined || standby.activeRegion !== region) return false;
+  return region === primary || standby.otherRegions.includes(nearest);
+}
+
 /** A folder that is empty in a standby region may only be one that is not replicated. */
 async function warnOfStandby({ client, home }: Session, self: Command): Promise<void> {
   const { secretList } = await client.listSecrets({ maxResults: 100 }).catch((error: unknown) => {
@@ -76,18 +86,21 @@ async function warnOfStandby({ client, home }: Session, self: Command): Promise<
   });
   const primaries = secretList.flatMap(({ primaryRegion }) => primaryRegion ?? []);
   if (primaries.length === 0) return;
-  const { region = "" } = await client.status();
+  const { region = "", standby } = await client.status();
+  if (standby !== undefined) return;
   const other = primaries.find((each) => each !== region);
   if (other === undefined) return;
   const message = `${home} is new in ${region}, which holds replicas from ${other}.`;
   printWarning(`${message} What you write here does not reach ${other}.`, self);
 }
 
-/** Undefined unless all of the last folder's secrets are replicas. */
+/** Undefined unless all of the last folder's secrets are replicas, or it is empty in a standby. */
 async function primaryElsewhere({ client, folders }: Session): Promise<string | undefined> {
   const primaries = folders.at(-1)?.secrets.map(({ primaryRegion }) => primaryRegion) ?? [];
-  if (primaries.length === 0 || primaries.includes(undefined)) return undefined;
-  return primaries.includes((await client.status()).region) ? undefined : primaries[0];
+  if (primaries.includes(undefined)) return undefined;
+  const { region, standby } = await client.status();
+  const regions = primaries.length === 0 ? [standby?.activeRegion] : primaries;
+  return regions.includes(region) ? undefined : regions[0];
 }
 
 function onlyReplicas(

@@ -50,6 +50,17 @@ export const regionErrors = {
     replicaConflict,
     "Operation not permitted on a replica secret. Call must be made in primary secret's region.",
   ),
+  region_inactive: error<{ region: string }>(
+    invalidState,
+    ({ region }) =>
+      `This region is on standby, and ${region} is active. Create and delete secrets there. If ${region} is lost, run ${quotedCommand("region failover")} here.`,
+  ),
+  stand_in_required: error<{ region: string }>(
+    invalidState,
+    ({ region }) =>
+      `This region is the standby of ${region} but does not stand in for it, so a new secret would get no replica. ` +
+      `Run ${quotedCommand("region stand-in enable", region)}, or ${quotedCommand("region forget", region)} if it will never return.`,
+  ),
   secret_has_replicas: error<{ name: string; arn?: string; regions: readonly string[] }>(
     replicaConflict,
     ({ name, arn = name, regions }) =>

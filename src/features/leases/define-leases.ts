@@ -32,6 +32,10 @@ import {
   SuperuserSession,
   type Database,
 } from "./superuser.ts";
+import { owningServiceTag } from "../../core/secrets/owning-service.ts";
+import { placementOfNew, requireActive } from "../../core/services/regions/new-secrets.ts";
+import { required } from "../../core/services/requirements.ts";
+import { leaseRequirements } from "./requirements.ts";
 import { inTime } from "./waiting.ts";
 
 const hour = 3_600;
@@ -47,6 +51,8 @@ export function createLeasedSecret(leases: Leases): Handler<"CreateLeasedSecret"
     }
     const existing = group.view.secret(name);
     if (existing && !isHiddenTombstone(existing)) throw refuseCall("secret_exists", { name });
+    const tags = [{ key: owningServiceTag, value: leaseService }];
+    requireActive(call.deps, { name, tags });
     const terms = { databaseRole, database, periodSeconds, graceSeconds, maxHolders };
     const definition = { format: 1, ...terms, ...originOf(call, request.superuser) } as const;
     const arn = mintSecretArn(identity, name, (limit) => entropy.below(limit));
@@ -67,6 +73,9 @@ export function createLeasedSecret(leases: Leases): Handler<"CreateLeasedSecret"
       regionSecretLimit: limits.secretsPerRegion,
       keepsToken: true,
       owningService: leaseService,
+      ...placementOfNew(call, { name, arn, tags }, (lender) =>
+        required(leaseRequirements, lender, "CreateLeasedSecret", request),
+      ),
     });
     return { arn, name, warnings };
   };

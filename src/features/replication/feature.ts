@@ -2,6 +2,7 @@
 import { type NodeParts, defineFeature } from "../../core/feature/feature.ts";
 import type { PeerCertificates } from "../../core/consensus/peers/peer-identity.ts";
 import { type LinkCallReceived, serveLinkCall } from "./receiving/serve-link-call.ts";
+import { standbyStatus } from "../../core/services/regions/new-secrets.ts";
 import { people } from "../people/feature.ts";
 import { rotation } from "../rotation/feature.ts";
 import { regionRequirements } from "./operations/requirements.ts";
@@ -69,6 +70,7 @@ export const replication = defineFeature({
         ...listenerHandlers,
       },
       checks: replicationChecks({ list: listRegions({ service, links }), protection }),
+      status: () => standbyStatus(services.group.view),
       metrics: regionMetrics({ services, links, protection, clock }),
       isPrimaryIn: (region, name) => primaries.isPrimaryIn(services.group.view, region, name),
       provides: { wire, routes },

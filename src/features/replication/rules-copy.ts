@@ -1,6 +1,7 @@
 // Each region keeps a copy of the protection rules and the stand-in setting that a peer has for it.
 // A restored or rebuilt peer must merge that copy before it may replace it. When in doubt a rule is
 // kept: an extra rule costs a replica, but a missing one leaves secrets unprotected.
+import { isDeepStrictEqual } from "node:util";
 import { without } from "../../base/objects.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
@@ -13,13 +14,12 @@ import type { ProposingCall } from "../../core/services/operation-call.ts";
 import { bytesOr } from "../../core/storage/codecs/message-fields.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { LinkResponse, LinkRequest, RegionWire } from "./region-wire.ts";
-import { isSameFilter, maxRules, rulesFor, writeStandIn } from "./stored-rules.ts";
+import { rulesFor, standbyRules } from "../../core/services/regions/protection-rules.ts";
+import { isSameFilter, maxRules, otherStandbys, writeStandIn } from "./stored-rules.ts";
 import { isSharedWith } from "./peer-gaps.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { replicationTables } from "./tables.ts";
 
-const { protectionCopy: copies, standIn } = recordTables;
-const { protectionRules } = replicationTables;
+const { protectionCopy: copies, protectionRules, standIn } = recordTables;
 
 function keepsCopy(view: StateView, region: string): boolean {
   return supports(view, "recovery") && isSharedWith(view, region);
@@ -73,7 +73,13 @@ export async function sendCopy(
   if (typeof reported !== "string" || !isSharedWith(view, to.region)) return;
   const current = (): Uint8Array => {
     const standsIn = readRecord(view, standIn, standInId)?.regions.includes(to.region) === true;
-    return copies.encode({ clusterId, rules: rulesFor(view, to.region), standsIn });
+    const rules = rulesFor(view, to.region);
+    return copies.encode({
+      clusterId,
+      rules,
+      standsIn,
+      otherStandbys: otherStandbys(view, to.region),
+    });
   };
   if (digestOfCopy(current()) === reported) return;
   const { earlier } = await wire.ask(to, "rules", { copy: current() });
@@ -98,8 +104,11 @@ async function mergeCopy(
     const kept = own.filter(
       (rule) => rule.createdAt > seenUntil || returned.some((each) => isSameFilter(each, rule)),
     );
-    const rules = [...kept, ...added].slice(0, maxRules);
-    if (added.length > 0 || kept.length < own.length) {
+    // A rule may have become a standby's since the backup.
+    const rules = [...kept, ...added]
+      .map((rule) => standbyRules(returned).find((each) => isSameFilter(each, rule)) ?? rule)
+      .slice(0, maxRules);
+    if (!isDeepStrictEqual(rules, own)) {
       records.put(protectionRules, region, { rules });
     }
     if (standsIn) writeStandIn(records, region, [region]);

@@ -1,35 +1,28 @@
-// A region's protection rules and stand-ins as they are stored, and which secrets a rule matches.
+// A region's protection rules and stand-ins as they are stored.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { StoredRule } from "../../generated/record-types.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
-import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { standInId } from "../../core/services/authorization/known-principals.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
-import { readRecord } from "../../core/storage/codecs/record-table.ts";
+import {
+  matchesAll,
+  rulesFor,
+  standbyRules,
+  type RuleFilter,
+} from "../../core/services/regions/protection-rules.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { replicationTables } from "./tables.ts";
+import { identityHome } from "./identity-source.ts";
 
 const { standIn } = recordTables;
 /** The maximum number of rules for each peer region. */
 export const maxRules = 100;
 
-export type RuleFilter = Pick<StoredRule, "prefix" | "tags">;
-
-export function rulesFor(view: Pick<StateView, "record">, region: string): readonly StoredRule[] {
-  return readRecord(view, replicationTables.protectionRules, region)?.rules ?? [];
-}
-
-export function isMatched(
-  rules: readonly RuleFilter[],
-  { name, tags = [] }: SecretRecord,
-): boolean {
-  return rules.some(
-    (rule) =>
-      name.startsWith(rule.prefix) &&
-      rule.tags.every(({ key, value }) =>
-        tags.some((tag) => tag.key === key && tag.value === value),
-      ),
+/** If `region` is a standby for every secret of this one: the other such regions. */
+export function otherStandbys(view: StateView, region: string): readonly string[] {
+  const standbys = (identityHome(view)?.regions ?? []).filter((each) =>
+    standbyRules(rulesFor(view, each)).some(matchesAll),
   );
+  return standbys.includes(region) ? standbys.filter((each) => each !== region).sort() : [];
 }
 
 export function isSameFilter(one: RuleFilter, other: RuleFilter): boolean {
@@ -40,7 +33,7 @@ export function isSameFilter(one: RuleFilter, other: RuleFilter): boolean {
 
 /** Returns whether the rule is new. One with the same filter only gains the `standby` setting. */
 export function putRule(records: PlannedRecords, to: string, rule: StoredRule): boolean {
-  const { protectionRules: table } = replicationTables;
+  const { protectionRules: table } = recordTables;
   const rules = records.get(table, to)?.rules ?? [];
   const known = rules.find((each) => isSameFilter(each, rule));
   if (known === undefined) {

@@ -2,7 +2,6 @@
 import { recordTable } from "../../core/storage/codecs/record-table.ts";
 
 export const replicationTables = {
-  protectionRules: recordTable("region-protection", "ProtectionRules", "rules", "keep"),
   readinessReport: recordTable("region-readiness", "ReadinessReport", "cluster", "drop"),
   "region-announcement": recordTable(
     "region-announcement",

@@ -23,11 +23,15 @@ export function beginTakeover(records: PlannedRecords, view: StateView, from: st
 /** Ends the period but keeps its record, for a failback that still has problems to report. */
 export function closeTakeover(call: ProposingCall, from: string): Promise<void> {
   return changeRecords(call, (records) => {
-    const known = records.get(recordTables.takeover, from);
-    if (known === undefined || known.endOrder !== undefined) return;
-    const endOrder = call.deps.group.view.counters().nextOrder;
-    records.put(recordTables.takeover, from, { ...known, endOrder });
+    markClosed(records, call.deps.group.view, from);
   });
+}
+
+/** A takeover also ends when its lender takes over again, without a failback. */
+export function markClosed(records: PlannedRecords, view: StateView, from: string): void {
+  const known = records.get(recordTables.takeover, from);
+  if (known === undefined || known.endOrder !== undefined) return;
+  records.put(recordTables.takeover, from, { ...known, endOrder: view.counters().nextOrder });
 }
 
 export function endTakeover(call: ProposingCall, from: string): Promise<void> {

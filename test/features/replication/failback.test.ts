@@ -70,15 +70,15 @@ describe("a failback", () => {
         ? europe.call("FailOver", {})
         : america.call("SwitchOver", { to }));
       await regions.settle();
-      await createInEurope("app/new");
+      await createInEurope("web/new");
       assert.equal((await europe.call("FailBack", { takeNew: true, dryRun: true })).secrets, 2);
       assert.match(
         (await regions.failBack()).problems?.join() ?? "",
-        /: 1 \(app\/new\).*--take-new/,
+        /: 1 \(web\/new\).*--take-new/,
       );
       await assertSucceeds({ takeNew: true });
-      assert.equal(await america.value("app/new"), "new app/new");
-      assert.equal(await writing(america, "app/new"), "ok");
+      assert.equal(await america.value("web/new"), "new web/new");
+      assert.equal(await writing(america, "web/new"), "ok");
       assert.equal(await writing(europe, "app/europe"), "ok");
 
       await createInEurope("app/afterwards");
@@ -108,19 +108,19 @@ describe("a failback", () => {
     const operator = await regions.user("operator", allow("holdfast:FailBack"));
     await regions.settle();
     await europe.call("FailOver", {});
-    const { arn: secretId = "" } = await createInEurope("app/guarded");
+    const { arn: secretId = "" } = await createInEurope("web/guarded");
     const resourcePolicy = policyText({
       ...deny("secretsmanager:TagResource", secretId),
       Principal: "*",
     });
     await europe.call("PutResourcePolicy", { secretId, resourcePolicy });
-    await createInEurope("app/plain");
+    await createInEurope("web/plain");
 
     const limited = await europe.call("FailBack", { takeNew: true }, operator);
     const { problems = [] } = await regions.failBack({ takeNew: true });
 
     assert.match(limited.problems?.join() ?? "", /have not moved: 2\. /);
-    assert.match(problems.join(), /: 1 \(app\/guarded\).*holdfast secret replicate/);
+    assert.match(problems.join(), /: 1 \(web\/guarded\).*holdfast secret replicate/);
   });
 
   it("names the right region when it is sent to the one that was lost", async () => {

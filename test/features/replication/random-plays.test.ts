@@ -1,5 +1,6 @@
 import { describe, it } from "mocha";
 import { FleetPlay } from "./fleet-play.ts";
+import { StandbyPlay } from "./standby-play.ts";
 
 /** `SEED=n` plays one alone, `SEEDS=n` so many. */
 const { SEED, SEEDS = "8" } = process.env;
@@ -29,4 +30,18 @@ describe("regions that write, rotate, revoke, split, take over and are restored"
       }
     });
   }
+});
+
+describe("a region and its standbys, whose clients go on creating and deleting", () => {
+  /** Namesakes in three regions, and secrets that had reached only one of two standbys. */
+  const standbySeeds = SEED === undefined ? [2, 3, 4, 6, 13, 15, 28, 29, 37, 49, 55, 88] : seeds;
+
+  it("leave nothing behind, and end with one primary and equal replicas", async () => {
+    for (const seed of standbySeeds) {
+      await StandbyPlay.run(
+        seed,
+        ["us-east-1", "eu-west-1", "ap-south-1"].slice(0, 2 + (seed % 2)),
+      );
+    }
+  });
 });

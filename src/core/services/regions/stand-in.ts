@@ -10,8 +10,12 @@ import {
   withNewHome,
   isHiddenTombstone,
   type Placement,
+  type RegionCopy,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
+import type { StateView } from "../../machine/state-view.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
 import type { Caller } from "../authorization/caller.ts";
 import type { OperationCall } from "../operation-call.ts";
@@ -45,20 +49,6 @@ export function isVisible(secret: SecretRecord, addressed: string | undefined): 
   return !isHiddenTombstone(secret) && (addressed === undefined || isHolder(secret, addressed));
 }
 
-/**
- * The replication state of a secret created by a request for the lost region: as if it had been
- * taken over from there, so that a failback includes it. `before`: a tombstone with its name.
- */
-export function standInPlacement(
-  { deps, caller, keyring }: OperationCall,
-  arn: SecretArn,
-  before: SecretRecord | undefined,
-): { readonly placement?: Placement } {
-  const origin = addressedRegion(deps.access.known, caller.principal);
-  if (origin === undefined) return {};
-  return { placement: takenFrom({ deps, keyring }, origin, { arn, placement: before?.placement }) };
-}
-
 /** The replication state of a local secret, as if it had been taken over from `origin`. */
 export function takenFrom(
   { deps, keyring }: Pick<OperationCall, "deps" | "keyring">,
@@ -68,9 +58,14 @@ export function takenFrom(
   const { region } = deps.identity;
   const first = { ...firstPlacement(arn), family: keyring.familyOf(arn, 1), generation: 0 };
   const known = placement ?? { ...first, home: origin, grantedBy: origin };
-  const others = known.copies.filter((copy) => copy.region !== origin);
-  const back = owedCopy({ region: origin, kmsKeyId: undefined }, "copy", deps.clock.now());
-  const taken = { home: region, grantedBy: region, copies: [...others, back] };
+  const owed = (to: string): RegionCopy =>
+    owedCopy({ region: to, kmsKeyId: undefined }, "copy", deps.clock.now());
+  const standbys = otherStandbysOf(deps.group.view, origin);
+  const others = [
+    ...known.copies.filter((copy) => ![origin, ...standbys].includes(copy.region)),
+    ...standbys.map(owed),
+  ];
+  const taken = { home: region, grantedBy: region, copies: [...others, owed(origin)] };
   const regions = [region, ...others.map((copy) => copy.region)];
   // A new epoch would tie with that of a region that has taken over from this one meanwhile.
   const next =
@@ -78,6 +73,12 @@ export function takenFrom(
       ? grown(known, deps.clock.now(), taken.copies)
       : withNewHome(known, taken);
   return { ...next, protection: { origin, regions } };
+}
+
+/** The origin's other standbys, as far as this region is linked with them and trusts them. */
+function otherStandbysOf(view: StateView, origin: string): readonly string[] {
+  const named = readRecord(view, recordTables.protectionCopy, origin)?.otherStandbys ?? [];
+  return named.filter((each) => Boolean(readRecord(view, recordTables.region, each)?.clusterId));
 }
 
 /** The fields of the AWS API that hold an ARN which this region translates, or a list of such. */

@@ -9,6 +9,7 @@ import { receiptTable } from "../../machine/change-secrets.ts";
 import { requireSupport } from "../../machine/feature-level.ts";
 import { planUntilApplied } from "../change-records.ts";
 import { propose, requireToken, type Handler, type OperationCall } from "../operation-call.ts";
+import { activeRegion } from "../regions/new-secrets.ts";
 import { WorkSlices } from "../work-slices.ts";
 import { planChange, type Change, type PlannedChange } from "./batch-steps.ts";
 
@@ -37,12 +38,15 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
       };
     }
     const earlier = dryRun ? Math.max(earlierCreations, 0) : 0;
+    const active = activeRegion(group.view);
     const planned = await planAll(call, changes, token, earlier).catch((error: unknown) => {
       // An earlier attempt of this request was applied during planning, and caused the error.
       throw stored() === undefined ? error : refuseCall("records_changed", {});
     });
     const response = { results: planned.map(({ result }) => result) };
     if (dryRun) return response;
+    // Planning yields, and a move that has ended meanwhile would leave the new secrets behind.
+    if (activeRegion(group.view) !== active) throw refuseCall("records_changed", {});
     await propose(call, {
       kind: "change_secrets",
       secrets: planned.map(({ batched }) => batched),

@@ -1,4 +1,5 @@
 // The operations that change a secret's labels, tags or deletion state, but not its values.
+import { requireActive } from "../regions/new-secrets.ts";
 import { deferDeletion, lenderOf } from "./defer-deletion.ts";
 import { mintSecretArn, type SecretReference } from "../../../base/arn.ts";
 import { refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
@@ -119,6 +120,8 @@ async function deleteOrElse(
   const days = recoveryWindow(request);
   if (secret === undefined) {
     const reply = nothingToDelete(call, reference);
+    // The active region may have a secret of this name that has not arrived here.
+    requireActive(call.deps, { name: reply.name ?? "", tags: undefined });
     const lender = lenderOf(call, reply.name ?? "");
     if (lender !== undefined) {
       await defer(lender, (reference.kind === "arn" ? reply.arn : reply.name) ?? "");

@@ -2,14 +2,15 @@
 // have a secret of that name that was never replicated, so the deletion is kept until it returns.
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { supports } from "../../machine/feature-level.ts";
-import { readRecord } from "../../storage/codecs/record-table.ts";
+import { isTakeoverOpen } from "../regions/new-secrets.ts";
+import { rulesFrom } from "../regions/protection-rules.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
 import { changeRecords } from "../change-records.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { encodePrincipal, storedPrincipal } from "../principal-codec.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 
-const { takeover: takeovers, protectionCopy } = recordTables;
+const { takeover: takeovers } = recordTables;
 /** Listed in docs/reference/limits.md. */
 const maxDeferred = 200;
 
@@ -20,15 +21,10 @@ export function lenderOf(
 ): string | undefined {
   const addressed = addressedRegion(access.known, caller.principal);
   const isProtected = (region: string): boolean =>
-    readRecord(group.view, protectionCopy, region)?.rules.some(({ prefix }) =>
-      name.startsWith(prefix),
-    ) === true;
+    rulesFrom(group.view, region).some(({ prefix }) => name.startsWith(prefix));
   const regions =
     addressed === undefined ? access.known.standsInFor().filter(isProtected) : [addressed];
-  const lender = regions.find((region) => {
-    const takeover = readRecord(group.view, takeovers, region);
-    return takeover !== undefined && takeover.endOrder === undefined;
-  });
+  const lender = regions.find((region) => isTakeoverOpen(group.view, region));
   return supports(group.view, "followUps") ? lender : undefined;
 }
 

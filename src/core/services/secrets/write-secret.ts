@@ -26,7 +26,10 @@ import { ownerOfNew, requireOwner } from "../managed/ownership.ts";
 import { addCopies, requireReplicaRegions } from "./replication.ts";
 import { requireValue, takeValue, sealFor } from "./request-value.ts";
 import { auditAbandoned, auditPruned } from "./audit-events.ts";
-import { localArn, standInPlacement } from "../regions/stand-in.ts";
+import { required } from "../requirements.ts";
+import { secretRequirements } from "./requirements.ts";
+import { placementOfNew } from "../regions/new-secrets.ts";
+import { localArn } from "../regions/stand-in.ts";
 import { contentsOf } from "../all-records.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
 import { requireStoredValue } from "../../secrets/owning-service.ts";
@@ -78,7 +81,11 @@ async function createSecretWithArn(
       regionSecretLimit: limits.secretsPerRegion,
       keepsToken: true,
       ...(owningService !== undefined && { owningService }),
-      ...standInPlacement(call, arn, existing),
+      ...placementOfNew(call, { name, arn, tags }, (lender) =>
+        "arn" in request
+          ? required(secretRequirements, lender, "RecreateSecret", { ...request, arn })
+          : required(secretRequirements, lender, "CreateSecret", request),
+      ),
     });
   });
   const created = { arn: reply.arn, name: reply.name, versionId: reply.versionId };

@@ -45,6 +45,7 @@ export const recordTables = {
   })),
   person: recordTable("person", "Person", "people", "keep"),
   protectionCopy: recordTable("region-protection-copy", "ProtectionCopy", "rules", "keep"),
+  protectionRules: recordTable("region-protection", "ProtectionRules", "rules", "keep"),
   standIn: recordTable("region-stand-in", "StandIn", "rules", "keep"),
   orphan: recordTable("orphan", "Orphan", "orphans", convertOrphan),
   breakGlassGrants: recordTable("break-glass-grants", "HolderGrants", "breakGlass", "keep"),

@@ -42,7 +42,6 @@ import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { maxFetched } from "../sending/serve-survey.ts";
 import { historyCursor } from "../shared-history.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
-import { replicationTables } from "../tables.ts";
 
 export interface ConsultDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -168,7 +167,7 @@ export class Consultation {
   #question({ deps }: OperationCall): LinkRequest<"survey"> {
     const rules = readRecord(deps.group.view, recordTables.protectionCopy, this.#lost)?.rules ?? [];
     const { name, prefix } = this.#options;
-    const encoded = replicationTables.protectionRules.encode({ rules });
+    const encoded = recordTables.protectionRules.encode({ rules });
     return { lost: this.#lost, prefix: name ?? prefix, rules: encoded };
   }
 

@@ -5,6 +5,7 @@ import { RefusedError } from "../../../contract/errors/errors.ts";
 import type { IdentityHome, Takeover } from "../../../generated/record-types.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
 import {
+  grown,
   homeRegionOf,
   isReplica,
   originOf,
@@ -16,6 +17,13 @@ import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
 import { takenFrom } from "../../../core/services/regions/stand-in.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
+import {
+  isMatched,
+  rulesFrom,
+  standbyRules,
+} from "../../../core/services/regions/protection-rules.ts";
+import { isForStandby, isSentTo } from "./move-request.ts";
 import { borrowerOf } from "../takeover.ts";
 import { identityHome } from "../identity-source.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
@@ -58,6 +66,7 @@ export class FailbackReview {
   readonly #isVisible: (name: string) => boolean;
   /** New secrets, with the region that each goes to. */
   readonly #added = new Map<string, string>();
+  readonly #kept: string[] = [];
   readonly #left = { count: 0, names: [] as string[], region: "", causes: new Set<string>() };
   readonly #failures: string[] = [];
   /** The regions that have yet to return secrets to this one. */
@@ -93,8 +102,44 @@ export class FailbackReview {
     return this.#lenders.some(({ deletions }) => deletions.length > 0);
   }
 
+  /** Where the secret returns to; undefined if it stays. */
+  destinationOf(secret: SecretRecord): string | undefined {
+    if (isReplica(secret) || this.#isKept(secret)) return undefined;
+    const before = originOf(secret.placement);
+    const isBefore = before !== undefined && isSentTo(secret, before);
+    return this.#nextActiveFor(secret) ?? (isBefore ? before : undefined);
+  }
+
+  /** A standby's secrets go where the identities go, wherever each of them began. */
+  #nextActiveFor(secret: SecretRecord): string | undefined {
+    const [home, { group, identity }] = [this.#home, this.#call.deps];
+    if (home === undefined) return undefined;
+    if (this.#lenders.length === 0 && home.region !== identity.region) return undefined;
+    const to = decidingRegion(home) === identity.region ? home.before : decidingRegion(home);
+    if (to === undefined || !home.regions.includes(to)) return undefined;
+    if (this.#request.keepNew === true && originOf(secret.placement) === undefined)
+      return undefined;
+    const origin = secret.placement?.protection?.origin ?? "";
+    const isHeld = isMatched(standbyRules(rulesFrom(group.view, origin)), secret);
+    return (isHeld && isSentTo(secret, to)) || isForStandby(this.#call, secret, to)
+      ? to
+      : undefined;
+  }
+
+  /** Whether `keepNew` applies: it joined the takeover here, and has not moved since. */
+  #isKept(secret: SecretRecord): boolean {
+    if (this.#request.keepNew !== true || isReplica(secret) || !mayBeNew(secret)) return false;
+    const [first, second] = secret.placement?.lineage ?? [];
+    return first?.generation === 0 && second === undefined;
+  }
+
   visit(secret: SecretRecord): void {
-    const before = isReplica(secret) ? homeRegionOf(secret) : originOf(secret.placement);
+    if (this.#isKept(secret)) this.#kept.push(secret.name);
+    else this.#check(secret, this.destinationOf(secret));
+  }
+
+  #check(secret: SecretRecord, to: string | undefined): void {
+    const before = isReplica(secret) ? homeRegionOf(secret) : (to ?? originOf(secret.placement));
     const copy = secret.placement?.copies.find(({ region }) => region === before);
     if (copy !== undefined) this.#noteFailure(secret, copy);
     else this.#noteIfRelinked(secret, before);
@@ -102,11 +147,44 @@ export class FailbackReview {
     else if (copy?.task !== "copy" && mayBeNew(secret)) this.#noteIfNew(secret, before);
   }
 
-  /** Adds a replica to each new secret, so that the next call can hand the secret over. */
+  /** Once the lender is active again, a secret that it has is in use, and must not be replaced. */
+  async leaveNamesakes(wire: RegionWire): Promise<void> {
+    for (const { region, endOrder } of this.#lenders) {
+      const added = [...this.#added].flatMap(([name, to]) => (to === region ? name : []));
+      if (endOrder === undefined && this.#home?.region !== region) continue;
+      for (let at = 0; at < added.length; at += batchSize) {
+        const names = added.slice(at, at + batchSize);
+        const lender = requireKnown(this.#call, region);
+        const { usedNames } = await reached(() => wire.ask(lender, "readiness", { names }));
+        for (const name of usedNames ?? []) this.#leaveNamesake(name, region);
+      }
+    }
+  }
+
+  #leaveNamesake(name: string, region: string): void {
+    const secret = this.#call.deps.group.view.secret(name, "once");
+    // The successor of a tombstone has a placement, and that region has only its predecessor.
+    if (secret === undefined || secret.placement !== undefined) return;
+    this.#added.delete(name);
+    if (secret.deletion !== undefined || this.#failures.length >= maxNamed) return;
+    const subject = this.#isVisible(name) ? name : "A secret that you may not list";
+    this.#failures.push(
+      `${subject} has not moved, because ${region} has a secret of that name. Delete the one here, or run ${quotedCommand("region failback", { keepNew: true })} to keep both.`,
+    );
+  }
+
+  /**
+   * Adds a replica to each new secret, so that the next call can hand the secret over. Marks those
+   * that are kept, so that no later failback moves them.
+   */
   async takeAlong(mode: MoveOptions["mode"]): Promise<ReadonlyMap<string, string>> {
-    const names = mode === "dry_run" ? [] : [...this.#added.keys()];
+    const names = mode === "dry_run" ? [] : [...this.#added.keys(), ...this.#kept];
     for (let at = 0; at < names.length; at += batchSize) {
       await placeSecrets(this.#call, names.slice(at, at + batchSize), (secret) => {
+        if (secret.placement !== undefined && this.#isKept(secret)) {
+          const next = grown(secret.placement, this.#call.deps.clock.now());
+          return { kind: "placed", placement: { ...next, returned: true } };
+        }
         const origin = this.#added.get(secret.name);
         if (origin === undefined || isReplica(secret) || isEmptied(secret)) return undefined;
         return { kind: "placed", placement: takenFrom(this.#call, origin, secret) };
@@ -246,6 +324,7 @@ export class FailbackReview {
   }
 
   #noteIfNew(secret: SecretRecord, before: string | undefined): void {
+    if (before !== undefined && isForStandby(this.#call, secret, before)) return;
     const { name, order, placement } = secret;
     // A secret created over a tombstone inherits its order and placement, and so its policies.
     const isSuccessor = before !== undefined && placement?.protection?.origin === before;

@@ -12,8 +12,7 @@ import { probe, reached, type RegionWire } from "../region-wire.ts";
 import { closeTakeover, endTakeover } from "../takeover.ts";
 import { FailbackReview } from "./failback-review.ts";
 import { handOverIdentities } from "./identity-handlers.ts";
-import { isSentTo, movesAll, optionsOf, probing, requireSelection } from "./move-request.ts";
-import { isReplica, originOf } from "../../../core/secrets/placement.ts";
+import { movesAll, optionsOf, probing, requireSelection } from "./move-request.ts";
 import { identityHome } from "../identity-source.ts";
 import { isRebuilt, requireNotRebuilt } from "../peer-gaps.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
@@ -37,7 +36,7 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
     // not look like a successful failback.
     const source = identityHome(call.deps.group.view)?.region;
     if (source !== undefined) requireNotRebuilt(call, source);
-    const moved = await returnSecrets(call, options, review, isFollower);
+    const moved = await returnSecrets(call, options, review, { wire, isFollower });
     const isConfirmed =
       !movesAll(options) || (await handOverIdentities(call, undefined, isFollower));
     const complete = moved.isComplete && isConfirmed && !(movesAll(options) && review.hasDeletions);
@@ -70,22 +69,25 @@ async function returnSecrets(
   call: OperationCall,
   options: MoveOptions,
   review: FailbackReview,
-  isFollower: Handover["requireResponse"],
+  {
+    wire,
+    isFollower,
+  }: { readonly wire: RegionWire; readonly isFollower: Handover["requireResponse"] },
 ): Promise<PrimariesMoved & { readonly to: readonly string[] }> {
   const to = new Set<string>();
   const handover: Handover = {
     kind: "failback",
     destination: (secret) => {
-      const before = isReplica(secret) ? undefined : originOf(secret.placement);
-      if (before === undefined || !isSentTo(secret, before)) return undefined;
-      to.add(before);
-      return before;
+      const region = review.destinationOf(secret);
+      if (region !== undefined) to.add(region);
+      return region;
     },
     includes: () => true,
     visit: review.visit.bind(review),
     requireResponse: isFollower,
   };
   const moved = await handOverPrimaries(call, handover, options);
+  await review.leaveNamesakes(wire);
   const added = await review.takeAlong(options.mode);
   const all = { ...moved, to: [...to, ...added.values()] };
   if (options.mode === "dry_run") return { ...all, secrets: moved.secrets + added.size };

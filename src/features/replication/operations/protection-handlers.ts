@@ -18,7 +18,8 @@ import { knownRegions, requireKnown } from "../known-regions.ts";
 import { activeElsewhere, assessedPair, explained, isBlocking } from "../protection/findings.ts";
 import type { RegionProtection } from "../protection/region-protection.ts";
 
-import { isSameFilter, putRule, rulesFor, writeStandIn, type RuleFilter } from "../stored-rules.ts";
+import { rulesFor, type RuleFilter } from "../../../core/services/regions/protection-rules.ts";
+import { isSameFilter, putRule, writeStandIn } from "../stored-rules.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { isLinkError, type RegionWire } from "../region-wire.ts";
 import { callRegion } from "../relayed-calls.ts";
@@ -26,8 +27,8 @@ import { isRebuilt, isSharedWith } from "../peer-gaps.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
 
-const { protectionRules: table, readinessReport } = replicationTables;
-const { protectionCopy } = recordTables;
+const { readinessReport } = replicationTables;
+const { protectionRules: table, protectionCopy } = recordTables;
 
 export function protectionHandlers(
   protection: RegionProtection,

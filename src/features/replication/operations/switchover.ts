@@ -4,7 +4,14 @@ import { handOverIdentities } from "./identity-handlers.ts";
 import type { RegionWire } from "../region-wire.ts";
 import { requireKnown } from "../known-regions.ts";
 import { handOverPrimaries, type Handover } from "../move-primaries.ts";
-import { isSentTo, movesAll, optionsOf, probing, requireSelection } from "./move-request.ts";
+import {
+  isForStandby,
+  isSentTo,
+  movesAll,
+  optionsOf,
+  probing,
+  requireSelection,
+} from "./move-request.ts";
 import { endTakeover } from "../takeover.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
 
@@ -14,7 +21,8 @@ export function switchOver(wire: RegionWire): Handler<"SwitchOver"> {
     const isFollower = probing(call, wire);
     const handover: Handover = {
       kind: "switchover",
-      destination: (secret) => (isSentTo(secret, to) ? to : undefined),
+      destination: (secret) =>
+        isSentTo(secret, to) || isForStandby(call, secret, to) ? to : undefined,
       includes: (region) => region === to,
       requireResponse: isFollower,
     };

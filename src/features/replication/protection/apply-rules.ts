@@ -12,12 +12,13 @@ import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import type { RegionWire } from "../region-wire.ts";
 import { withoutRuleReplica, withRuleReplica, dependenciesOf } from "./rules.ts";
+import { otherStandbys } from "../stored-rules.ts";
 import { fetchTargetStatus } from "./target-status.ts";
-import { isMatched } from "../stored-rules.ts";
-import { replicationTables } from "../tables.ts";
+import { isMatched } from "../../../core/services/regions/protection-rules.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { hasStoredValue } from "../../../core/secrets/owning-service.ts";
 
-const { protectionRules: table } = replicationTables;
+const { protectionRules: table } = recordTables;
 /** Secrets in one Raft entry. */
 const batchSize = 200;
 const eventPageSize = 1_000;
@@ -152,10 +153,17 @@ interface Wanted {
 }
 
 function planner({ deps, keyring }: OperationCall, region: string, wanted: Wanted) {
+  const others = otherStandbys(deps.group.view, region);
   return (secret: SecretRecord): PlacementChange | undefined => {
     const isWanted = isMatched(wanted.rules, secret) || wanted.dependencies.has(secret.name);
     const target = { region, keyring, now: deps.clock.now() };
-    const placement = (isWanted ? withRuleReplica : withoutRuleReplica)(secret, target);
-    return placement && { kind: "placed", placement };
+    let placement = (isWanted ? withRuleReplica : withoutRuleReplica)(secret, target);
+    if (placement === undefined) return undefined;
+    // A standby that takes over keeps only the replicas that it knows, so all are added together.
+    for (const other of others) {
+      placement =
+        withRuleReplica({ ...secret, placement }, { ...target, region: other }) ?? placement;
+    }
+    return { kind: "placed", placement };
   };
 }

@@ -30,7 +30,7 @@ import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { urlAddress } from "../../../core/services/outbound-hosts.ts";
 import { principalIn } from "../../../core/services/principal-codec.ts";
-import { isMatched, rulesFor } from "../stored-rules.ts";
+import { isMatched, rulesFor } from "../../../core/services/regions/protection-rules.ts";
 import { isSharedWith } from "../peer-gaps.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";
 import { signOnClients } from "../../../core/services/access/sign-on-clients.ts";

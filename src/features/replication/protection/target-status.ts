@@ -105,7 +105,14 @@ export async function serveReadiness(
   call: Pick<OperationCall, "deps" | "caller">,
   health: HealthSource,
   from: string,
-  { functions, keys, report, wantsHealth, wantsBorrowers }: LinkRequest<"readiness">,
+  {
+    functions,
+    keys,
+    names: secrets,
+    report,
+    wantsHealth,
+    wantsBorrowers,
+  }: LinkRequest<"readiness">,
 ): Promise<LinkResponse<"readiness">> {
   const { deps } = call;
   const { view } = deps.group;
@@ -124,6 +131,7 @@ export async function serveReadiness(
     standsIn: deps.access.known.standsInFor().includes(from),
     missingFunctions: requested(functions).filter((name) => !isCallable(deps, name)),
     unusableKeys: requested(keys).filter((keyId) => !isUsableKey(deps, keyId)),
+    usedNames: requested(secrets).filter((name) => view.secret(name, "once") !== undefined),
     health: own && {
       ...Object.fromEntries(healthLists.map((name) => [name, [...own[name]]])),
       hasBackups: own.hasBackups,

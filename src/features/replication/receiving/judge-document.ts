@@ -9,6 +9,7 @@ import { owningServiceOf } from "../../../core/secrets/owning-service.ts";
 import {
   compareMarks,
   firstPlacement,
+  homeRegionOf,
   isLinkedByRule,
   isOpenFamily,
   ruleOrigin,
@@ -24,7 +25,13 @@ import {
 } from "../../../core/secrets/placement.ts";
 import { type SecretRecord, currentLabel, pendingLabel } from "../../../core/secrets/secret.ts";
 import { isParticipant } from "../peer-gaps.ts";
-import { isMatched, rulesFor } from "../stored-rules.ts";
+import { activeRegion, isTakeoverOpen } from "../../../core/services/regions/new-secrets.ts";
+import {
+  isMatched,
+  rulesFor,
+  rulesFrom,
+  standbyRules,
+} from "../../../core/services/regions/protection-rules.ts";
 
 export interface IncomingSecret {
   /** The sending region. */
@@ -116,23 +123,60 @@ function standsAlone(secret: SecretRecord, from: string): boolean {
  * there. Applications use the new one, so the local one becomes an orphan.
  */
 export function isCreatedAgain(
-  { view, from, region }: ReceiveContext,
+  context: ReceiveContext,
   local: SecretRecord | undefined,
-  { secret, placement, message }: IncomingDocument,
+  document: IncomingDocument,
 ): boolean {
+  const [{ view, from, region }, { secret, placement }] = [context, document];
   const origin = placement.protection?.origin;
   if (local === undefined || origin === undefined || !isParticipant(view, from)) return false;
   if (local.placement?.family === placement.family) return false;
-  if (origin === region) {
-    // After two failovers, another survivor may have returned a later secret of that name.
-    const isLater = local.placement?.returned === true && local.createdAt > secret.createdAt;
-    return message.takenOver === true && !isLater && wasNeverStored({ view, from }, local);
-  }
+  if (isOfStandby(context, local, origin) && yieldsTo(context, local, document)) return true;
+  if (origin === region) return yieldsToBorrower(context, local, document);
   // A third region that the failover could not ask. Generation 0 was never written in the origin.
   const isStandIns = placement.lineage[0]?.generation === 0 && secret.createdAt > local.createdAt;
   return (
     isStandIns && local.placement?.home === origin && ruleOrigin(local.placement, region) === origin
   );
+}
+
+function yieldsToBorrower(
+  { view, from, region }: ReceiveContext,
+  local: SecretRecord,
+  { secret, message }: IncomingDocument,
+): boolean {
+  // This region may have created the name since it became active again, or after two failovers
+  // another survivor may have returned a later secret of that name.
+  const isInUse = activeRegion(view) === region || local.placement?.returned === true;
+  if (isInUse && local.createdAt > secret.createdAt) return false;
+  return message.takenOver === true && wasNeverStored({ view, from }, local);
+}
+
+/** Whether a standby rule of `origin` covers the secret. None covers a standby's own secrets. */
+function isOfStandby(
+  { view, from, region }: ReceiveContext,
+  local: SecretRecord,
+  origin: string,
+): boolean {
+  if ((local.placement?.protection?.origin ?? homeRegionOf(local)) !== origin) return false;
+  const rules = origin === region ? rulesFor(view, from) : rulesFrom(view, origin);
+  return isMatched(standbyRules(rules), local);
+}
+
+/**
+ * Of two secrets that a region and its standbys have created under one name, the active region's
+ * wins, or else the later one. The exception is a later one that a failback has yet to deliver,
+ * which wins in its lender by `yieldsToBorrower`.
+ */
+function yieldsTo(
+  { view }: ReceiveContext,
+  local: SecretRecord,
+  { secret, placement: { home, protection } }: IncomingDocument,
+): boolean {
+  const isOlder = local.createdAt < secret.createdAt;
+  const active = activeRegion(view);
+  if (home !== active) return isOlder && homeRegionOf(local) !== active;
+  return isOlder || isReplica(local) || home !== protection?.origin || !isTakeoverOpen(view, home);
 }
 
 /** Like `isCreatedAgain`, for a new secret that has since been deleted permanently. */

@@ -41,7 +41,7 @@ import { noteUndone } from "../../../core/services/regions/access-changes.ts";
 import { narrowedRecord } from "../../../core/services/access/narrowings.ts";
 import { maxKnownRegions } from "../known-regions.ts";
 import { narrowingBatch } from "../sending/merge-revocations.ts";
-import { beginTakeover } from "../takeover.ts";
+import { beginTakeover, markClosed } from "../takeover.ts";
 import { recordsOf } from "../../../core/services/all-records.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
@@ -164,6 +164,7 @@ export async function takeIdentities(
   // record that the cursor has passed would never be overwritten.
   const wasSource = term.region === from.region && home.region === region;
   const before = wasSource ? followingLaterSource(term, home, region) : home;
+  if (before.deposed === true) markClosed(records, context.view, term.region);
   const replaced = await applyBatch({ ...context, records }, { home: before, from }, batch);
   const after = homeAfter(before, { here: region, from, term }, batch);
   const included = batch.isLast === true ? includedIn(batch, from, context) : home.included;

@@ -5,12 +5,11 @@ import { requireKeyring } from "../../../core/services/deps.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { WorkSlices } from "../../../core/services/work-slices.ts";
 import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
-import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { isTakeoverOpen } from "../../../core/services/regions/new-secrets.ts";
 import { packHistory } from "../shared-history.ts";
 import type { BatchGroup } from "./batch-groups.ts";
 import { packedItem, type PackedItem, type PendingSecret } from "./packed-item.ts";
 import type { PendingBatch } from "../torn-batches.ts";
-import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** Soft limits: a batch that has reached either accepts no further group. */
 const full = { bytes: 1_048_576, secrets: 256 };
@@ -133,7 +132,7 @@ async function packOne(
 ): Promise<PackedItem | undefined> {
   const { view } = services.group;
   const history = await packHistory(view, { secret, read }, historyAfter);
-  const isTakenOver = readRecord(view, recordTables.takeover, to) !== undefined;
+  const isTakenOver = isTakeoverOpen(view, to);
   const packing = { services, keyring: requireKeyring(services.keys), to, isTakenOver };
   const pending = { secret, policy, wanted: versionIds ?? [], history: history.update };
   const item = packedItem(packing, pending, room);

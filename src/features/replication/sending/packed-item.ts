@@ -50,7 +50,7 @@ export interface PackingDeps {
   readonly keyring: Keyring;
   /** The destination region. */
   readonly to: string;
-  /** Whether this region has taken over from the destination by a full failover or switchover. */
+  /** Whether this region has taken over from the destination, and has not failed back. */
   readonly isTakenOver?: boolean;
 }
 

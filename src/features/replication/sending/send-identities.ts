@@ -26,6 +26,7 @@ import { mergeRevocations, revocationBatch } from "./merge-revocations.ts";
 import { isRebuilt, putGaps } from "../peer-gaps.ts";
 import { mergePeople } from "../unsent-people.ts";
 import { recordsOf } from "../../../core/services/all-records.ts";
+import { markClosed } from "../takeover.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** A batch exceeds this by one change at most. */
@@ -194,7 +195,9 @@ export async function followLater(
   await changeRecords(call, (records) => {
     const home = records.get(table, identityHomeId);
     if (home === undefined || !isLater(term, home)) return;
-    records.put(table, identityHomeId, followingLaterSource(term, home, call.deps.identity.region));
+    const following = followingLaterSource(term, home, call.deps.identity.region);
+    records.put(table, identityHomeId, following);
+    if (following.deposed === true) markClosed(records, call.deps.group.view, term.region);
   });
 }
 

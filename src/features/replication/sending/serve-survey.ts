@@ -15,12 +15,11 @@ import { isSameVersion, offeredVersions, offerOf } from "../offered-secret.ts";
 import { applyDeletion, isDeletedBy, knownDeletions } from "../passed-deletions.ts";
 import { isSharedWith } from "../peer-gaps.ts";
 import type { LinkRequest, LinkResponse } from "../region-wire.ts";
-import { isMatched } from "../stored-rules.ts";
+import { isMatched } from "../../../core/services/regions/protection-rules.ts";
 import { sealBatch } from "./deliver-batch.ts";
 import { packBatch, type OfferedSecret } from "./packed-batch.ts";
 import type { PushDeps } from "./push-documents.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
-import { replicationTables } from "../tables.ts";
 import type { ProposingCall } from "../../../core/services/operation-call.ts";
 import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
 
@@ -73,7 +72,7 @@ function heldBy(
   from: string,
   { lost, rules: encoded }: LinkRequest<"survey">,
 ): (secret: SecretRecord) => SecretRecord | undefined {
-  const { rules } = replicationTables.protectionRules.decode(bytesOr(encoded));
+  const { rules } = recordTables.protectionRules.decode(bytesOr(encoded));
   const isTrusted = isSharedWith(group.view, from);
   return (secret) => {
     const { placement } = secret;
