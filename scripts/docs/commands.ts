@@ -33,7 +33,10 @@ export function commandTable(): string {
     const operands = registeredArguments.map((each) => (each.variadic ? "...Word[]" : "Word?"));
     const names = (kind: "value" | "switch"): string =>
       options
-        .filter(({ hidden, required }) => !hidden && required === (kind === "value"))
+        // An earlier spelling has no description. Messages may name other hidden flags.
+        .filter(
+          ({ description, required }) => description !== "" && required === (kind === "value"),
+        )
         .map((each) => each.name().replaceAll(/-(.)/g, (_, first: string) => first.toUpperCase()))
         .map((name) => `"${name}"`)
         .join(" | ") || "never";

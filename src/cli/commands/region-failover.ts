@@ -105,7 +105,16 @@ export const failoverCommands = [
     "",
   )
     .addOptions(moveOptions)
-    .addOptions([new Option("--take-new").hideHelp(), new Option("--keep-new").hideHelp()])
+    .addOptions([
+      new Option(
+        "--take-new",
+        "also move the new secrets that did not join the takeover",
+      ).hideHelp(),
+      new Option(
+        "--keep-new",
+        "leave the secrets that were created during the takeover here",
+      ).hideHelp(),
+    ])
     .call(async (client, { keepNew, takeNew, ...flags }: FailbackFlags) => {
       const { to } = await client.failBack({ ...scopeOf(flags), keepNew, takeNew, dryRun: true });
       const back = to.join(", ");

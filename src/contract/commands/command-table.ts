@@ -19,7 +19,7 @@ export interface CommandTable {
   "secret set": [[Word?, ...Word[]], "fromFile" | "unset", "json"];
   "secret edit": [[Word?], never, never];
   "secret put": [[Word?], "valueFile" | "token" | "stage", "valueStdin" | "binary"];
-  "secret update": [[Word?], "tag" | "untag" | "description" | "kmsKey" | "type", never];
+  "secret update": [[Word?], "valueFile" | "token" | "tag" | "untag" | "description" | "kmsKey" | "type", "valueStdin" | "binary"];
   "secret show": [[Word?], never, never];
   "secret list": [[Word?], "filter" | "sortBy" | "order" | "limit" | "pageSize" | "nextToken", "includeDeleted" | "onePage"];
   "secret watch": [[], "prefix" | "tag" | "from", never];
@@ -40,7 +40,7 @@ export interface CommandTable {
   "apply": [[Word?], never, "dryRun" | "yes" | "atomic"];
   "copy": [[Word?, Word?], "key" | "kmsKey", "overwrite" | "withTags" | "dryRun" | "yes" | "atomic"];
   "restore": [[], "prefix" | "at", "skipRotated" | "deleteNew" | "dryRun" | "yes" | "atomic"];
-  "scan": [[...Word[]], "commit" | "exclude" | "prefix" | "secret" | "ignoreField", "staged" | "history" | "includePlain" | "readableOnly" | "reuse" | "installHook"];
+  "scan": [[...Word[]], "commit" | "exclude" | "prefix" | "secret" | "ignoreField" | "hook", "staged" | "history" | "includePlain" | "readableOnly" | "reuse" | "installHook"];
   "rotation setup": [[Word?], "every" | "superuser" | "engine" | "trust" | "environment", "noTls" | "dryRun" | "yes"];
   "rotation list": [[], "limit" | "nextToken", "failed" | "overdue"];
   "rotation show": [[Word?], never, never];
@@ -183,7 +183,7 @@ export interface CommandTable {
   "backup restore-secret": [[Word?, Word?], "unsealFile" | "rootKeyFile" | "keyFile" | "keyProgram" | "config" | "kmsKey", "unseal" | "dryRun" | "yes" | "noPolicy"];
   "region status": [[], never, never];
   "region invite": [[], "for", "standby"];
-  "region join": [[Word?], never, "follow"];
+  "region join": [[Word?], never, "follow" | "yes"];
   "region protect": [[], "to" | "prefix" | "tag" | "wait", never];
   "region unprotect": [[], "to" | "prefix" | "tag", "yes"];
   "region rules": [[], never, never];

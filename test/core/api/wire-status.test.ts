@@ -181,6 +181,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   region_identities_differ: "InvalidRequestException",
   too_many_rules: "LimitExceededException",
   region_ticket_refused: "AccessDeniedException",
+  standby_impossible: "InvalidRequestException",
   region_join_impossible: "InvalidRequestException",
   region_parcel_refused: "InvalidRequestException",
   identities_decided_here: "InvalidRequestException",
