@@ -19,6 +19,8 @@ export interface TlsOptions {
   readonly ca?: string | string[] | undefined;
   /** Whether `ca` may be an intermediate or a leaf. */
   readonly allowPartialTrustChain?: boolean;
+  /** False only for a request without a credential, whose response is not trusted. */
+  readonly rejectUnauthorized?: boolean;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
 }

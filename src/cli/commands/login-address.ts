@@ -72,7 +72,8 @@ export async function findRegion(address: string, given: Given): Promise<Found> 
   const files = [given.caFile, ...earlier.map(({ caFile }) => caFile), pinned];
   const known = [...new Set(files)].filter((file) => file !== undefined);
   // Of a server that is not yet verified, only the CA is used, and only once the person accepts it.
-  const unverified = { ca: first.chain[0], allowPartialTrustChain: true };
+  // The first certificate is not pinned, because a load balancer may choose another node.
+  const unverified = { rejectUnauthorized: false };
   const early = await discover(web.url, first.distrust === undefined ? {} : unverified);
   const trusted = new Trust(known, pinned, early.ca ?? "", given.prompt);
   const ca = (
