@@ -85,10 +85,13 @@ export class Service implements AsyncDisposable {
 /** Logs at most one warning a minute. */
 function holdWarning(log: Logger): (response: AnswerNote) => void {
   let warnedAt = -Infinity;
-  return ({ endpoint, onHold }) => {
-    if (onHold !== true || performance.now() - warnedAt < 60_000) return;
+  return ({ endpoint, onHold, unconfirmed }) => {
+    if ((onHold ?? unconfirmed) !== true || performance.now() - warnedAt < 60_000) return;
     warnedAt = performance.now();
-    log.warn({ endpoint }, "The region is on hold after a recovery; its values may be out of date");
+    const state = onHold
+      ? "is on hold after a recovery"
+      : "has had no contact with its standby since it was down";
+    log.warn({ endpoint }, `The region ${state}; its values may be out of date`);
   };
 }
 

@@ -70,6 +70,8 @@ export interface AnswerNote {
   readonly index: number | undefined;
   /** Present if the region is on hold after a recovery: what it serves may be out of date. */
   readonly onHold?: true;
+  /** Present if the region has not reached its standby since an outage. */
+  readonly unconfirmed?: true;
   /** Present if one of `otherRegions` responded. */
   readonly isOtherRegion?: true;
 }
@@ -253,7 +255,8 @@ export class ClientCalls {
         await this.#refreshCas(node, file, result.caDigest);
       }
       const { endpoint } = node;
-      const note = { method: call.method, endpoint, index: result.index };
+      let note: AnswerNote = { method: call.method, endpoint, index: result.index };
+      if (result.isUnconfirmed) note = { ...note, unconfirmed: true };
       this.#settings.onAnswer?.(result.isOnHold ? { ...note, onHold: true } : note);
       return { kind: "reply", reply: decode(call.method, result.reply) };
     }

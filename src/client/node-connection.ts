@@ -38,6 +38,7 @@ export type UnaryResult =
       readonly caDigest: string;
       readonly index: number | undefined;
       readonly isOnHold: boolean;
+      readonly isUnconfirmed: boolean;
     }
   | { readonly ok: false; readonly error: ServiceError };
 
@@ -137,8 +138,10 @@ export class NodeConnection {
       // The response's metadata is in the trailers, which arrive last, with the status.
       sent.on("status", (end) => {
         const isOnHold = end.metadata.get("holdfast-on-hold").length > 0;
+        const isUnconfirmed = end.metadata.get("holdfast-unconfirmed").length > 0;
+        const index = indexIn(end.metadata);
         const caDigest = end.metadata.get("holdfast-ca-digest").join();
-        resolve({ ok: true, reply: response, caDigest, index: indexIn(end.metadata), isOnHold });
+        resolve({ ok: true, reply: response, caDigest, index, isOnHold, isUnconfirmed });
       });
     });
   }

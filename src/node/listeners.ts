@@ -59,6 +59,7 @@ export async function openListeners(
         ...healthRoutes(
           () => healthOf(deps),
           () => readinessOf(deps),
+          () => isOpen(deps) && deps.features.all("activity").every((each) => each.isActive()),
         ),
       ]),
       console: deps.features.all("console")[0]?.route(shared),
@@ -69,14 +70,17 @@ export async function openListeners(
   log.notice("The node is listening", { nodeId, region, address: listen.grpc });
   return {
     poll: () => {
-      const isOpen =
-        deps.keys.status().kind === "open" && deps.audit.health()?.isWritable !== false;
-      grpc.setHealth(isOpen && deps.raft.status().leader !== undefined ? "SERVING" : "NOT_SERVING");
+      const isServing = isOpen(deps) && deps.raft.status().leader !== undefined;
+      grpc.setHealth(isServing ? "SERVING" : "NOT_SERVING");
     },
     close: async (graceMs) => {
       await Promise.all([grpc.close(graceMs), https.close(graceMs)]);
     },
   };
+}
+
+function isOpen({ keys, audit }: NodeDeps): boolean {
+  return keys.status().kind === "open" && audit.health()?.isWritable !== false;
 }
 
 /** Takes the steps of a read: the keys, the audit log, and a read barrier. */
@@ -93,10 +97,12 @@ function pipelineOf(deps: NodeDeps, administrator: CredentialStore): Pipeline {
   const { known, decisions, sightings } = access;
   const credentials = regionCredentials({ administrator, account, clock, known, keys });
   const onLimit = metrics.countLimit;
+  const [activity] = deps.features.all("activity");
   return new Pipeline({
     isSealed: () => keys.keyring() === undefined,
     isOnHold: () => known.isOnHold(),
     caDigest: () => known.sharedCas(deps.services.ownCa()).digest,
+    isUnconfirmed: () => activity?.isUnconfirmed() === true,
     authenticator: new Authenticator({
       credentials,
       console: deps.features.all("console")[0]?.credentials ?? { principalOf: () => undefined },

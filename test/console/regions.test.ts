@@ -4,6 +4,7 @@ import { rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it } from "mocha";
+import { until } from "../support/waiting.ts";
 import { button } from "./actions.ts";
 import { choose, dialogOf, shown, submitDialog } from "./steps.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
@@ -114,6 +115,30 @@ describeConsole(
       await submitDialog(page, ["Add rule"], { "Name prefix": "shop/" });
       await shown(page.getByRole("table", { name: "Rules" }), "shop/");
       await checkAccessibility(page);
+    });
+
+    it("marks the active region, and warns while that may have been replaced", async () => {
+      const [west, europe] = [harness.clientFor({}), harness.clientFor({ region: standby })];
+      await europe.regions("FollowIdentities", { region: primary });
+      for (const region of [standby, primary]) await harness.fleet.stop(partOf(region), "at_once");
+      await start(primary);
+      const page = await harness.open("/regions");
+      await page.getByRole("heading", { name: `${primary} Active` }).waitFor();
+      const warning = page.getByText("has had no contact with its standby").first();
+      await warning.waitFor();
+      await checkAccessibility(page);
+      await start(standby);
+      await warning.waitFor({ state: "detached" });
+
+      await until("the switchover is complete", () =>
+        west.regions("SwitchOver", { to: standby }).then(
+          ({ complete }) => complete === true,
+          () => false,
+        ),
+      );
+
+      await page.getByRole("heading", { name: `${standby} Active` }).waitFor();
+      await page.getByRole("heading", { name: primary, exact: true }).waitFor();
     });
   },
   { shape: { regions: [primary, standby], nodesPerRegion: 1 } },

@@ -46,6 +46,7 @@ export function testPipeline({
     isSealed: () => false,
     isOnHold: () => false,
     caDigest: () => undefined,
+    isUnconfirmed: () => false,
     authenticator: {
       credentials,
       standsInFor: () => [],

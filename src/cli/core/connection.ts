@@ -50,11 +50,19 @@ export function clientOptionsOf(
 /** Warns once. The commands that manage a cluster show its hold themselves. */
 function holdWarning(command: Command): (response: AnswerNote) => void {
   let hasWarnedOfListing = false;
-  return ({ method, endpoint, onHold, isOtherRegion }) => {
+  let hasWarnedOfStandby = false;
+  return ({ method, endpoint, onHold, unconfirmed, isOtherRegion }) => {
     if (method === "ListSecrets" && isOtherRegion === true && !hasWarnedOfListing) {
       hasWarnedOfListing = true;
       printWarning(
         `The list of secrets comes from another region, at ${endpoint}. It lacks those that have no replica there.`,
+        command,
+      );
+    }
+    if (unconfirmed === true && !hasWarnedOfStandby) {
+      hasWarnedOfStandby = true;
+      printWarning(
+        `The region at ${endpoint} has had no contact with its standby since it was down. If the standby has taken over, values and permissions here are out of date. ${quotedCommand("region status")} shows why there is no contact.`,
         command,
       );
     }

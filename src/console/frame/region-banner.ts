@@ -29,6 +29,12 @@ function useTrouble(): { header: string; content: string } | undefined {
       content: "Reads and changes fail until a majority of its nodes can reach each other.",
     };
   }
+  if (status.unconfirmed === true) {
+    return {
+      header: `${region} has had no contact with its standby since it was down`,
+      content: "If the standby has taken over, values and permissions here are out of date.",
+    };
+  }
   return (
     status.hold && {
       header: `${region} is on hold after a recovery`,

@@ -143,7 +143,9 @@ function Afterwards({
                 .
               </li>
             )}
-            <li>Point the applications' DNS name or load balancer at {to}.</li>
+            <li>
+              Point the applications at {to}, unless a load balancer follows the active region.
+            </li>
             {failover ? (
               <>
                 <li>

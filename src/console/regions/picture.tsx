@@ -1,4 +1,5 @@
 // This region with its nodes, and its links to other regions.
+import Badge from "@cloudscape-design/components/badge";
 import Box from "@cloudscape-design/components/box";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import {
@@ -21,6 +22,8 @@ const colors = {
   pending: colorTextStatusInactive,
 };
 
+const activeBadge = <Badge color="green">Active</Badge>;
+
 export function NodeState({
   member,
   leader,
@@ -41,11 +44,13 @@ export function NodeState({
 interface PictureProps {
   readonly status: StatusResponse;
   readonly links: readonly RegionLink[];
+  /** The region that manages identities. Undefined if this one shares them with no other. */
+  readonly active: string | undefined;
   /** Shown if there are no links. */
   readonly absence: string;
 }
 
-export function Picture({ status, links, absence }: PictureProps): ReactNode {
+export function Picture({ status, links, active, absence }: PictureProps): ReactNode {
   return (
     <div className="picture">
       <section
@@ -54,7 +59,7 @@ export function Picture({ status, links, absence }: PictureProps): ReactNode {
         style={{ gridRow: `span ${Math.max(1, links.length)}` }}
       >
         <Box variant="h3" tagOverride="h2" padding="n">
-          {status.region}
+          {status.region} {status.region === active && activeBadge}
         </Box>
         <Secondary>This region, {plural(status.members.length, "node")}</Secondary>
         <ul className="nodes">
@@ -67,7 +72,7 @@ export function Picture({ status, links, absence }: PictureProps): ReactNode {
         </ul>
       </section>
       {links.map((link) => (
-        <Linked key={link.region} link={link} />
+        <Linked key={link.region} link={link} active={active} />
       ))}
       {links.length === 0 && (
         <>
@@ -81,7 +86,10 @@ export function Picture({ status, links, absence }: PictureProps): ReactNode {
   );
 }
 
-function Linked({ link }: { readonly link: RegionLink }): ReactNode {
+function Linked({
+  link,
+  active,
+}: { readonly link: RegionLink } & Pick<PictureProps, "active">): ReactNode {
   const { type, text } = linkState(link);
   return (
     <>
@@ -103,7 +111,7 @@ function Linked({ link }: { readonly link: RegionLink }): ReactNode {
       </div>
       <section className="region" aria-label={link.region}>
         <Box variant="h3" tagOverride="h2" padding="n">
-          {link.region}
+          {link.region} {link.region === active && activeBadge}
         </Box>
         <Secondary>Linked region, {plural(link.addresses.length, "node")}</Secondary>
         <ul className="nodes">

@@ -60,6 +60,7 @@ function Regions(): ReactNode {
   const can = useCanEach(moves.map(({ operation }) => operation));
   // The last response must not pass for the present state.
   const links = regions.isSuccess ? regions.data.regions : [];
+  const active = links.length > 0 ? regions.data?.identityHome : undefined;
   const items = moves
     .filter(({ operation }) => can(operation) === true)
     .map(({ id, title, purpose }) => ({
@@ -84,7 +85,7 @@ function Regions(): ReactNode {
     <Page title="Regions and cluster" actions={actions}>
       <Container>
         <Loaded query={status}>
-          {(own) => <Picture status={own} links={links} absence={absence} />}
+          {(own) => <Picture status={own} links={links} active={active} absence={absence} />}
         </Loaded>
       </Container>
       <PermittedTabs tabs={tabs} />

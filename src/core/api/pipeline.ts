@@ -62,6 +62,7 @@ export interface Handlers {
 export interface PipelineDeps {
   readonly isSealed: () => boolean;
   readonly isOnHold: () => boolean;
+  readonly isUnconfirmed: () => boolean;
   readonly authenticator: Pick<Authenticator, keyof Authenticator>;
   readonly caDigest: () => string | undefined;
   readonly throttle: Pick<LoginThrottle, "hold">;
@@ -108,6 +109,8 @@ export interface ApiRequest {
   readonly index: LogIndex | undefined;
   /** Whether the response comes from a region on hold, whose state may be out of date. */
   readonly isOnHold: boolean;
+  /** Whether it comes from a region that its standby may have replaced. */
+  readonly isUnconfirmed: boolean;
   /** The decision ID of each denial. A successful batch has one for each secret it withholds. */
   readonly denials: readonly string[] | undefined;
   /** Changes with the CAs of the regions that share identities. */
@@ -204,6 +207,10 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
     return this.#principal;
   }
 
+  get isUnconfirmed(): boolean {
+    return this.#principal !== undefined && this.#deps.isUnconfirmed();
+  }
+
   get isOnHold(): boolean {
     return this.#principal !== undefined && this.#deps.isOnHold();
   }
@@ -227,12 +234,8 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
 
   authenticateWebIdentity(token: string): this | Promise<this> {
     this.#operation = webIdentityOperation;
-    return this.#authenticate({
-      isPresent: true,
-      token,
-      certificate: undefined,
-      isWebIdentity: true,
-    });
+    const credential = { isPresent: true, token, certificate: undefined };
+    return this.#authenticate({ ...credential, isWebIdentity: true });
   }
 
   #authenticate(credential: Credential): this | Promise<this> {

@@ -62,6 +62,7 @@ export interface Running {
   /** Serves a request of another member. Undefined if it is not this feature's. */
   readonly servePeer?: (request: ReceivedRequest) => Promise<ForwardedResponse> | undefined;
   readonly console?: WebConsole;
+  readonly activity?: Activity;
   readonly provides?: unknown;
 
   /** Opens its ports, once every feature has started. */
@@ -74,6 +75,13 @@ export interface Running {
   readonly close?: () => Promise<unknown>;
   /** The last step, after the node's last audit record. */
   readonly finish?: () => Promise<unknown> | undefined;
+}
+
+export interface Activity {
+  /** Whether the node serves for the active region. An election does not change that. */
+  isActive(): boolean;
+  /** Whether it does so although a standby may have taken over. Cheap. */
+  isUnconfirmed(): boolean;
 }
 
 export interface WebConsole {

@@ -25,8 +25,10 @@ import type { ServiceDeps } from "../../core/services/deps.ts";
 import { requireNotOnHold } from "../../core/storage/recovery-hold.ts";
 import type { RegionServiceDeps } from "./known-regions.ts";
 import { healthSource } from "./protection/health-source.ts";
+import { ActiveRegion } from "./active-region.ts";
 
 interface Settings {
+  readonly raft: { readonly tickMs: number; readonly electionTicks: number };
   readonly listen: { readonly region?: string | undefined };
   readonly advertise?: { readonly region?: string | undefined } | undefined;
 }
@@ -59,6 +61,8 @@ export const replication = defineFeature({
     const join = (ticket: Parameters<RegionCaller["ask"]>[0], request: object) =>
       wire.ask(ticket, "join", request);
     const primaries = new RemotePrimaries(wire);
+    const { tickMs, electionTicks } = node.configuration.raft;
+    const activity = new ActiveRegion(node, wire, tickMs * electionTicks);
     const routes: PortRoute[] = [];
     const opened: Record<"close", () => Promise<void>>[] = [];
     return {
@@ -73,6 +77,9 @@ export const replication = defineFeature({
       status: () => standbyStatus(services.group.view),
       metrics: regionMetrics({ services, links, protection, clock }),
       isPrimaryIn: (region, name) => primaries.isPrimaryIn(services.group.view, region, name),
+      activity,
+      status: () => (activity.isUnconfirmed() ? { unconfirmed: true } : {}),
+      servePeer: activity.serve.bind(activity),
       provides: { wire, routes },
       async listen() {
         const served = {
@@ -90,11 +97,16 @@ export const replication = defineFeature({
           ) ?? serveLinkCall(served, received);
         opened.push(...(await openRegionPort(node, serve)));
       },
-      poll: links.poll.bind(links),
+      poll() {
+        links.poll();
+        activity.poll();
+      },
       async close() {
         const [port, ...rest] = opened;
         await port?.close();
-        const ended = Promise.all([...rest, links, protection].map((each) => each.close()));
+        const ended = Promise.all(
+          [...rest, links, protection, activity].map((each) => each.close()),
+        );
         // Another region may be slow to respond, so calls in flight are aborted.
         regionCaller[Symbol.dispose]();
         await ended;

@@ -23,6 +23,7 @@ type CallCounts = Readonly<Record<"pending", () => readonly CallBatch[]>>;
 
 interface Queries {
   readonly NodeReport: { readonly query: object; readonly result: NodeReport };
+  readonly ConfirmActive: { readonly query: object; readonly result: boolean };
   readonly ConfirmCa: { readonly query: string; readonly result: { readonly problem?: string } };
   readonly FindDecision: { readonly query: string; readonly result: StoredDecision | null };
   readonly ScanAudit: { readonly query: TrailScan; readonly result: ScannedTrail };

@@ -343,12 +343,14 @@ async function respond(
   }
 }
 
-function trailersOf({ requestId, index, denials, isOnHold, caDigest }: ApiRequest): Trailers {
+function trailersOf(request: ApiRequest): Trailers {
+  const { requestId, index, denials, isOnHold, isUnconfirmed, caDigest } = request;
   const trailers: [string, string][] = [["holdfast-request-id", requestId]];
   if (index !== undefined) trailers.push(["holdfast-index", String(index)]);
   if (caDigest !== undefined) trailers.push(["holdfast-ca-digest", caDigest]);
   if (denials !== undefined) trailers.push(["holdfast-decision-id", denials.join(", ")]);
   if (isOnHold) trailers.push(["holdfast-on-hold", "true"]);
+  if (isUnconfirmed) trailers.push(["holdfast-unconfirmed", "true"]);
   return trailers;
 }
 

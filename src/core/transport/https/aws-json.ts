@@ -100,7 +100,13 @@ export function sendResponse(
   request: IncomingMessage,
   response: ServerResponse,
   { http, body, contentType = awsJson, headers: own }: AwsResponse,
-  { requestId, index, denials, isOnHold }: Pick<ApiRequest, "requestId"> & Partial<ApiRequest>,
+  {
+    requestId,
+    index,
+    denials,
+    isOnHold,
+    isUnconfirmed,
+  }: Pick<ApiRequest, "requestId"> & Partial<ApiRequest>,
 ): void {
   const headers: OutgoingHttpHeaders = {
     "x-amzn-RequestId": requestId,
@@ -112,6 +118,7 @@ export function sendResponse(
   if (index !== undefined) headers["x-holdfast-index"] = String(index);
   if (denials !== undefined) headers["x-holdfast-decision-id"] = denials.join(", ");
   if (isOnHold === true) headers["x-holdfast-on-hold"] = "true";
+  if (isUnconfirmed === true) headers["x-holdfast-unconfirmed"] = "true";
   const mayLinger = Number(request.headers["content-length"] ?? Infinity) <= lingerBytes;
   if (!request.complete && !mayLinger) headers.connection = "close";
   response.writeHead(http, headers);

@@ -39,6 +39,7 @@ export type Readiness = "unready" | "serving" | "voter";
 export function healthRoutes(
   health: () => NodeHealth,
   readiness: () => Promise<Readiness>,
+  isActive: () => boolean,
 ): ReadonlyMap<string, RouteHandler> {
   const route =
     (isReady: () => Promise<boolean>): RouteHandler =>
@@ -49,6 +50,7 @@ export function healthRoutes(
     "/healthz": route(() => Promise.resolve(true)),
     "/readyz": route(async () => (await readiness()) !== "unready"),
     "/readyz/voter": route(async () => (await readiness()) === "voter"),
+    "/readyz/active": route(() => Promise.resolve(isActive())),
   });
   return new Map(
     routes.flatMap(([path, handler]) =>

@@ -119,6 +119,7 @@ export async function openEndpoint(choices: EndpointChoices = {}): Promise<TestE
       ...healthRoutes(
         () => ({ ...healthy, ...choices.health }),
         () => Promise.resolve(choices.readiness ?? "voter"),
+        () => true,
       ),
     ]),
     otherwise: unrouted({ uuid: () => "00000000-0000-4000-8000-000000000002" }),

@@ -1,0 +1,283 @@
+// A region of three nodes and its standby behind real HAProxy, configured as
+// docs/operate/proxies.md says. It prints the times that docs/performance.md reports.
+import assert from "node:assert/strict";
+import { fork, spawn, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
+import { get } from "node:https";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, it } from "mocha";
+import { readEnvFile } from "../../cluster/local/env-file.ts";
+import { ownHost } from "../release/initialized-node.ts";
+import { baseEnvironment, holdfastProgram, runHoldfast, type Run } from "../cli/run-holdfast.ts";
+import { requireProgram } from "../support/private-server.ts";
+import { Server } from "../support/server-machine.ts";
+import { eventually, until } from "../support/waiting.ts";
+import { projectFolder } from "./plain-client.ts";
+import type { SdkAnswer } from "./sdk-program.ts";
+
+/** Each machine is the last number of its address in the manual. */
+const [balancer, us, eu] = [5, 11, 21];
+const america = [us, 12, 13];
+const doubt = /has had no contact with its standby/;
+
+describe("a region and its standby behind HAProxy", function () {
+  this.bail(true);
+
+  const nodes = new Map<number, Server>();
+  const cleanups: (() => unknown)[] = [];
+  let home: string;
+  let joinTokens: readonly string[];
+  let sdkProgram: ChildProcess;
+  let watcher: Server;
+
+  const fileOf = (node: number, name: string): string => join(home, String(node), name);
+  const bothCas = (): string => join(home, "holdfast-cas.pem");
+  const laptop = () => ({ XDG_CONFIG_HOME: join(home, "laptop") });
+
+  async function start(...machines: readonly number[]): Promise<void> {
+    const started = machines.map((node) => {
+      const region = { [us]: "us-east-1", [eu]: "eu-west-1" }[node];
+      const words = [
+        ...(region ? ["init", "--region", region] : ["join", joinTokens[node - 12] ?? ""]),
+        ...["--advertise", ownHost(node), "--host-name", ownHost(balancer)],
+      ];
+      const options = { env: { HOLDFAST_DATA_DIR: fileOf(node, "") }, detached: true };
+      const child = spawn(process.execPath, [holdfastProgram, "server", ...words], options);
+      const server = new Server(child);
+      nodes.set(node, server);
+      return server.ready();
+    });
+    await Promise.all(started);
+  }
+
+  /** Kills the process group, because the node is a child of `holdfast server`. */
+  async function kill(...machines: readonly number[]): Promise<void> {
+    const ended = machines.map((node) => {
+      const { child, exited } = nodes.get(node) ?? assert.fail(`${node} is not running`);
+      nodes.delete(node);
+      if (child.exitCode === null) process.kill(-Number(child.pid), "SIGKILL");
+      return exited;
+    });
+    await Promise.all(ended);
+  }
+
+  function operator(node: number, line: string, credentialsOf = us): Promise<Run> {
+    const environment = {
+      ...readEnvFile(fileOf(credentialsOf, "admin.env")),
+      HOLDFAST_ENDPOINT: `${ownHost(node)}:7400`,
+      HOLDFAST_CA_FILE: bothCas(),
+    };
+    return runHoldfast(line.split(" "), { environment });
+  }
+
+  const developer = (line: string, stdin?: string): Promise<Run> =>
+    runHoldfast(line.split(" "), { environment: laptop(), stdin });
+
+  async function output(running: Promise<Run>): Promise<string> {
+    const { exitCode, stdout, stderr } = await running;
+    assert.equal(exitCode, 0, `${stderr}${stdout}`);
+    return stdout.trim();
+  }
+
+  async function untilProbe(status: number, ...machines: readonly number[]): Promise<void> {
+    for (const node of machines) {
+      await until(`${node} returns ${status}`, async () => (await probe(node)) === status);
+    }
+  }
+
+  async function probe(node: number): Promise<number | undefined> {
+    const options = { ca: readFileSync(bothCas()), agent: false };
+    const request = get(`https://${ownHost(node)}:7401/readyz/active`, options);
+    const [response] = (await once(request, "response").catch(() => [])) as IncomingMessage[];
+    return response?.resume().statusCode;
+  }
+
+  /** Has the SDK program repeat a call until it succeeds. */
+  async function sdk(operation: string, request: object): Promise<unknown> {
+    let answer = { exception: "" } as SdkAnswer;
+    await eventually(
+      async () => {
+        sdkProgram.send({ operation, request });
+        [answer] = (await once(sdkProgram, "message")) as [SdkAnswer];
+        return "reply" in answer;
+      },
+      () => JSON.stringify(answer),
+    );
+    return "reply" in answer && answer.reply["SecretString"];
+  }
+
+  const read = (name: string) => sdk("GetSecretValue", { SecretId: `shop/${name}` });
+  const write = () => sdk("PutSecretValue", { SecretId: "jobs/CURSOR", SecretString: "next" });
+
+  async function printTime(what: string, step: () => Promise<unknown>): Promise<void> {
+    const startMs = performance.now();
+    await step();
+    console.log(`      ${what}: ${((performance.now() - startMs) / 1_000).toFixed(1)} s`);
+  }
+
+  async function warningAt(node: number): Promise<string> {
+    const run = operator(node, "get PORT -e shop/");
+    assert.equal(await output(run), "3000");
+    return (await run).stderr;
+  }
+
+  before(async function () {
+    const haproxy = requireProgram(this, {
+      places: ["/usr/sbin/haproxy"],
+      install: "apt-get install haproxy",
+    });
+    home = mkdtempSync(join(tmpdir(), "holdfast-haproxy-"));
+    cleanups.push(async () => {
+      await kill(...nodes.keys());
+      rmSync(home, { recursive: true, force: true });
+    });
+    await start(us, eu);
+    joinTokens = readFileSync(fileOf(us, "join-tokens"), "utf8").split("\n");
+    await start(12, 13);
+    const cas = [us, eu].map((node) => readFileSync(fileOf(node, "tls/ca.pem"), "utf8"));
+    writeFileSync(bothCas(), cas.join(""));
+    await untilProbe(200, us, eu);
+    await output(operator(us, "set -e shop/ PORT=3000"));
+    await output(operator(us, "set -e jobs/ CURSOR=first"));
+    const invitation = await output(operator(us, "region invite --standby"));
+    await output(operator(eu, `region join ${invitation} --yes`, eu));
+
+    const page = readFileSync(join(projectFolder(), "docs/operate/proxies.md"), "utf8");
+    const configuration = (/```haproxy\n([^]*?)```/.exec(page)?.[1] ?? "")
+      .replace(/10\.0\.0\.(\d+)/g, (_, node: string) => ownHost(Number(node)))
+      .replace("/etc/haproxy", home);
+    writeFileSync(join(home, "haproxy.cfg"), configuration);
+    const proxy = new Server(spawn(haproxy, ["-db", "-f", join(home, "haproxy.cfg")]));
+    cleanups.push(() => proxy.stop("SIGKILL"));
+    await proxy.printed(/holdfast\/eu1 is DOWN/);
+  });
+
+  before("clients that know only the balancer's address", async () => {
+    const url = `https://${ownHost(balancer)}:7401`;
+    const created = async (kind: string) => {
+      const printed = await output(operator(us, `access ${kind} create user/dev -o json`));
+      return JSON.parse(printed) as Record<string, string>;
+    };
+    await output(operator(us, "access user create dev"));
+    await output(operator(us, "access grant user/dev write shop/"));
+    await output(operator(us, "access grant user/dev write jobs/"));
+    const [{ Token }, key] = [await created("token"), await created("key")];
+    await output(
+      developer(`login ${url} --token-stdin --ca-file ${fileOf(us, "tls/ca.pem")}`, Token),
+    );
+
+    sdkProgram = fork(join(import.meta.dirname, "sdk-program.js"), {
+      execArgv: [],
+      stdio: "ignore",
+      env: {
+        AWS_ENDPOINT_URL: url,
+        AWS_REGION: "us-east-1",
+        AWS_ACCESS_KEY_ID: key["AccessKeyId"],
+        AWS_SECRET_ACCESS_KEY: key["SecretAccessKey"],
+        AWS_EC2_METADATA_DISABLED: "true",
+        NODE_EXTRA_CA_CERTS: bothCas(),
+      },
+    });
+    cleanups.push(() => sdkProgram.kill());
+    const script = 'echo "started with $PORT/$ADDED."; exec sleep 86400';
+    const words = ["run", "-e", "shop/", "--watch", "--no-mask", "--", "sh", "-c", script];
+    const env = { ...baseEnvironment, ...laptop() };
+    watcher = new Server(spawn(process.execPath, [holdfastProgram, ...words], { env }));
+    cleanups.push(() => watcher.stop());
+    await watcher.printed(/started with 3000\/\./);
+  });
+
+  after(async () => {
+    for (const cleanup of cleanups.toReversed()) await cleanup();
+  });
+
+  it("sends clients to the active region", async () => {
+    await untilProbe(200, ...america, balancer);
+    assert.equal(await probe(eu), 503);
+    await write();
+    await until("the standby has the write, and so the credentials", async () => {
+      return (await operator(eu, "get CURSOR -e jobs/")).stdout === "next";
+    });
+  });
+
+  it("serves reads from the standby when that region is killed", async () => {
+    await printTime("From the kill to a read", () => kill(...america).then(() => read("PORT")));
+
+    assert.equal(await output(developer("get PORT -e shop/")), "3000");
+    assert.equal(await probe(balancer), 503);
+  });
+
+  it("accepts writes after a failover, and every client gets a new variable", async () => {
+    await printTime("The failover", () => output(operator(eu, "region failover --yes")));
+    await printTime("From its end to a write", write);
+
+    await output(developer("set -e shop/ ADDED=during"));
+
+    await watcher.printed(/started with 3000\/during\./);
+    assert.equal(await read("ADDED"), "during");
+    assert.equal(await warningAt(eu), "");
+  });
+
+  it("stays with the standby when the replaced region returns", async () => {
+    await start(...america);
+
+    await untilProbe(503, ...america);
+    await untilProbe(200, balancer);
+    await write();
+  });
+
+  it("moves open connections back at a failback", async () => {
+    await printTime("The failback", () => output(operator(eu, "region failback --yes")));
+    await printTime("From its end to a write", write);
+
+    await output(developer("set -e shop/ ADDED=after"));
+
+    await watcher.printed(/started with 3000\/after\./);
+    assert.equal(await read("ADDED"), "after");
+    assert.equal(await probe(eu), 503);
+    assert.equal(watcher.output.match(/started with/g)?.length, 3, watcher.output);
+  });
+
+  it("does not warn after a rolling restart, even while the standby is down", async () => {
+    await kill(eu);
+
+    for (const node of america) {
+      await kill(node);
+      for (const other of nodes.keys()) assert.equal(await probe(other), 200);
+      await start(node);
+      await untilProbe(200, node);
+      assert.equal(await warningAt(node), "");
+    }
+  });
+
+  it("is not active without a quorum, and then warns until the standby responds", async () => {
+    await kill(12, 13);
+    await untilProbe(503, us);
+
+    await start(12, 13);
+    await untilProbe(200, ...america);
+    for (const node of america) assert.match(await warningAt(node), doubt);
+
+    await start(eu);
+    for (const node of america) await until("no warning", async () => !(await warningAt(node)));
+    await untilProbe(200, ...america);
+  });
+
+  it("warns after a start without contact, until it learns that it was replaced", async () => {
+    await kill(...america);
+    await output(operator(eu, "region failover --yes"));
+    await kill(eu);
+
+    await start(...america);
+    await untilProbe(200, ...america);
+    for (const node of america) assert.match(await warningAt(node), doubt);
+
+    await start(eu);
+    await untilProbe(503, ...america);
+    await untilProbe(200, eu);
+    assert.equal(await warningAt(us), "");
+  });
+});
