@@ -32,7 +32,7 @@ export function decodeToken(text: string): PeeringToken | undefined {
 }
 
 /**
- * Begins the credential of a standby's token. The issuer stores a digest of the whole credential, so
- * its holder can neither add nor remove this.
+ * Begins the credential of a standby's token. The issuer stores a digest of the whole credential,
+ * so its holder can neither add nor remove this.
  */
 export const standbyMark = "standby.";

@@ -1,4 +1,4 @@
-// `holdfast region join` with a standby's token: the plan, the report, and how to sign in afterwards.
+// `holdfast region join` with a standby's token: the plan, the report, and how to sign in.
 import type { Command } from "commander";
 import { shellWord } from "../../base/env-file.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";

@@ -95,8 +95,9 @@ async function requireNotFollowedBy(
   const response = await probe(wire, requireKnown(call, other)).catch((error: unknown) => {
     if (!isLinkError(error)) throw error;
   });
-  if (response?.identities?.region === region)
+  if (response?.identities?.region === region) {
     throw refuseCall("identities_decided_here", { region });
+  }
 }
 
 export function identityHandlers(

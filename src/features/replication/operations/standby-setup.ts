@@ -24,8 +24,8 @@ export function requireActive(records: PlannedRecords, here: string): void {
 }
 
 /**
- * The inviting region's part. Returns true if it has taken over from the joining one, which gets its
- * rules back from the copy here. A rule that is added in a takeover would outlast the failback.
+ * The inviting region's part. Returns true if it has taken over from the joining one, which gets
+ * its rules back from the copy here. A rule added in a takeover would outlast the failback.
  */
 export function admitStandby(
   records: PlannedRecords,
@@ -36,8 +36,9 @@ export function admitStandby(
   const home = records.get(homes, identityHomeId);
   const lender = home?.regions.find((each) => each === home.before);
   if (lender === joining) return true;
-  if (lender !== undefined)
+  if (lender !== undefined) {
     throw refuseCall("standby_impossible", { reason: "takeover", region: lender });
+  }
   putShared(records, identity.region, joining);
   putRule(records, joining, { prefix: "", tags: [], standby: true, createdAt: clock.now() });
   return false;

@@ -196,8 +196,9 @@ export async function admitRegion(
     return setUp();
   };
   const own = await ownCard(deps, keys);
-  if (dryRun === true)
+  if (dryRun === true) {
     return { ...own, hasTakenOver: plan(new PlannedRecords(call.deps.group.view)) };
+  }
   const hasTakenOver = await changeRecords(call, plan);
   const { region, clusterId } = joining;
   deps.services.trail.record("AdmitRegion", { region, clusterId, ...(standby && { standby }) });
