@@ -9,6 +9,7 @@ import {
   firstPlacement,
   grown,
   homeRegionOf,
+  isHolder,
   isOwed,
   isReplica,
   owedCopy,
@@ -37,15 +38,28 @@ export function requireReplicaRegions(
   { deps }: Pick<OperationCall, "deps">,
   regions: ReplicaRegions,
 ): readonly WantedCopy[] {
-  const { region: table } = recordTables;
-  return regions.map(({ region, kmsKeyId }) => {
+  return regions.map(({ region, kmsKeyId }, at) => {
+    if (region !== undefined) {
+      requireForm(deps, region, `addReplicaRegions.${at + 1}.member.region`);
+    }
     const isKnown =
-      region !== undefined &&
-      region !== deps.identity.region &&
-      deps.group.view.record({ table: table.name, id: region }) !== undefined;
+      region !== undefined && region !== deps.identity.region && isLinked(deps, region);
     if (!isKnown) throw refuseCall("invalid_replica_region", {});
     return { region, kmsKeyId: kmsKeyId === "" ? undefined : kmsKeyId };
   });
+}
+
+function isLinked({ group }: OperationCall["deps"], region: string): boolean {
+  return group.view.record({ table: recordTables.region.name, id: region }) !== undefined;
+}
+
+const awsRegion = /^([a-z]+-)+\d+$/;
+
+/** The deployment's regions may have any name. Other names are validated as AWS does. */
+function requireForm(deps: OperationCall["deps"], region: string, path: string): void {
+  if (awsRegion.test(region) || region === deps.identity.region || isLinked(deps, region)) return;
+  const violation = `Value '${region}' at '${path}' failed to satisfy constraint: Member must satisfy regular expression pattern: ${awsRegion.source}`;
+  throw refuseCall("validation_failed", { violations: [violation] });
 }
 
 type WantedCopy = Pick<RegionCopy, "region" | "kmsKeyId">;
@@ -135,7 +149,12 @@ export const removeRegionsFromReplication: Handler<"RemoveRegionsFromReplication
   call,
   { secretId, removeReplicaRegions },
 ) => {
-  const { name, arn } = findOwnSecret(call, secretId);
+  const found = findOwnSecret(call, secretId);
+  const { name, arn } = found;
+  for (const [index, region] of removeReplicaRegions.entries()) {
+    if (isHolder(found, region)) continue;
+    requireForm(call.deps, region, `removeReplicaRegions.${index + 1}.member`);
+  }
   const at = call.deps.clock.now();
   await placeSecrets(call, [name], (secret) => {
     const { placement } = secret;
