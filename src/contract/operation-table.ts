@@ -41,7 +41,7 @@ export interface Row<Input extends string = string, Output extends string = stri
    * another. This holds anyway for every service but SecretsManager.
    */
   readonly nearOnly?: true;
-  /** Like `nearOnly`, except that it goes to the region that is active in the nearest one's place. */
+  /** Like `nearOnly`, unless another region is active in the nearest one's place. */
   readonly orActive?: true;
   /** The client tries other regions if the nearest is down, or does not manage identities. */
   readonly anyRegion?: true;

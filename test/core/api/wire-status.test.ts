@@ -182,6 +182,8 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   too_many_rules: "LimitExceededException",
   region_ticket_refused: "AccessDeniedException",
   standby_impossible: "InvalidRequestException",
+  region_inactive: "InvalidRequestException",
+  stand_in_required: "InvalidRequestException",
   region_join_impossible: "InvalidRequestException",
   region_parcel_refused: "InvalidRequestException",
   identities_decided_here: "InvalidRequestException",

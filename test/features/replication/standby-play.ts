@@ -65,8 +65,9 @@ export class StandbyPlay {
     await fleet.settle();
     const play = new StandbyPlay(fleet, seed, principal);
     try {
-      for (let step = 0; step < steps; step += 1)
+      for (let step = 0; step < steps; step += 1) {
         await play.#step([...play.#work, ...play.#events]);
+      }
       await play.#end();
       return fleet.clock.monotonicMs();
     } catch (error) {
@@ -199,8 +200,9 @@ export class StandbyPlay {
   }
 
   #checkMoved(region: RegionInProcess): void {
-    for (const name of primariesIn(region))
+    for (const name of primariesIn(region)) {
       assert.fail(`${name} is left behind${this.#states(name)}`);
+    }
   }
 
   #states(name: string): string {

@@ -117,8 +117,9 @@ export class FailbackReview {
     if (this.#lenders.length === 0 && home.region !== identity.region) return undefined;
     const to = decidingRegion(home) === identity.region ? home.before : decidingRegion(home);
     if (to === undefined || !home.regions.includes(to)) return undefined;
-    if (this.#request.keepNew === true && originOf(secret.placement) === undefined)
+    if (this.#request.keepNew === true && originOf(secret.placement) === undefined) {
       return undefined;
+    }
     const origin = secret.placement?.protection?.origin ?? "";
     const isHeld = isMatched(standbyRules(rulesFrom(group.view, origin)), secret);
     return (isHeld && isSentTo(secret, to)) || isForStandby(this.#call, secret, to)

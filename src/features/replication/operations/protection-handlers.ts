@@ -21,7 +21,9 @@ import type { RegionProtection } from "../protection/region-protection.ts";
 import { rulesFor, type RuleFilter } from "../../../core/services/regions/protection-rules.ts";
 import { isSameFilter, putRule, writeStandIn } from "../stored-rules.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
-import { isLinkError, type RegionWire } from "../region-wire.ts";
+import { since } from "../../../contract/feature-levels.ts";
+import { fetchTargetStatus } from "../protection/target-status.ts";
+import { isLinkError, reached, type RegionWire } from "../region-wire.ts";
 import { callRegion } from "../relayed-calls.ts";
 import { isRebuilt, isSharedWith } from "../peer-gaps.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
@@ -37,7 +39,10 @@ export function protectionHandlers(
   "ProtectRegion" | "UnprotectRegion" | "ListProtection" | "CheckReadiness" | "SetStandIn"
 > {
   return {
-    ProtectRegion: protectRegion,
+    ProtectRegion: async (call, request) => {
+      if (request.standby === true) await requireStandbySupport(call, wire, request.to);
+      return protectRegion(call, request);
+    },
     UnprotectRegion: unprotectRegion,
     ListProtection: listProtection,
     CheckReadiness: checkReadiness(protection, wire),
@@ -57,6 +62,16 @@ const protectRegion: Handler<"ProtectRegion"> = async (call, request) => {
   const rule = { ...filter, ...standby, createdAt: clock.now() };
   return changeRecords(call, (records) => ({ added: putRule(records, to, rule) }));
 };
+
+/** An earlier release would ignore the setting, and go on creating secrets. */
+async function requireStandbySupport(
+  call: OperationCall,
+  wire: RegionWire,
+  to: string,
+): Promise<void> {
+  const { featureLevel } = await reached(() => fetchTargetStatus(wire, requireKnown(call, to), {}));
+  if (featureLevel < since.standby) throw refuseCall("upgrade_under_way", {});
+}
 
 const unprotectRegion: Handler<"UnprotectRegion"> = async (call, request) => {
   const filter = filterOf(request);

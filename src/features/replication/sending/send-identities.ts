@@ -26,7 +26,7 @@ import { mergeRevocations, revocationBatch } from "./merge-revocations.ts";
 import { isRebuilt, putGaps } from "../peer-gaps.ts";
 import { mergePeople } from "../unsent-people.ts";
 import { recordsOf } from "../../../core/services/all-records.ts";
-import { markClosed } from "../takeover.ts";
+import { beginTakeover, markClosed } from "../takeover.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 /** A batch exceeds this by one change at most. */
@@ -126,6 +126,7 @@ async function mergeRetained(
     const home = records.get(recordTables.identityHome, identityHomeId);
     if (home !== undefined && lacksPreviousSource) {
       records.put(recordTables.identityHome, identityHomeId, { ...home, before: from });
+      beginTakeover(records, group.view, from);
     }
     const target = { view: group.view, records, keyring: requireKeyring(keys), now: clock.now() };
     for (const record of retained ?? []) {
