@@ -6,7 +6,7 @@ import { decidingRegion, identityHomeId } from "../../core/services/regions/iden
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
-import { changeRecords } from "../../core/services/change-records.ts";
+import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
 
 export type SourceTerm = Pick<IdentityHome, "region" | "epoch">;
 
@@ -72,6 +72,22 @@ export function takenOver(
 export function withoutRegion(home: IdentityHome, region: string): IdentityHome | undefined {
   if (decidingRegion(home) === region) return undefined;
   return { ...home, regions: home.regions.filter((each) => each !== region) };
+}
+
+export function putShared(records: PlannedRecords, region: string, other: string): void {
+  const home =
+    records.get(recordTables.identityHome, identityHomeId) ??
+    withSource({ regions: [region] }, { region, epoch: 1 });
+  if (home.regions.includes(other)) return;
+  records.put(recordTables.identityHome, identityHomeId, {
+    ...home,
+    regions: [...home.regions, other],
+  });
+}
+
+export function putFollowed(records: PlannedRecords, region: string, other: string): void {
+  const followed = withSource({ regions: [other, region] }, { region: other, epoch: 0 });
+  records.put(recordTables.identityHome, identityHomeId, followed);
 }
 
 export function changeIdentityHome(

@@ -300,9 +300,10 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     when: "a region that stopped following",
     cause: ({ europe }) => europe.call("FollowIdentities", { region: to }),
     prints: /lack the principals[^]*region invite --standby[^]*region join TOKEN/,
-    remedy: async ({ america, europe }) => {
+    remedy: async ({ america, europe, regions }) => {
       const { ticket } = await america.call("InviteRegion", { standby: true });
       await europe.call("JoinRegion", { ticket, standby: true });
+      await regions.settle();
     },
   },
   {

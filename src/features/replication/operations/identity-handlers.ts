@@ -14,7 +14,8 @@ import type { Handler, OperationCall, HandlersFor } from "../../../core/services
 import {
   identityHome,
   takenOver,
-  withSource,
+  putFollowed,
+  putShared,
   withoutRegion,
   changeIdentityHome,
 } from "../identity-source.ts";
@@ -34,18 +35,6 @@ export const shareIdentities: Handler<"ShareIdentities"> = async (call, { region
   });
   return {};
 };
-
-export function putShared(records: PlannedRecords, region: string, other: string): void {
-  const home =
-    records.get(table, identityHomeId) ?? withSource({ regions: [region] }, { region, epoch: 1 });
-  if (home.regions.includes(other)) return;
-  records.put(table, identityHomeId, { ...home, regions: [...home.regions, other] });
-}
-
-export function putFollowed(records: PlannedRecords, region: string, other: string): void {
-  const followed = withSource({ regions: [other, region] }, { region: other, epoch: 0 });
-  records.put(table, identityHomeId, followed);
-}
 
 /** This region's own identities are replaced when the other region's arrive. */
 const followIdentities: Handler<"FollowIdentities"> = async (call, { region: other, force }) => {

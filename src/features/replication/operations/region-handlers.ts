@@ -6,7 +6,7 @@ import {
   type PeeringToken,
 } from "../../../contract/peering-token.ts";
 import { requireSupport } from "../../../core/machine/feature-level.ts";
-import { awaitReadiness, becomeStandby, requireActive } from "./standby-setup.ts";
+import { awaitReadiness, becomeStandby, requireActive } from "../standby-setup.ts";
 import { epochMs, optionalTime } from "../../../base/ids.ts";
 import { describeRefusal, refuseCall } from "../../../contract/errors/errors.ts";
 import type { QueryView, StateView } from "../../../core/machine/state-view.ts";

@@ -5,7 +5,7 @@ import { hasSameBytes, utf8 } from "../../../base/bytes.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { KnownRegion } from "../../../generated/record-types.ts";
 import { standbyMark } from "../../../contract/peering-token.ts";
-import { admitStandby } from "../operations/standby-setup.ts";
+import { admitStandby } from "../standby-setup.ts";
 import { serveRelayed } from "../relayed-calls.ts";
 import { listReads } from "../replica-reads.ts";
 import { differentBuckets } from "../document-digests.ts";

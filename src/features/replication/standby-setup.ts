@@ -1,18 +1,18 @@
 // What a standby's peering token does besides linking. Each region commits its part together with
 // the link, and replication does the rest, so the set-up needs no further request of the caller.
 import { setTimeout as pause } from "node:timers/promises";
-import { refuseCall } from "../../../contract/errors/errors.ts";
-import type { ResponseOf } from "../../../contract/operations.ts";
-import type { PlannedRecords } from "../../../core/services/change-records.ts";
-import type { ServiceDeps } from "../../../core/services/deps.ts";
-import type { OperationCall } from "../../../core/services/operation-call.ts";
-import { decidingRegion, identityHomeId } from "../../../core/services/regions/identity-home.ts";
-import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
-import { requireKnown } from "../known-regions.ts";
-import { isSharedWith } from "../peer-gaps.ts";
-import { isLinkError, type RegionWire } from "../region-wire.ts";
-import { putRule, writeStandIn } from "../stored-rules.ts";
-import { putFollowed, putShared } from "./identity-handlers.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
+import type { PlannedRecords } from "../../core/services/change-records.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
+import { decidingRegion, identityHomeId } from "../../core/services/regions/identity-home.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { requireKnown } from "./known-regions.ts";
+import { isSharedWith } from "./peer-gaps.ts";
+import { isLinkError, type RegionWire } from "./region-wire.ts";
+import { putRule, writeStandIn } from "./stored-rules.ts";
+import { putFollowed, putShared } from "./identity-source.ts";
 
 const { identityHome: homes, region: regions } = recordTables;
 
