@@ -74,11 +74,13 @@ export const replication = defineFeature({
         ...listenerHandlers,
       },
       checks: replicationChecks({ list: listRegions({ service, links }), protection }),
-      status: () => standbyStatus(services.group.view),
+      status: () => ({
+        ...standbyStatus(services.group.view),
+        ...(activity.isUnconfirmed() && { unconfirmed: true }),
+      }),
       metrics: regionMetrics({ services, links, protection, clock }),
       isPrimaryIn: (region, name) => primaries.isPrimaryIn(services.group.view, region, name),
       activity,
-      status: () => (activity.isUnconfirmed() ? { unconfirmed: true } : {}),
       servePeer: activity.serve.bind(activity),
       provides: { wire, routes },
       async listen() {
