@@ -133,7 +133,9 @@ export const failoverCommands = [
 /** The active region is no default for a failover, unless it has taken over and is to continue. */
 async function mayTakeOver(client: HoldfastClient): Promise<boolean> {
   const { region, identityHome } = await client.listRegions({});
-  return identityHome !== region || (await client.listProtection({})).standsInFor.length > 0;
+  if (identityHome !== region) return true;
+  const { rules, standsInFor } = await client.listProtection({});
+  return standsInFor.some((each) => !rules.some(({ to }) => to === each));
 }
 
 const stopping = ["target_failing", "key_unusable"];

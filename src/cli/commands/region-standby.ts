@@ -38,7 +38,7 @@ export async function joinAsStandby(
   const plan = [
     `${region} will receive every secret of ${active}, and only the active region will create secrets.`,
     ...(isFollowing ? [] : await followPlan(client, active)),
-    `The secrets that ${region} already has stay, and the policies of ${active} decide who reads them.`,
+    `The secrets that ${region} already has stay, and get no replica by this set-up. The policies of ${active} decide who reads them.`,
   ];
   await confirmPlan(plan.join("\n"), self.opts<PlanOptions>());
   const message = await client

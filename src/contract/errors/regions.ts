@@ -33,7 +33,7 @@ const standbyProblems = {
   inactive: (region: string): string =>
     `Only the active region, ${region}, can invite a standby. If it is lost, run ${quotedCommand("region failover")} first.`,
   takeover: (region: string): string =>
-    `The inviting region has taken over from ${region}. Fail back before you add a standby, or run ${quotedCommand("region forget", region)} there if that region will never return.`,
+    `The inviting region has taken over from ${region}. Rebuild that region or fail back before you add a standby. If it will never return, change the applications that still use its name, and then run ${quotedCommand("region stand-in disable", region)} and ${quotedCommand("region forget", region)} in the inviting region.`,
   shared: (region: string): string =>
     `This region shares the identities that ${region} manages, and would lose them. Create the token in ${region}, and use it in the region that is to be the standby.`,
 };

@@ -186,6 +186,12 @@ export const readiness = {
       ["to", "upgrade every node"],
     ],
   },
+  primary_inactive: {
+    isWarning: true,
+    names: secrets,
+    summary: "Secrets that FROM cannot change, because their primary region is still TO",
+    fixes: [["from", commandLine("region failover", { to: "FROM", from: "TO" })]],
+  },
   host_name_missing: {
     isWarning: true,
     summary: "Host names of FROM that TO does not accept",

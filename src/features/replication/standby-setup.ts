@@ -7,6 +7,7 @@ import type { PlannedRecords } from "../../core/services/change-records.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { decidingRegion, identityHomeId } from "../../core/services/regions/identity-home.ts";
+import { rulesFor, rulesFrom } from "../../core/services/regions/protection-rules.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { requireKnown } from "./known-regions.ts";
 import { isSharedWith } from "./peer-gaps.ts";
@@ -29,12 +30,15 @@ export function requireActive(records: PlannedRecords, here: string): void {
  */
 export function admitStandby(
   records: PlannedRecords,
-  { identity, clock }: ServiceDeps,
+  { identity, clock, group: { view } }: ServiceDeps,
   joining: string,
 ): boolean {
   requireActive(records, identity.region);
   const home = records.get(homes, identityHomeId);
-  const lender = home?.regions.find((each) => each === home.before);
+  // A primary that came back by a switchover also has a `before`, but that region is its standby.
+  const isStandby = (region: string): boolean =>
+    rulesFor(view, region).length > 0 && rulesFrom(view, region).length === 0;
+  const lender = home?.regions.find((each) => each === home.before && !isStandby(each));
   if (lender === joining) return true;
   if (lender !== undefined) {
     throw refuseCall("standby_impossible", { reason: "takeover", region: lender });

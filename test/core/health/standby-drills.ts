@@ -60,6 +60,25 @@ export const standbyDrills: readonly Drill<SimulatedSite>[] = [
     },
   },
   {
+    check: "readiness/primary_inactive",
+    when: "a secret that had not arrived at a failover",
+    cause: async ({ america, europe, regions }) => {
+      await regions.create("db");
+      await europe.call("SetStandIn", { region: from, enabled: true });
+      await regions.protect({ standby: true });
+      await america.call("SwitchOver", { to: europe.name });
+      await regions.settle();
+      await europe.call("CreateSecret", { name: "late", clientRequestToken: versionToken(1) });
+      await america.call("FailOver", {});
+      await regions.settle();
+    },
+    prints: /^ {2}late$[^]*in us-east-1: holdfast region failover --to us-east-1 --from eu-west-1/m,
+    remedy: async ({ america, europe, regions }) => {
+      await america.call("FailOver", { from: europe.name });
+      await regions.settle();
+    },
+  },
+  {
     check: "readiness/only_replicas",
     when: "a region that is the primary of no secret",
     cause: async ({ europe, regions }) => {

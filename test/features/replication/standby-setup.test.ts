@@ -41,6 +41,18 @@ describe("a standby's peering token", () => {
     await assertSetUp();
   });
 
+  it("completes a pair that has switched over, and back by another switchover", async () => {
+    await regions.europe.call("FollowIdentities", { region: from });
+    await regions.protect();
+    await regions.settle();
+    await regions.america.call("SwitchOver", { to });
+    await regions.settle();
+    await regions.europe.call("SwitchOver", { to: from });
+    await regions.settle();
+    await setUp(regions.america, regions.europe);
+    await assertSetUp();
+  });
+
   it("works again after a lost response, but does not bring a removed rule back", async () => {
     const { america, europe, fleet } = regions;
     const { ticket } = await america.call("InviteRegion", { standby });

@@ -30,7 +30,12 @@ import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { urlAddress } from "../../../core/services/outbound-hosts.ts";
 import { principalIn } from "../../../core/services/principal-codec.ts";
-import { isMatched, rulesFor } from "../../../core/services/regions/protection-rules.ts";
+import {
+  isMatched,
+  rulesFor,
+  standbyRulesWith,
+} from "../../../core/services/regions/protection-rules.ts";
+import { activeRegion, isTakeoverOpen } from "../../../core/services/regions/new-secrets.ts";
 import { isSharedWith } from "../peer-gaps.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";
 import { signOnClients } from "../../../core/services/access/sign-on-clients.ts";
@@ -80,6 +85,7 @@ export async function assessReadiness(
   for await (const secret of sharedSecrets(view, () => true, call.caller)) {
     if (isLivePrimary(secret)) survey.visit(secret);
     else if (isReplica(secret)) replicas += 1;
+    if (isLeftIn(to.region, secret, call)) findings.add("primary_inactive", secret.name);
   }
   for await (const policy of regionalPolicies(view, survey.regions)) survey.addPolicy(policy);
   for await (const [each] of contentsOf(view, recordTables.identityProvider)) {
@@ -119,6 +125,14 @@ export async function reportFindings(
     reportedAt: deps.clock.now(),
   });
   await orTrouble(fetchTargetStatus(wire, to, { report, assessment }));
+}
+
+/** A failover misses a secret that had not arrived, and clients here cannot change it later. */
+function isLeftIn(region: string, secret: SecretRecord, { deps }: OperationCall): boolean {
+  const { view } = deps.group;
+  if (secret.placement?.home !== region || activeRegion(view) !== deps.identity.region)
+    return false;
+  return isTakeoverOpen(view, region) && isMatched(standbyRulesWith(view, region), secret);
 }
 
 async function orTrouble(asking: Promise<TargetStatus>): Promise<TargetStatus | string> {
