@@ -90,6 +90,7 @@ describe("setting up a standby", () => {
       assert.match(await must(each, "region readiness"), /^eu-west-1 is ready/);
     }
     assert.equal((await run(america, "region failover --yes")).exitCode, 2);
+    assert.match(await must(signedIn, "region switchover --yes"), /run this command there/);
     assert.match(await must(america, "region switchover --yes"), /moved to eu-west-1: 1/);
     await must(signedIn, "region failback --yes");
     assert.match(await must(signedIn, "region failover --yes"), /Remove us-east-1 from the load/);

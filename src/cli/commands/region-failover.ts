@@ -68,7 +68,8 @@ export const failoverCommands = [
       );
       await confirm(flags, to, `${to} will become the primary for this region's secrets.`);
       const moved = await move(flags, (scope) => client.switchOver({ to, ...scope }));
-      const text = movedText(flags, moved, to);
+      const hint = flags.to === undefined && !moved.secrets ? await alreadyActive(client, to) : "";
+      const text = movedText(flags, moved, to) + hint;
       return moveOutput("SwitchOverResponse", flags, moved, text);
     }, regionTimeout),
 
@@ -136,6 +137,12 @@ async function mayTakeOver(client: HoldfastClient): Promise<boolean> {
   if (identityHome !== region) return true;
   const { rules, standsInFor } = await client.listProtection({});
   return standsInFor.some((each) => !rules.some(({ to }) => to === each));
+}
+
+/** In a standby, a switchover without `--to` was probably meant for the other direction. */
+async function alreadyActive(client: HoldfastClient, to: string): Promise<string> {
+  if ((await client.listRegions({})).identityHome !== to) return "";
+  return `${to} is the active region. To move the secrets here, run this command there.\n`;
 }
 
 const stopping = ["target_failing", "key_unusable"];
