@@ -13,6 +13,7 @@ import { readEnvFile } from "../../cluster/local/env-file.ts";
 import { ownHost } from "../release/initialized-node.ts";
 import { baseEnvironment, holdfastProgram, runHoldfast, type Run } from "../cli/run-holdfast.ts";
 import { requireProgram } from "../support/private-server.ts";
+import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
 import { Server } from "../support/server-machine.ts";
 import { eventually, until } from "../support/waiting.ts";
 import { projectFolder } from "./plain-client.ts";
@@ -32,10 +33,13 @@ describe("a region and its standby behind HAProxy", function () {
   let joinTokens: readonly string[];
   let sdkProgram: ChildProcess;
   let watcher: Server;
+  let provider: ScriptedProvider;
 
+  const url = `https://${ownHost(balancer)}:7401`;
   const fileOf = (node: number, name: string): string => join(home, String(node), name);
   const bothCas = (): string => join(home, "holdfast-cas.pem");
   const laptop = () => ({ XDG_CONFIG_HOME: join(home, "laptop") });
+  const ssoLaptop = () => ({ XDG_CONFIG_HOME: join(home, "sso-laptop") });
 
   async function start(...machines: readonly number[]): Promise<void> {
     const started = machines.map((node) => {
@@ -75,6 +79,25 @@ describe("a region and its standby behind HAProxy", function () {
 
   const developer = (line: string, stdin?: string): Promise<Run> =>
     runHoldfast(line.split(" "), { environment: laptop(), stdin });
+
+  const ssoUser = (line: string): Promise<Run> =>
+    runHoldfast(line.split(" "), { environment: ssoLaptop() });
+
+  /** Always the same command, which names only the first region's CA. */
+  async function signInWithSso(): Promise<void> {
+    const words = ["login", url, "--no-browser", "--ca-file", fileOf(us, "tls/ca.pem")];
+    const env = { ...baseEnvironment, ...ssoLaptop() };
+    const login = new Server(spawn(process.execPath, [holdfastProgram, ...words], { env }));
+    cleanups.push(() => login.stop("SIGKILL"));
+    const link = /(\S+)\/console\/#cli=(\S+)\n/;
+    const [, origin, cli] = link.exec((await login.printed(link)).output) ?? [];
+    assert.equal(origin, url);
+    const browser = { AWS_ENDPOINT_URL_SECRETS_MANAGER: url, HOLDFAST_CA_FILE: bothCas() };
+    const account = { token: { sub: "00u1", email: "sam@example.com", email_verified: true } };
+    login.child.stdin?.end(`${await provider.visit(browser, account, cli)}\n`);
+    await login.exited;
+    assert.equal(login.child.exitCode, 0, login.output);
+  }
 
   async function output(running: Promise<Run>): Promise<string> {
     const { exitCode, stdout, stderr } = await running;
@@ -137,6 +160,15 @@ describe("a region and its standby behind HAProxy", function () {
     await start(us, eu);
     joinTokens = readFileSync(fileOf(us, "join-tokens"), "utf8").split("\n");
     await start(12, 13);
+    await kill(...america, eu);
+    for (const node of [...america, eu]) {
+      const file = fileOf(node, "config.json");
+      const stored = JSON.parse(readFileSync(file, "utf8")) as object;
+      // The scripted provider serves plain HTTP on loopback.
+      const settings = { console: { url }, rotation: { plainOnLoopback: true } };
+      writeFileSync(file, JSON.stringify({ ...stored, ...settings }));
+    }
+    await start(...america, eu);
     const cas = [us, eu].map((node) => readFileSync(fileOf(node, "tls/ca.pem"), "utf8"));
     writeFileSync(bothCas(), cas.join(""));
     await untilProbe(200, us, eu);
@@ -156,7 +188,6 @@ describe("a region and its standby behind HAProxy", function () {
   });
 
   before("clients that know only the balancer's address", async () => {
-    const url = `https://${ownHost(balancer)}:7401`;
     const created = async (kind: string) => {
       const printed = await output(operator(us, `access ${kind} create user/dev -o json`));
       return JSON.parse(printed) as Record<string, string>;
@@ -190,6 +221,16 @@ describe("a region and its standby behind HAProxy", function () {
     await watcher.printed(/started with 3000\/\./);
   });
 
+  before("a person who uses single sign-on at that address", async () => {
+    provider = await ScriptedProvider.start();
+    cleanups.push(() => provider[Symbol.asyncDispose]());
+    const flags = `--issuer ${provider.issuer} --audience ${audience} --sso`;
+    await output(operator(us, `access provider put company ${flags}`));
+    await output(operator(us, "access grant company:person/sam@example.com read shop/"));
+    await signInWithSso();
+    assert.equal(await output(ssoUser("get PORT -e shop/")), "3000");
+  });
+
   after(async () => {
     for (const cleanup of cleanups.toReversed()) await cleanup();
   });
@@ -221,6 +262,15 @@ describe("a region and its standby behind HAProxy", function () {
     assert.equal(await warningAt(eu), "");
   });
 
+  it("asks a user of single sign-on only to sign in again after the failover", async () => {
+    const { stderr } = await ssoUser("get ADDED -e shop/");
+    assert.match(stderr, /not valid in eu-west-1[^]*holdfast login/);
+
+    await printTime("Signing in again", signInWithSso);
+
+    assert.equal(await output(ssoUser("get ADDED -e shop/")), "during");
+  });
+
   it("stays with the standby when the replaced region returns", async () => {
     await start(...america);
 
@@ -239,6 +289,15 @@ describe("a region and its standby behind HAProxy", function () {
     assert.equal(await read("ADDED"), "after");
     assert.equal(await probe(eu), 503);
     assert.equal(watcher.output.match(/started with/g)?.length, 3, watcher.output);
+  });
+
+  it("asks a user of single sign-on only to sign in again after the failback", async () => {
+    const { stderr } = await ssoUser("get ADDED -e shop/");
+    assert.match(stderr, /not valid in us-east-1[^]*holdfast login/);
+
+    await printTime("Signing in again", signInWithSso);
+
+    assert.equal(await output(ssoUser("get ADDED -e shop/")), "after");
   });
 
   it("does not warn after a rolling restart, even while the standby is down", async () => {
