@@ -32,14 +32,17 @@ export class TokenBuckets {
     return this.#buckets.size;
   }
 
-  /** Takes one token from the bucket of `key`, if it has one. */
-  take(key: string, nowMs: number): boolean {
+  /**
+   * Takes one token from the bucket of `key`, if it has one. With `credit` it takes so many, even
+   * more than the capacity, unless the bucket is already overdrawn.
+   */
+  take(key: string, nowMs: number, credit?: number): boolean {
     const tokens = this.#tokensOf(key, nowMs);
-    const isThere = tokens >= 1;
+    const isThere = tokens >= (credit === undefined ? 1 : 0);
     // Deleting moves the key to the end of the map. A repeated key is already there.
     if (key !== this.#lastKey) this.#buckets.delete(key);
     this.#lastKey = key;
-    this.#buckets.set(key, { tokens: isThere ? tokens - 1 : tokens, atMs: nowMs });
+    this.#buckets.set(key, { tokens: isThere ? tokens - (credit ?? 1) : tokens, atMs: nowMs });
     this.#forget(nowMs);
     return isThere;
   }

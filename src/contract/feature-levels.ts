@@ -48,4 +48,6 @@ export const since = {
   exactReads: 15,
   /** Rules that make a region a standby, and the tokens that set one up. */
   standby: 16,
+  /** Definitions of environments, and the check of a batch against them. */
+  environments: 16,
 } as const;

@@ -38,9 +38,9 @@ export interface Row<Input extends string = string, Output extends string = stri
   readonly retry?: "read" | "token" | "token_with_value" | "once";
   /**
    * The client sends it only to the nearest region, because it would mean something else in
-   * another. This holds anyway for every service but SecretsManager.
+   * another. Default: true for every service but SecretsManager.
    */
-  readonly nearOnly?: true;
+  readonly nearOnly?: boolean;
   /** Like `nearOnly`, unless another region is active in the nearest one's place. */
   readonly orActive?: true;
   /** The client tries other regions if the nearest is down, or does not manage identities. */
@@ -73,6 +73,7 @@ const requestChange = { kind: "write", on: "arn", since: 14, anyRegion: true } a
 export const serviceDefaults = {
   SecretsManager: { prefix: "secretsmanager", rate: "changeSecret" },
   Changes: { prefix: "holdfast", rate: "batchChange" },
+  Environments: { prefix: "holdfast", rate: "getSecretValue" },
   Keys: { prefix: "kms", rate: "cluster" },
   Cluster: { prefix: "holdfast", rate: "cluster" },
   Reports: { prefix: "holdfast", rate: "cluster" },
@@ -250,6 +251,8 @@ export const publicRows: {
     audit: ["clientRequestToken", "dryRun"],
     retry: "token",
     orActive: true,
+    since: 16,
+    newFields: ["checkEnvironments"],
   },
   GetSecretHistory: {
     kind: "read",
@@ -355,6 +358,25 @@ export const publicRows: {
     on: "*",
     audit: ["name", "arn", "clientRequestToken", "kmsKeyId", "tags", "type"],
     retry: "token",
+  },
+
+  // Environments
+  GetEnvironment: {
+    kind: "read",
+    isPage: true,
+    on: "arn",
+    action: "secretsmanager:DescribeSecret",
+    audit: ["name", "folders", "view"],
+    nearOnly: false,
+  },
+  ListEnvironments: {
+    kind: "read",
+    isPage: true,
+    on: "*",
+    action: "secretsmanager:ListSecrets",
+    rate: "listSecrets",
+    audit: ["prefix", "source"],
+    nearOnly: false,
   },
 
   // Regions

@@ -13,6 +13,8 @@ export class ResolveError extends Error {
   override readonly name = "ResolveError";
 }
 
+export class MalformedReference extends ResolveError {}
+
 export interface Reference {
   readonly secretId: string;
   /** A top-level key of a JSON object. Without it, the whole value. */
@@ -107,6 +109,11 @@ export function parseTemplate(text: string, source: string): Template {
   return [...parts, text.slice(end)].filter((part) => part !== "");
 }
 
+/** False if the text certainly renders as itself. JSON may spell a brace as an escape. */
+export function mayRefer(text: string): boolean {
+  return text.includes("{{") || text.includes("\\u");
+}
+
 /** The template that renders as `text`. */
 export function literal(text: string): string {
   return text.replace(opening, (opened) => `{{!${opened.slice(2)}`);
@@ -162,7 +169,7 @@ function parseFiltered(text: string): Reference {
 /** Adds the location to a syntax error. Returns any other error unchanged. */
 export function malformed(place: string, error: unknown): unknown {
   if (!(error instanceof ResolveError)) return error;
-  return new ResolveError(`Malformed reference in ${place}: ${error.message}`);
+  return new MalformedReference(`Malformed reference in ${place}: ${error.message}`);
 }
 
 /** For messages, and as an identity: two references with one name have one value. */

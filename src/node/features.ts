@@ -1,6 +1,7 @@
 // Everything that a node runs. Features start in this order, and stop in the opposite one.
 import { auditShipping } from "../features/audit-shipping/feature.ts";
 import { backups } from "../features/backups/feature.ts";
+import { environments } from "../features/environments/feature.ts";
 import { grants } from "../features/grants/feature.ts";
 import { incidents } from "../features/incidents/feature.ts";
 import { leases } from "../features/leases/feature.ts";
@@ -21,6 +22,7 @@ import type { AssembledNode } from "./node-context.ts";
 const list = [
   core,
   search,
+  environments,
   undo,
   watch,
   usage,

@@ -4,6 +4,7 @@ import type { Handlers } from "../../src/core/services/operation-call.ts";
 import { coreHandlers } from "../../src/core/services/dispatch/handlers.ts";
 import { nodeHandlers } from "../../src/core/services/jobs/node-handlers.ts";
 import { searchHandlers } from "../../src/features/search/feature.ts";
+import { environmentHandlers } from "../../src/features/environments/feature.ts";
 import { undoHandlers } from "../../src/features/undo/feature.ts";
 import { usageHandlers } from "../../src/features/usage/feature.ts";
 import { grantHandlers } from "../../src/features/grants/feature.ts";
@@ -14,6 +15,7 @@ export const serviceHandlers: Handlers = {
   ...coreHandlers,
   ...nodeHandlers,
   ...searchHandlers,
+  ...environmentHandlers,
   ...undoHandlers,
   ...usageHandlers,
   ...grantHandlers,

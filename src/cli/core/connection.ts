@@ -52,7 +52,11 @@ function holdWarning(command: Command): (response: AnswerNote) => void {
   let hasWarnedOfListing = false;
   let hasWarnedOfStandby = false;
   return ({ method, endpoint, onHold, unconfirmed, isOtherRegion }) => {
-    if (method === "ListSecrets" && isOtherRegion === true && !hasWarnedOfListing) {
+    if (
+      ["ListSecrets", "GetEnvironment"].includes(method) &&
+      isOtherRegion === true &&
+      !hasWarnedOfListing
+    ) {
       hasWarnedOfListing = true;
       printWarning(
         `The list of secrets comes from another region, at ${endpoint}. It lacks those that have no replica there.`,

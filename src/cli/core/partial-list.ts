@@ -12,22 +12,28 @@ export async function partialListWarning(
 ): Promise<string | undefined> {
   const where = prefix || "the region";
   try {
-    const { isPartial, requestablePrefix: folder } = await client.listFolder({
-      prefix,
-      maxResults: 0,
-    });
-    if (isPartial !== true) return undefined;
-    const advice =
-      folder === undefined
-        ? "Ask an administrator for access."
-        : `You may request access: ${commandLine("access request", "read", folder, { for: "1h", reason: "TEXT" })}`;
-    return `You may not see all secrets in ${where}. ${advice}`;
+    return partialWarning(where, await client.listFolder({ prefix, maxResults: 0 }));
   } catch (error) {
     if (!isCallError(error)) throw error;
     // A release without the operation has no partial lists.
     if (error.code === "unknown_operation") return undefined;
     return `It is not known whether you see all secrets in ${where}: ${error.message}`;
   }
+}
+
+export function partialWarning(
+  where: string,
+  {
+    isPartial,
+    requestablePrefix: folder,
+  }: { readonly isPartial?: boolean; readonly requestablePrefix?: string | undefined },
+): string | undefined {
+  if (isPartial !== true) return undefined;
+  const advice =
+    folder === undefined
+      ? "Ask an administrator for access."
+      : `You may request access: ${commandLine("access request", "read", folder, { for: "1h", reason: "TEXT" })}`;
+  return `You may not see all secrets in ${where}. ${advice}`;
 }
 
 /** Returns whether it has warned. */

@@ -19,7 +19,7 @@ import { regionEnd, type End } from "../core/ends.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
-import { overrideSources } from "../run/listed-variables.ts";
+import { overrideSources } from "../../contract/environment/binding.ts";
 import { labelOf, type Environment } from "../run/project.ts";
 import { exportFile, type ExportFileOptions } from "../transfer/export-file.ts";
 import { parseFile, type FileOptions } from "../transfer/files.ts";
@@ -183,7 +183,7 @@ export async function exportEnvironment(
   options: ExportFileOptions & { readonly file: string },
   self: Command,
 ): Promise<Output> {
-  using session = await openEnvironment(environment, "read", self);
+  using session = await openEnvironment({ ...environment, needs: {} }, "read", self);
   const contents = new Contents();
   const leaveOut = (name: string, reason: string): void => {
     if (options.skipInvalid === undefined) {

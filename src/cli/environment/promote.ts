@@ -8,7 +8,7 @@ import type { DiffOptions } from "../changes/compare.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import type { PlanOptions } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
-import { referenceTo } from "../run/listed-variables.ts";
+import { referenceTo } from "../../contract/environment/binding.ts";
 import { environmentOf, labelOf } from "../run/project.ts";
 import { planFor, planOfPossible, requirePossible, save } from "./save.ts";
 import { openEnvironment } from "./regions.ts";

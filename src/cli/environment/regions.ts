@@ -13,7 +13,15 @@ import { Session } from "./session.ts";
  * The nearest region that responds, or for a write the folder's primary region. A variable that is
  * written in any other would never reach that.
  */
-export async function openEnvironment(
+export const openEnvironment: typeof choose = async (environment, purpose, self) => {
+  const session = await choose(environment, purpose, self);
+  session.onOutside = (warning) => {
+    printWarning(warning, self);
+  };
+  return session;
+};
+
+async function choose(
   environment: Environment,
   purpose: "read" | "write",
   self: Command,
@@ -67,8 +75,8 @@ async function openIn(
   }
 }
 
-function hasHome({ folders }: Session): boolean {
-  return folders.at(-1)?.secrets.some(hasVariables) === true;
+function hasHome({ folders, definition }: Session): boolean {
+  return definition !== undefined || folders.at(-1)?.secrets.some(hasVariables) === true;
 }
 
 /** Whether a new folder of the nearest region belongs in this session's region. */

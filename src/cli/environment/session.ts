@@ -7,7 +7,6 @@ import {
   hasVariables,
   isNamedByValue,
   variablesOf,
-  type Folder,
   type FolderSecret,
   type Variable,
 } from "../../contract/environment/variables.ts";
@@ -16,9 +15,9 @@ import { readProblem } from "../changes/read-secrets.ts";
 import { CommandFailure } from "../core/errors.ts";
 import type { PlanOptions } from "../core/input.ts";
 import { printWarning } from "../core/output.ts";
-import { partialListWarning } from "../core/partial-list.ts";
-import { emptyShared, referenceTo } from "../run/listed-variables.ts";
-import { Listing } from "../run/listing.ts";
+import { referenceTo } from "../../contract/environment/binding.ts";
+import { emptyShared, resolveIn } from "../run/listed-variables.ts";
+import { Listing, type ListedFolder } from "../run/listing.ts";
 import type { Environment } from "../run/project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -38,21 +37,21 @@ export class Session implements Disposable {
   readonly unreadable = new Map<string, string>();
   /** Set if the nearest region did not respond, and this one has only replicas. */
   fallback: string | undefined;
-  folders: readonly Folder[] = [];
+  folders: readonly ListedFolder[] = [];
+  /** Names each secret outside the environment that a resolved value has led to. */
+  onOutside: (warning: string) => void = () => undefined;
   variables: ReadonlyMap<string, Variable> = new Map();
   readonly #listing: Listing;
+  readonly #warned = new Set<string>();
 
   /** Reads only the secrets whose names do not say which variables they hold. */
   static async open(client: HoldfastClient, environment: Environment): Promise<Session> {
     const session = new Session(client, environment);
-    const folders: Folder[] = [];
-    for (const prefix of environment.folders) {
-      folders.push({ prefix, secrets: await session.#listing.list(prefix, "with deleted") });
-      const warning = await partialListWarning(client, prefix);
+    const folders = await session.#listing.load(environment);
+    for (const { prefix, warning } of folders) {
       if (warning !== undefined) session.partial.set(prefix, warning);
     }
-    session.folders = folders;
-    session.variables = variablesOf(folders);
+    session.#update(folders);
     // No other secret can win over one of the last folder that has the variable's own name.
     const only = session.variables.get(environment.only ?? "");
     if (only?.isOwn === true && only.prefix === session.home) return session;
@@ -81,6 +80,15 @@ export class Session implements Disposable {
     return this.environment.folders.at(-1) ?? "";
   }
 
+  get definition(): ListedFolder["definition"] {
+    return this.folders.at(-1)?.definition;
+  }
+
+  /** Whether the region accepts definitions, and checks a batch against environments. */
+  get isUpgraded(): boolean {
+    return this.#listing.isUpgraded;
+  }
+
   /** Each read is audited, and counts among the values that the caller has seen. */
   async read(names: Iterable<string> = this.variables.keys()): Promise<void> {
     const wanted = new Set(Array.from(names, (name) => this.variables.get(name)?.secret));
@@ -107,13 +115,20 @@ export class Session implements Disposable {
         return secret;
       }
     };
-    this.folders = await Promise.all(
-      this.folders.map(async ({ prefix, secrets }) => ({
-        prefix,
-        secrets: await Promise.all(secrets.map(withValue)),
-      })),
-    );
-    this.variables = variablesOf(this.folders);
+    const folders = this.folders.map(async (folder) => ({
+      ...folder,
+      secrets: await Promise.all(folder.secrets.map(withValue)),
+    }));
+    this.#update(await Promise.all(folders));
+  }
+
+  #update(folders: readonly ListedFolder[]): void {
+    this.folders = folders;
+    this.variables = variablesOf(folders);
+    const warn = (warning: string): void => {
+      if (this.#warned.size < this.#warned.add(warning).size) this.onOutside(warning);
+    };
+    resolveIn(folders, this.variables, { resolver: this.resolver, warn });
   }
 
   /** Checks first, because a denied read is audited and could raise an alarm. */
@@ -154,7 +169,9 @@ export class Session implements Disposable {
     const unknown = this.folders.flatMap(({ prefix, secrets }) =>
       secrets.filter((each) => this.unreadable.has(each.name) && isNamedByValue(prefix, each)),
     );
-    const empty = this.folders.slice(0, -1).filter(({ secrets }) => !secrets.some(hasVariables));
+    const empty = this.folders
+      .slice(0, -1)
+      .filter(({ definition, secrets }) => !definition && !secrets.some(hasVariables));
     return [
       ...(this.fallback === undefined ? [] : [this.fallback]),
       ...this.partial.values(),

@@ -8,7 +8,7 @@ import { inFolder, type Template } from "../../contract/references.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
 import { embedded, type EnvFile } from "../run/environment.ts";
-import { overrideSources } from "../run/listed-variables.ts";
+import { overrideSources } from "../../contract/environment/binding.ts";
 import { environmentOf, labelOf, type Environment } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
@@ -26,7 +26,8 @@ export async function get(
   const environment = await environmentOf(options.environment);
   const { file, variables } = overridesOf(environment);
   const only = Object.keys(variables).length === 0 && { only: name };
-  using session = await openEnvironment({ ...environment, ...only }, "read", self);
+  const needs = { only: name.slice(0, 1_024), overridden: Object.keys(variables) };
+  using session = await openEnvironment({ ...environment, ...only, needs }, "read", self);
   const overrides = new Map<string, Template>();
   for (const entry of Object.entries(variables)) {
     const template = inFolder(embedded(entry, `"${file}"`).template, session.home);

@@ -18,17 +18,18 @@ import {
   type Reference,
   type Template,
 } from "../../contract/references.ts";
+import { maxEnvironmentBytes } from "../../contract/environment/variables.ts";
 import type { Resolver } from "../../client/resolver.ts";
 import type { KeyValue } from "../core/command.ts";
+import { overrideSources, referenceTo } from "../../contract/environment/binding.ts";
 import {
   coveringRisk,
   environmentVariables,
   keyVariables,
-  overrideSources,
-  referenceTo,
   type Reader,
 } from "./listed-variables.ts";
 import type { Listing } from "./listing.ts";
+import type { Environment } from "./project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type Variables = Readonly<Record<string, string>>;
@@ -40,8 +41,8 @@ export interface EnvFile {
 
 export interface Sources {
   readonly inherited: NodeJS.ProcessEnv;
-  /** Those of an environment. Every other source but `inherited` wins over its variables. */
-  readonly folders: readonly string[];
+  /** Every other source but `inherited` wins over its variables. */
+  readonly environment: Environment | undefined;
   /** The project's overrides of that environment. */
   readonly local: readonly EnvFile[];
   readonly files: readonly EnvFile[];
@@ -69,9 +70,6 @@ interface Variable {
   readonly prefix?: string;
 }
 
-/** Linux's limit for one variable, and half of its usual limit for all. */
-const maxBytes = { variable: 128 * 1024 - 1, all: 1024 * 1024 };
-
 /** Rejects as the resolver does. */
 export async function buildEnvironment(
   sources: Sources,
@@ -79,7 +77,8 @@ export async function buildEnvironment(
   resolver: Resolver,
 ): Promise<Variables> {
   const reader = { listing, resolver, warn: sources.warn };
-  const home = sources.folders.at(-1);
+  const { environment } = sources;
+  const home = environment?.folders.at(-1);
   const anchored = (variable: Variable): Variable =>
     home === undefined ? variable : { ...variable, template: inFolder(variable.template, home) };
   const named = [...variablesIn(sources.files), ...sources.explicit.map(explicit)].map(anchored);
@@ -105,7 +104,9 @@ export async function buildEnvironment(
     // The same key may already be there with a filter.
     if (chosen.get(name)?.origin !== origin) choose(chosen, variable);
   }
-  for (const variable of (await environmentVariables(sources.folders, reader)).values()) {
+  const needs = { overridden: [...chosen.keys(), ...overrides.keys()] };
+  const stored = environment ? await environmentVariables({ ...environment, needs }, reader) : [];
+  for (const variable of stored.values()) {
     const { name } = variable;
     const own = chosen.get(name) ?? overrides.get(name);
     if (own !== undefined && !overrides.has(name)) overrides.set(name, own);
@@ -231,8 +232,12 @@ async function render(variables: readonly Variable[], resolver: Resolver): Promi
       const filtered = `--env '${name}={{ holdfast:REFERENCE | base64 }}'`;
       throw failure(`the value is binary. Use ${filtered}, or a file`);
     }
-    if (size > maxBytes.variable) throw failure(`it is longer than ${maxBytes.variable} bytes`);
-    if (total > maxBytes.all) throw failure(`the environment exceeds ${maxBytes.all} bytes`);
+    if (size > maxEnvironmentBytes.variable) {
+      throw failure(`it is longer than ${maxEnvironmentBytes.variable} bytes`);
+    }
+    if (total > maxEnvironmentBytes.all) {
+      throw failure(`the environment exceeds ${maxEnvironmentBytes.all} bytes`);
+    }
     entries.push([name, value.toString()]);
   }
   return Object.fromEntries(entries);

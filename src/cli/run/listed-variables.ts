@@ -1,19 +1,21 @@
 // The variables that `holdfast run` takes from an environment, from --from and from --from-prefix.
 import type { Resolver } from "../../client/resolver.ts";
+import { bindingOf, isUsable } from "../../contract/environment/binding.ts";
 import {
+  hasVariables,
   identifier,
   isNamedByValue,
-  originOf,
   sourcesIn,
   variablesOf,
   type Folder,
   type FolderSecret,
   type Variable,
 } from "../../contract/environment/variables.ts";
-import { ResolveError, type Reference, type Template } from "../../contract/references.ts";
+import { ResolveError, type Reference } from "../../contract/references.ts";
 import { partialListWarning, siblingWarning } from "../core/partial-list.ts";
 import type { Listing } from "./listing.ts";
-import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import type { Environment } from "./project.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface Reader {
   readonly listing: Listing;
@@ -24,62 +26,71 @@ export interface Reader {
 export const coveringRisk =
   " The program may get an earlier folder's value in place of one that you cannot see.";
 
-/** Reads only the secrets whose names do not say which variables they hold. */
 export async function environmentVariables(
-  prefixes: readonly string[],
+  environment: Environment,
   reader: Reader,
 ): Promise<ReadonlyMap<string, Variable>> {
+  const { listing, resolver, warn } = reader;
+  const loaded = await listing.load(environment);
+  const isDefined = loaded.at(-1)?.definition !== undefined;
   const folders: Folder[] = [];
-  for (const [at, prefix] of prefixes.entries()) {
-    const listed = await secretsWithPrefix(prefix, reader, at === 0 ? "" : coveringRisk);
-    const secrets = await Promise.all(
-      listed.map(async (secret) => {
-        if (!isNamedByValue(prefix, secret)) return secret;
-        return {
-          ...secret,
-          value: (await reader.resolver.content({ secretId: secret.name })).value,
-        };
-      }),
-    );
-    folders.push({ prefix, secrets });
+  for (const [at, folder] of loaded.entries()) {
+    const { prefix, warning } = folder;
+    warnOfLeased(folder.secrets, reader);
+    const listed = isDefined
+      ? folder.secrets
+      : await stillListed(folder, reader, { warning, risk: at === 0 ? "" : coveringRisk });
+    // Through the resolver, which with --watch may keep a newer version than the loaded one.
+    const secrets = listed.map(async (secret) => {
+      if (!hasVariables(secret) || !isNamedByValue(prefix, secret)) return secret;
+      return { ...secret, value: (await resolver.content({ secretId: secret.name })).value };
+    });
+    folders.push({ ...folder, secrets: await Promise.all(secrets) });
   }
+  const variables = variablesOf(folders);
+  if (!isDefined) requireVariables(folders, reader);
+  else if (variables.size === 0) warn(`${noVariables(environment.folders)}.`);
+  resolveIn(folders, variables, reader);
+  return variables;
+}
+
+function noVariables(folders: readonly string[]): string {
+  return `There is no variable in ${folders.join(" or ")} yet. Add some with ${quotedCommand("import")}, "set" or "promote"`;
+}
+
+function requireVariables(folders: readonly Folder[], { warn }: Reader): void {
   const empty = folders.filter(({ secrets }) => secrets.length === 0).map(({ prefix }) => prefix);
-  const message = `There is no variable in ${empty.join(" or ")}`;
-  if (empty.length > 0 && empty.length === prefixes.length) {
-    throw new ResolveError(
-      `${message} yet. Add some with ${quotedCommand("import")}, "set" or "promote"`,
-    );
-  }
-  const shared = empty.find((prefix) => prefix !== prefixes.at(-1));
+  if (empty.length === folders.length) throw new ResolveError(noVariables(empty));
+  const shared = empty.find((prefix) => prefix !== folders.at(-1)?.prefix);
   if (shared !== undefined) throw new ResolveError(emptyShared(shared));
-  if (empty.length > 0) reader.warn(`${message}.`);
-  return variablesOf(folders);
+  if (empty.length > 0) warn(`There is no variable in ${empty.join(" or ")}.`);
+}
+
+/**
+ * Makes the resolver read `./` as this environment does. It names each secret outside that a value
+ * leads to, because the value's author chose it and the caller's rights read it.
+ */
+export function resolveIn(
+  folders: readonly Folder[],
+  variables: ReadonlyMap<string, Variable>,
+  { resolver, warn }: Omit<Reader, "listing">,
+): void {
+  const { prefix, definition } = folders.at(-1) ?? {};
+  const members = new Set(folders.flatMap(({ secrets }) => secrets.map(({ name }) => name)));
+  const reached = new Set(members);
+  resolver.evaluator.binding = bindingOf(folders, variables);
+  resolver.onFollowed = (name, from) => {
+    if (!reached.has(from) || members.has(name)) return;
+    reached.add(name);
+    const isInside = !definition && folders.some((folder) => name.startsWith(folder.prefix));
+    if (isInside || isUsable(folders, name, from)) return;
+    const remedy = ` Other clients cannot read it until you run ${quotedCommand("env update", prefix, { use: name })}.`;
+    warn(`${from} refers to ${name}, which is outside the environment.${definition ? remedy : ""}`);
+  };
 }
 
 export function emptyShared(prefix: string): string {
   return `The shared folder ${prefix} has no variable in this region: replicate it if another region has it, and otherwise add a variable or remove it from the project file`;
-}
-
-/** Throws `ResolveError` for a variable that two secrets claim. */
-export function referenceTo(variable: Variable): Reference {
-  const { name, secret, key, rivals, prefix } = variable;
-  if (rivals.length === 0) return { secretId: secret.name, key };
-  const origins = [...rivals, variable].map(originOf).join(" and ");
-  const choice = `${name}={{holdfast:./${originOf(variable).slice(prefix.length)}}}`;
-  throw new ResolveError(
-    `${origins} would each set ${name}. Choose one, for example with: ${commandLine("set", choice, { environment: prefix })}`,
-  );
-}
-
-/** The values that are built from the variable get `value` in its place. */
-export function overrideSources(variable: Variable, value: Template, resolver: Resolver): void {
-  for (const { secret, key, prefix } of [variable, ...variable.covered]) {
-    // Another secret of the same folder only shares the name, whereas a shared one is replaced.
-    const isSame = prefix !== variable.prefix || secret === variable.secret;
-    if (isSame && variable.rivals.length === 0) {
-      resolver.override([{ secretId: secret.name, key }], value);
-    }
-  }
 }
 
 export interface KeyVariable {
@@ -138,23 +149,36 @@ function surpriseIn(prefix: string, secret: FolderSecret, key?: string): string 
   return `${name} is split into its keys, so ${word} is not set. To keep it whole, use -e ${prefix} or ${quotedCommand("setup")}.`;
 }
 
-/** Throws `ResolveError` if the caller sees none of the secrets that there may be. */
 async function secretsWithPrefix(
   prefix: string,
-  { listing, resolver, warn }: Reader,
+  reader: Reader,
   risk: string,
 ): Promise<FolderSecret[]> {
+  const { listing } = reader;
   const isFirst = listing.known(prefix).length === 0;
-  const listed = await listing.list(prefix);
-  // Reading a leased secret creates a database user, and limits how long the program can run.
-  for (const { name } of listed.filter(({ isLeased }) => isLeased)) {
+  const secrets = await listing.list(prefix);
+  warnOfLeased(secrets, reader);
+  const isInDoubt = isFirst || !secrets.some(hasVariables);
+  const warning = isInDoubt ? await partialListWarning(listing.client, prefix) : undefined;
+  return stillListed({ prefix, secrets }, reader, { warning, risk });
+}
+
+/** Reading a leased secret creates a database user, and limits how long the program can run. */
+function warnOfLeased(secrets: readonly FolderSecret[], { warn }: Reader): void {
+  for (const { name } of secrets.filter(({ isLeased }) => isLeased)) {
     warn(`A prefix does not include the leased secret ${name}. Only --from or --env reads it.`);
   }
+}
+
+/** Throws `ResolveError` if the caller sees none of the secrets that there may be. */
+async function stillListed(
+  { prefix, secrets: listed }: Folder,
+  { listing, resolver, warn }: Reader,
+  { warning, risk }: { readonly warning: string | undefined; readonly risk: string },
+): Promise<FolderSecret[]> {
   await listing.dropMissing(prefix, listed, resolver);
   const secrets = listing.known(prefix);
-  const isInDoubt = isFirst || secrets.length === 0;
-  const partial = isInDoubt ? await partialListWarning(listing.client, prefix) : undefined;
-  if (partial !== undefined && secrets.length === 0) throw new ResolveError(partial);
-  if (partial !== undefined) warn(partial + risk);
+  if (warning !== undefined && secrets.length === 0) throw new ResolveError(warning);
+  if (warning !== undefined) warn(warning + risk);
   return secrets;
 }

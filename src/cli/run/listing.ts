@@ -1,6 +1,6 @@
-// Lists the secrets of a folder or a prefix for `holdfast run`, and reads them in batches.
+// Loads an environment, lists the secrets of a prefix, and reads what is still missing in batches.
 import { byName } from "../../base/objects.ts";
-import { codeOf } from "../../client/call-errors.ts";
+import { codeOf, HoldfastError } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import type { Resolver } from "../../client/resolver.ts";
 import type { SecretSource } from "../../client/secret-cache.ts";
@@ -10,20 +10,39 @@ import {
   maxSecretsInFolder,
   type FolderSecret,
 } from "../../contract/environment/variables.ts";
+import { foldersIn, type LoadedFolder } from "../../contract/environment/load.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { ResolveError } from "../../contract/references.ts";
 import type {
+  GetEnvironmentResponse,
   GetSecretValueRequest,
   GetSecretValueResponse,
   SecretValueEntry,
 } from "../../generated/public-contract.ts";
 import { isCallError } from "../core/errors.ts";
+import { partialListWarning, partialWarning } from "../core/partial-list.ts";
+import type { Environment } from "./project.ts";
 
 const batchSize = 20;
+
+/** The server is of an earlier release, or cannot list the folders in one call. */
+const notServed = ["unknown_operation", "operation_unimplemented", "folders_not_listed"];
+
+export interface ListedFolder extends LoadedFolder {
+  /** What to say if the caller may not see all of it. */
+  readonly warning: string | undefined;
+}
 
 /** Reads that are requested together go into one call, if their secrets have been listed. */
 export class Listing implements SecretSource {
   readonly client: HoldfastClient;
+  /** Of the last environment that was loaded. */
+  watchPrefixes: readonly string[] = [];
+  /** Whether its region accepts definitions, and checks a batch against environments. */
+  isUpgraded = false;
+  readonly #values = new Map<string, GetSecretValueResponse>();
+  #wasDefined = false;
   /** Those of every listing so far that have variables, by name. */
   readonly #secrets = new Map<string, FolderSecret>();
   #waiting: { readonly name: string; readonly resolve: (entry?: SecretValueEntry) => void }[] = [];
@@ -31,6 +50,82 @@ export class Listing implements SecretSource {
 
   constructor(client: HoldfastClient) {
     this.client = client;
+  }
+
+  /** With `needs`, their values are loaded too. Without, deleted secrets are included. */
+  async load(environment: Environment): Promise<readonly ListedFolder[]> {
+    const response = await this.#request(environment);
+    this.#values.clear();
+    this.watchPrefixes = response?.watchPrefixes ?? environment.folders;
+    this.isUpgraded = response?.isUpgraded === true;
+    if (response === undefined) return this.#listEach(environment);
+    for (const { mark, ...each } of [
+      ...response.used,
+      ...response.folders.flatMap(({ secrets }) => secrets),
+    ]) {
+      if (each.arn === undefined) continue;
+      this.#values.set(each.name ?? "", {
+        ...each,
+        versionStages: [],
+        ...(mark && { plain: mark }),
+      });
+    }
+    const folders = foldersIn(response);
+    this.#wasDefined = folders.at(-1)?.definition !== undefined;
+    for (const { secrets } of folders) this.#note(secrets);
+    return folders.map((each) => ({ ...each, warning: partialWarning(each.prefix, each) }));
+  }
+
+  async #request({
+    folders,
+    definition,
+    needs,
+  }: Environment): Promise<GetEnvironmentResponse | undefined> {
+    // A running program must not lose its inherited variables to a region without the definition.
+    const isRequired = definition === "required" || this.#wasDefined;
+    const name = definition && folders[0];
+    const view = needs ? "sources" : "secrets";
+    try {
+      return await this.client.getEnvironment({
+        name,
+        folders: isRequired ? [] : folders,
+        view,
+        ...needs,
+      });
+    } catch (error) {
+      if (!isCallError(error) || ![...notServed, "secret_not_found"].includes(error.code)) {
+        throw error;
+      }
+      if (!isRequired) return undefined;
+      const message =
+        error.code === "secret_not_found"
+          ? `The environment ${name} is not defined in this region. ${quotedCommand("env list")} shows those that are, and ${quotedCommand("env create", name ?? "")} defines it.`
+          : `The region runs an earlier release, which cannot read the definition of ${name}. Upgrade it.`;
+      throw new HoldfastError(message, error, { cause: error });
+    }
+  }
+
+  async #listEach({ folders: prefixes, needs }: Environment): Promise<readonly ListedFolder[]> {
+    const folders: ListedFolder[] = [];
+    for (const prefix of prefixes) {
+      const secrets = await this.list(prefix, needs ? undefined : "with deleted");
+      const warning = await partialListWarning(this.client, prefix);
+      folders.push({ prefix, secrets, warning, isPartial: warning !== undefined });
+    }
+    return folders;
+  }
+
+  #note(secrets: readonly FolderSecret[]): void {
+    for (const secret of secrets.filter(hasVariables)) this.#secrets.set(secret.name, secret);
+  }
+
+  /** The value that came with the environment, if the request is for that. */
+  loaded({
+    secretId,
+    versionId,
+    versionStage,
+  }: GetSecretValueRequest): GetSecretValueResponse | undefined {
+    return (versionId ?? versionStage) === undefined ? this.#values.get(secretId) : undefined;
   }
 
   /** By name, with those that have no variables. */
@@ -48,7 +143,7 @@ export class Listing implements SecretSource {
         );
       }
     }
-    for (const secret of secrets.filter(hasVariables)) this.#secrets.set(secret.name, secret);
+    this.#note(secrets);
     // Early, so that during an outage it waits along with the caller's next call.
     if (this.#secrets.size > 2) this.#mayBatch ??= this.#isAllowed();
     return secrets.sort(byName);
@@ -78,6 +173,8 @@ export class Listing implements SecretSource {
 
   /** Whatever a batch does not deliver is read by itself, which also gives the usual error. */
   async getSecretValue(request: GetSecretValueRequest): Promise<GetSecretValueResponse> {
+    const loaded = this.loaded(request);
+    if (loaded !== undefined) return loaded;
     const { secretId: name, versionId = request.versionStage } = request;
     const listed = versionId === undefined ? this.#secrets.get(name) : undefined;
     if (listed === undefined) return this.client.getSecretValue(request);
@@ -94,7 +191,7 @@ export class Listing implements SecretSource {
   async #flush(): Promise<void> {
     const waiting = this.#waiting;
     this.#waiting = [];
-    const isBatched = waiting.length > 2 && (await this.#mayBatch) === true;
+    const isBatched = waiting.length > 2 && (await (this.#mayBatch ??= this.#isAllowed()));
     for (let at = 0; at < waiting.length; at += batchSize) {
       const group = waiting.slice(at, at + batchSize);
       const entries = isBatched ? this.#batch(group.map(({ name }) => name)) : Promise.resolve([]);

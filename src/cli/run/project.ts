@@ -3,6 +3,7 @@ import { closeSync, constants, fstatSync, lstatSync, openSync, realpathSync } fr
 import { dirname, join, sep } from "node:path";
 import { readFailure, readTextFile, TextError } from "../../base/text-file.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
+import type { GetEnvironmentRequest } from "../../generated/public-contract.ts";
 import { UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
 import { plainProject } from "./plain-project.ts";
@@ -23,6 +24,10 @@ export interface Environment {
   readonly name: string;
   /** A later one wins, and writes go to the last. */
   readonly folders: readonly string[];
+  /** Whether its only folder must or may have a definition. Absent: definitions are ignored. */
+  readonly definition?: "required" | "optional";
+  /** If a command needs values, they are loaded with the folders, from one state. */
+  readonly needs?: Pick<GetEnvironmentRequest, "only" | "overridden">;
   /** The one variable that a command needs. The others may then remain unknown. */
   readonly only?: string;
   /** The project's file of overrides, which need not exist. */
@@ -112,7 +117,7 @@ export function chosenIn(
 export function folderEnvironment(requested: string | undefined): Environment | undefined {
   if (requested?.includes("/") !== true) return undefined;
   const folder = folderNamed(requested);
-  if (folder !== undefined) return { name: folder, folders: [folder] };
+  if (folder !== undefined) return { name: folder, folders: [folder], definition: "optional" };
   throw new UsageError("Invalid environment: expected a name such as dev, or a folder: shop/dev/");
 }
 

@@ -63,7 +63,7 @@ export async function sourcesOf(
     tokens,
     files,
     values,
-    folders: environment?.folders ?? [],
+    environment,
     local,
     overrides: await readEnvFiles(overrideNames, own),
     from: joined(older?.from, options.from),

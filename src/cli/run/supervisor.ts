@@ -5,6 +5,7 @@ import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { ResolveError } from "../../contract/references.ts";
 import { dependsOn, refreshOnChange, untilStable } from "../../client/refresh-loop.ts";
+import type { SecretSource } from "../../client/secret-cache.ts";
 import { Resolver } from "../../client/resolver.ts";
 import { isCallError, SilentExit } from "../core/errors.ts";
 import {
@@ -107,8 +108,12 @@ class Supervisor {
   async #prepare(): Promise<Launch> {
     const { argv, sources, mask, descriptors, watch } = this.#plan;
     // Only a single read keeps a region that is back from an outage from serving an old value.
-    const source = watch === undefined ? this.#listing : this.#versions.steady(this.#client);
-    const naming = sources.folders.length > 0 ? "environment" : "keys";
+    const singly: SecretSource = {
+      getSecretValue: async (request) =>
+        this.#listing.loaded(request) ?? this.#client.getSecretValue(request),
+    };
+    const source = watch === undefined ? this.#listing : this.#versions.steady(singly);
+    const naming = sources.environment ? "environment" : "keys";
     const resolver = (this.#resolver = new Resolver(source, naming));
     const environment = await buildEnvironment(sources, this.#listing, resolver);
     for (const notice of watch === undefined ? resolver.expiryNotices : []) {
@@ -130,7 +135,10 @@ class Supervisor {
   ): Promise<Launch | undefined> {
     const done = new AbortController();
     const signal = AbortSignal.any([done.signal, this.#watching.signal]);
-    const prefixes = [...this.#plan.sources.prefixes, ...this.#plan.sources.folders];
+    const prefixes = (): string[] => [
+      ...this.#plan.sources.prefixes,
+      ...this.#listing.watchPrefixes,
+    ];
     let next: Launch | undefined;
     const refreshing = refreshOnChange(
       {
@@ -138,7 +146,7 @@ class Supervisor {
         intervalMs: () => this.#versions.pauseMs(intervalMs),
         isRelevant: (change) =>
           dependsOn(this.#resolver, change) ||
-          prefixes.some((prefix) => change.name?.startsWith(prefix) === true),
+          prefixes().some((prefix) => change.name?.startsWith(prefix) === true),
         refresh: async () => {
           const launch = await untilStable(
             current,

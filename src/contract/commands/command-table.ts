@@ -12,6 +12,9 @@ export interface CommandTable {
   "unset": [[...Word[]], "environment", "dryRun" | "yes"];
   "edit": [[], "environment", "yes"];
   "diff": [[Word?, Word?], never, "showValues" | "exitCode"];
+  "env list": [[], never, never];
+  "env create": [[Word?], never, never];
+  "env update": [[Word?], "use" | "allow", never];
   "promote": [[Word?, Word?, ...Word[]], never, "dryRun" | "yes"];
   "export": [[Word?], "from" | "prefix" | "mode" | "owner" | "environment" | "format" | "dialect" | "existing" | "rate", "skipInvalid" | "dryRun" | "yes"];
   "secret create": [[Word?], "valueFile" | "token" | "description" | "kmsKey" | "tag" | "type" | "replica", "valueStdin" | "binary" | "overwriteReplica"];

@@ -110,13 +110,15 @@ interface Write {
 class Planner {
   readonly #earlier: readonly Folder[];
   readonly #prefix: string;
+  readonly #definition: Folder["definition"];
   readonly #choices: PlanChoices;
   readonly #variables: ReadonlyMap<string, Variable>;
   readonly #before: ReadonlyMap<string, FolderSecret>;
   readonly #after: Map<string, FolderSecret>;
 
   constructor(folders: readonly Folder[], choices: PlanChoices) {
-    const { prefix = "", secrets = [] } = folders.at(-1) ?? {};
+    const { prefix = "", secrets = [], definition } = folders.at(-1) ?? {};
+    this.#definition = definition;
     this.#earlier = folders.slice(0, -1);
     this.#prefix = prefix;
     this.#choices = choices;
@@ -126,7 +128,10 @@ class Planner {
   }
 
   get result(): readonly Folder[] {
-    return [...this.#earlier, { prefix: this.#prefix, secrets: [...this.#after.values()] }];
+    return [
+      ...this.#earlier,
+      { prefix: this.#prefix, definition: this.#definition, secrets: [...this.#after.values()] },
+    ];
   }
 
   get changes(): readonly SecretChange[] {

@@ -5,20 +5,23 @@ import { jsonFields, plainValue } from "../../base/json-object.ts";
 import {
   absoluteId,
   folderOf,
+  MalformedReference,
   nameOf,
   parseTemplate,
   ResolveError,
   withReferences,
   type Reference,
 } from "../references.ts";
+import { bindingOf } from "./binding.ts";
 import {
-  hasVariables,
-  originOf,
-  variablesOf,
-  wrappedValue,
-  type Folder,
-  type FolderSecret,
-} from "./variables.ts";
+  evaluate,
+  Evaluator,
+  missingError,
+  UnresolvedError,
+  type Need,
+  type Stored,
+} from "./evaluator.ts";
+import { isLive, originOf, variablesOf, type Content, type Folder } from "./variables.ts";
 
 /** Throws `ResolveError`. In a JSON object, references are inside its strings. */
 function parsedReferences(text: string): Reference[] {
@@ -41,8 +44,10 @@ export function referencesIn(text: string): readonly Reference[] {
 
 /** Makes `./NAME` refer to the variable NAME also where no secret of the folder has that name. */
 export function withVariablesLocated(folders: readonly Folder[]): (text: string) => string {
+  const { prefix = "", secrets = [], definition } = folders.at(-1) ?? {};
+  // With a definition, the evaluator does that at each read.
+  if (definition !== undefined) return (text) => text;
   const variables = variablesOf(folders);
-  const { prefix = "", secrets = [] } = folders.at(-1) ?? {};
   return (text) =>
     withReferences(text, ({ secretId, key }) => {
       const isBare = key === undefined && secretId.startsWith("./");
@@ -56,55 +61,61 @@ export function withVariablesLocated(folders: readonly Folder[]): (text: string)
     });
 }
 
-function isLive(secret: FolderSecret): boolean {
-  return hasVariables(secret) || (secret.isLeased === true && secret.isDeleted !== true);
+/** Each variable's value or error. `unknown` stands in for a secret that is outside or unread. */
+function outcomesOf(
+  folders: readonly Folder[],
+  unknown: (name: string) => Stored,
+): readonly (readonly [string, Content | ResolveError])[] {
+  const all = folders.flatMap(({ secrets }) => secrets.filter(isLive));
+  const secrets = new Map(all.map((secret) => [secret.name, secret]));
+  const supply = ({ reference, chain }: Need): Stored => {
+    const { secretId, versionId = reference.versionStage } = reference;
+    const secret = secrets.get(secretId);
+    if (secret?.value !== undefined && versionId === undefined) return secret;
+    if (secret !== undefined || !isInside(secretId)) return unknown(secretId);
+    throw missingError(chain, "there is no such secret");
+  };
+  const [variables, evaluator] = [variablesOf(folders), new Evaluator("environment")];
+  evaluator.binding = bindingOf(folders, variables);
+  // With a definition, a folder inside may be an environment of its own.
+  const isInside = (name: string): boolean =>
+    folders.some(({ prefix }) =>
+      evaluator.binding ? folderOf(name) === prefix : name.startsWith(prefix),
+    );
+  return Array.from(variables, ([name, { secret, key }]) => {
+    try {
+      return [name, evaluate(evaluator.render([{ secretId: secret.name, key }]), supply)];
+    } catch (error) {
+      if (error instanceof ResolveError) return [name, error];
+      throw error;
+    }
+  });
 }
 
 /** Why each variable could not be resolved, as far as the secrets of these folders show it. */
 export function brokenReferences(folders: readonly Folder[]): ReadonlyMap<string, string> {
-  const all = folders.flatMap(({ secrets }) => secrets.filter(isLive));
-  const secrets = new Map(all.map((secret) => [secret.name, secret]));
-  const found = new Map<string, string | undefined>();
+  return new Map(
+    outcomesOf(folders, (name) => ({ name })).flatMap(([name, outcome]) =>
+      outcome instanceof ResolveError ? [[name, forecastOf(outcome)]] : [],
+    ),
+  );
+}
 
-  const problemIn = (text: string, folder: string): string | undefined =>
-    parsedReferences(text)
-      .map((each) => problemOf({ ...each, secretId: absoluteId(each.secretId, folder) }))
-      .find((problem) => problem !== undefined);
+/** Why a variable would not resolve, as a part of a sentence. */
+export function forecastOf(error: Error): string {
+  if (error instanceof UnresolvedError) return error.forecast;
+  const advice = error instanceof MalformedReference ? "; as text, write {{!holdfast:" : "";
+  return error.message.replace(/^[A-Z](?=[a-z]+ )/, (first) => first.toLowerCase()) + advice;
+}
 
-  const follow = (reference: Reference): string | undefined => {
-    const { secretId, key, versionId = reference.versionStage } = reference;
-    const missing = `it refers to ${nameOf(reference)}, which would not exist`;
-    const secret = secrets.get(secretId);
-    if (secret === undefined) {
-      return folders.some(({ prefix }) => secretId.startsWith(prefix)) ? missing : undefined;
-    }
-    const { value } = secret;
-    if (typeof value !== "string" || versionId !== undefined) return undefined;
-    const json = key === undefined ? undefined : jsonFields(value)?.get(key);
-    if (key !== undefined && json === undefined) return missing;
-    const text = json === undefined ? (wrappedValue(secretId, value) ?? value) : plainValue(json);
-    return problemIn(text, folderOf(secretId));
-  };
-
-  function problemOf(reference: Reference): string | undefined {
-    const name = nameOf(reference);
-    if (!found.has(name)) {
-      // This is the result for whatever reaches it again before it is done.
-      found.set(name, `its references form a cycle through ${name}`);
-      try {
-        found.set(name, follow(reference));
-      } catch (error) {
-        if (!(error instanceof ResolveError)) throw error;
-        found.set(name, `${error.message.replace("M", "m")}; as text, write {{!holdfast:`);
-      }
-    }
-    return found.get(name);
-  }
-
-  const problems = Array.from(variablesOf(folders), ([name, { secret, key }]) => {
-    return [name, problemOf({ secretId: secret.name, key })] as const;
+/** Each variable as a program gets it, unless it needs a secret that is outside or unread. */
+export function resolvedValues(folders: readonly Folder[]): ReadonlyMap<string, string> {
+  const outcomes = outcomesOf(folders, (name) => {
+    throw new ResolveError(`${name} is not known`);
   });
-  return new Map(problems.filter((entry): entry is [string, string] => entry[1] !== undefined));
+  return new Map(
+    outcomes.filter((entry): entry is [string, string] => typeof entry[1] === "string"),
+  );
 }
 
 /** The secrets in `folder` that the text refers to by their full names or ARNs. */

@@ -1,10 +1,7 @@
 // Finds the database login behind a variable such as DATABASE_URL or DB_PASSWORD.
-import { jsonFields, plainValue } from "../../base/json-object.ts";
 import { addressIn, parametersIn, type Address } from "../connection-text.ts";
-import { absoluteId, maxDepth, parseTemplate, ResolveError, textFilters } from "../references.ts";
 import { isSameContent } from "./changes.ts";
 import { engineAt, engineOf, stemOf, type Engine } from "./engines.ts";
-import { variablesOf, wrappedValue, type Folder } from "./variables.ts";
 
 export interface FoundLogin {
   readonly engine: Engine | undefined;
@@ -16,35 +13,6 @@ export interface FoundLogin {
   readonly authSource: string | undefined;
   /** The application connects without TLS. */
   readonly isPlain: boolean;
-}
-
-/** Each variable as a program gets it, unless it needs a secret that is outside or unread. */
-export function resolvedValues(folders: readonly Folder[]): ReadonlyMap<string, string> {
-  const secrets = new Map(folders.flatMap((each) => each.secrets).map((each) => [each.name, each]));
-  const resolve = (text: unknown, depth: number): string => {
-    if (typeof text !== "string" || depth > maxDepth) throw new ResolveError("It is not known");
-    const rendered = parseTemplate(text, "its value").map((part) => {
-      if (typeof part === "string") return part;
-      const { key, filter } = part;
-      const name = absoluteId(part.secretId, folders.at(-1)?.prefix ?? "");
-      const stored = secrets.get(name)?.value;
-      const whole = typeof stored === "string" ? stored : undefined;
-      const json = key && jsonFields(whole ?? "")?.get(key);
-      const own = key ? json && plainValue(json) : whole && (wrappedValue(name, whole) ?? whole);
-      const value = resolve(own, depth + 1);
-      return filter === undefined || filter === "base64" ? value : textFilters[filter](value);
-    });
-    return rendered.join("");
-  };
-  const entries = Array.from(variablesOf(folders), ([name, { value }]) => {
-    try {
-      return [[name, resolve(value, 0)] as const];
-    } catch (error) {
-      if (error instanceof ResolveError) return [];
-      throw error;
-    }
-  });
-  return new Map(entries.flat());
 }
 
 export function passwordIn(text: string): string | undefined {

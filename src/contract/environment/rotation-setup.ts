@@ -10,7 +10,8 @@ import { addressIn } from "../connection-text.ts";
 import { suggestsCredential } from "../obvious-settings.ts";
 import { changesFor, isSameContent, type Step, type Wanted } from "./changes.ts";
 import { engineOf, stemOf, type Engine } from "./engines.ts";
-import { loginOf, passwordIn, resolvedValues, type FoundLogin } from "./login-of-variable.ts";
+import { resolvedValues } from "./links.ts";
+import { loginOf, passwordIn, type FoundLogin } from "./login-of-variable.ts";
 import { hasVariables, variablesOf, type Folder, type FolderSecret } from "./variables.ts";
 
 export interface RotationChoices {

@@ -5,6 +5,7 @@ import { folderOf, withAbsoluteReferences } from "../references.ts";
 import { autoMark, markIn, sensitivityOf } from "../sensitive.ts";
 import { isLeased } from "../skip-leased.ts";
 import { labelsOf } from "../undo/values.ts";
+import type { Definition } from "./definition.ts";
 import { looksLikeSetting } from "../obvious-settings.ts";
 
 /** Text, unless it is not UTF-8. */
@@ -30,6 +31,8 @@ export interface Folder {
   /** With its final slash. */
   readonly prefix: string;
   readonly secrets: readonly FolderSecret[];
+  /** A list of folders is an environment with a definition if its last folder has one. */
+  readonly definition?: Definition | undefined;
 }
 
 /** Where a variable comes from. */
@@ -56,24 +59,27 @@ export interface Variable extends Source {
 export type Naming = "environment" | "keys";
 
 export const maxSecretsInFolder = 1_000;
+/** Linux's limit for one variable, and half of its usual limit for all. */
+export const maxEnvironmentBytes = { variable: 128 * 1024 - 1, all: 1024 * 1024 };
 
 /** A later folder wins, and within a folder the secret that is named after the variable. */
 export function variablesOf(folders: readonly Folder[]): ReadonlyMap<string, Variable> {
   const variables = new Map<string, Variable>();
+  const home = folders.at(-1);
   for (const { prefix, secrets } of folders) {
     const sources = secrets.filter(hasVariables).flatMap((secret) => sourcesIn(prefix, secret));
     for (const source of sources.sort((one, other) => Number(one.isOwn) - Number(other.isOwn))) {
       const before = variables.get(source.name);
       const covered = before === undefined ? [] : [before, ...before.covered];
       const rivals = source.isOwn ? [] : covered.filter((each) => each.prefix === prefix);
-      const value = relativeTo(folders.at(-1)?.prefix, source);
+      const value = relativeTo(home?.definition ? prefix : home?.prefix, source);
       variables.set(source.name, { ...source, value, covered, rivals });
     }
   }
   return new Map([...variables].sort(([one], [other]) => (one < other ? -1 : 1)));
 }
 
-/** In the value of a variable, `./` always means the folder that takes the writes. */
+/** In the value of a variable, `./` means the environment, or else the last folder. */
 function relativeTo(home: string | undefined, { secret, value }: Source): Content | undefined {
   const folder = folderOf(secret.name);
   return typeof value !== "string" || folder === home
@@ -86,8 +92,13 @@ export function hasVariables({ versionId, isDeleted, isLeased }: FolderSecret): 
   return versionId !== undefined && isDeleted !== true && isLeased !== true;
 }
 
+/** Whether a reference to it can be resolved. */
+export function isLive(secret: FolderSecret): boolean {
+  return hasVariables(secret) || (secret.isLeased === true && secret.isDeleted !== true);
+}
+
 /** Whether only its value can say which variables the secret stands for. */
-export function isNamedByValue(prefix: string, { name }: FolderSecret): boolean {
+export function isNamedByValue(prefix: string, { name }: Pick<FolderSecret, "name">): boolean {
   return !hasCapital(name.slice(prefix.length));
 }
 

@@ -10,11 +10,13 @@ import { rotationErrors } from "./rotation.ts";
 import { secretErrors, watchErrors } from "./secrets.ts";
 import { webhookErrors } from "./webhooks.ts";
 import { leaseErrors } from "./leases.ts";
+import { environmentErrors } from "./environments.ts";
 import { grantErrors } from "./grants.ts";
 
 export const errorTable = {
   ...accessErrors,
   ...clusterErrors,
+  ...environmentErrors,
   ...grantErrors,
   ...leaseErrors,
   ...keyErrors,

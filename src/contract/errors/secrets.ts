@@ -71,7 +71,11 @@ export const secretErrors = {
     "The ARN does not match the secret. Pass a complete ARN with the secret's name, this region and this account.",
   ),
 
-  secret_not_found: error(notFound, "Secrets Manager can't find the specified secret."),
+  secret_not_found: error<{ environment?: string }>(
+    notFound,
+    ({ environment }) =>
+      `Secrets Manager can't find the specified secret.${environment === undefined ? "" : ` For the environment, add the final slash: ${environment}`}`,
+  ),
   version_not_found: error<{ versionId: string }>(
     notFound,
     ({ versionId }) =>

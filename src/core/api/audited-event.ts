@@ -285,8 +285,32 @@ interface BatchError {
   readonly message?: string | undefined;
 }
 
+/**
+ * An environment is no secret, so on either API its read is recorded as GetEnvironment, and each of
+ * its sources as GetSecretValue.
+ */
+export const respondedWith: typeof recordsOf = (request, response) => {
+  const records = recordsOf(request, response);
+  const { reads, environments = [] } = request.subject ?? {};
+  if (reads === undefined) return records;
+  const one = { ...request, eventName: "GetSecretValue", source: sourceOf("GetSecretValue") };
+  return [
+    ...records.map(([each, outcome]) => {
+      const isEnvironment = environments.includes(outcome.secrets?.[0] ?? "");
+      return [isEnvironment ? { ...each, eventName: "GetEnvironment" } : each, outcome] as const;
+    }),
+    ...reads.map(
+      (read) =>
+        [
+          { ...one, allowedBy: undefined, parameters: idOf(read.arn) },
+          reportOf(one, read),
+        ] as const,
+    ),
+  ];
+};
+
 /** One record, and for a batch one more for each secret, as in CloudTrail. */
-export function respondedWith(
+function recordsOf(
   request: AuditedRequest,
   response: object,
 ): readonly (readonly [AuditedRequest, RequestOutcome])[] {

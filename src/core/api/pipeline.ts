@@ -348,6 +348,8 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
           record.anticipate((reader) => handlers.expectedRead(reader, draft));
         }
         response = await handlers.dispatcher.call(operation, record.caller, draft);
+        const reads = record.caller.subject?.reads?.length;
+        if (reads) this.#limitRate(shareOf(caller.principal), "GetSecretValue", reads);
       } catch (error) {
         await record.failed(error);
         throw error;
@@ -436,8 +438,8 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
     (this.denials ??= []).push(decision);
   };
 
-  #limitRate(share: string, call: CallName): void {
-    const refusal = this.#deps.rates.admit(share, call);
+  #limitRate(share: string, call: CallName, further?: number): void {
+    const refusal = this.#deps.rates.admit(share, call, further);
     if (refusal !== undefined) throw new RefusedError(refusal);
   }
 

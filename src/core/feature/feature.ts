@@ -102,6 +102,7 @@ export interface Feature<Node = never> {
   readonly tables?: Readonly<Record<string, StoredTable>>;
   readonly conditions?: FindConditions;
   readonly watchAccess?: Extensions["watchAccess"][number];
+  readonly environments?: Extensions["environments"];
   /** Synchronous, so that no job or call runs before every feature has started. */
   readonly start: (node: Node) => Running;
 }
@@ -169,6 +170,7 @@ export function extensionsOf(features: readonly Feature[]): Extensions {
     requirements,
     conditions,
     watchAccess,
+    environments: features.find((each) => each.environments)?.environments,
     secretKinds: new Map(),
     holdings: [],
     primaries: [],

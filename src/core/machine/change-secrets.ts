@@ -18,6 +18,7 @@ import {
   type SecretRecord,
   type SecretTarget,
 } from "../secrets/secret.ts";
+import { acceptDefinition, type AcceptDefinition } from "../secrets/commands/accept-definition.ts";
 import type { AppliedAndCounted } from "./applied.ts";
 import { changedRows, countersAfter, historyRows, type FoundSecret } from "./changed-rows.ts";
 import type { Command, Reply } from "./command.ts";
@@ -26,7 +27,7 @@ import { enqueue, type QueuedRecord } from "./journal.ts";
 import type { Counters, RowChange, StateView } from "./state-view.ts";
 
 export type SecretCommand = Extract<Command, SecretTarget>;
-export type Step = SecretCommand | BackdateSecret;
+export type Step = SecretCommand | BackdateSecret | AcceptDefinition;
 
 /** From feature level 13. */
 export interface ChangeSecrets {
@@ -172,6 +173,7 @@ const handlers: {
   delete_resource_policy: deleteResourcePolicy,
   change_rotation: changeRotation,
   backdate_secret: backdateSecret,
+  accept_definition: acceptDefinition,
 };
 
 function handlerOf({ kind }: Step): Handler<Step> {

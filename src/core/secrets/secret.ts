@@ -75,6 +75,15 @@ export interface SecretRecord {
   readonly rotation?: SecretRotation;
   /** Its replicas and its primary region. Absent if it was never in another region. */
   readonly placement?: Placement;
+  /** From feature level 16. */
+  readonly definition?: AcceptedDefinition;
+}
+
+/** The last version that was accepted as the definition of an environment. */
+export interface AcceptedDefinition {
+  readonly versionId: VersionId;
+  /** The folders that it includes and the secrets that it uses, for the index. */
+  readonly sources: readonly string[];
 }
 
 /**

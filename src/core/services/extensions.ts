@@ -4,7 +4,9 @@ import type { CallName, OperationName, ResponseOf } from "../../contract/operati
 import type { RequirementTable, PendingRequirements } from "./requirements.ts";
 import type { FindConditions } from "./conditions.ts";
 import type { OperationCall } from "./operation-call.ts";
-import type { SecretRecord } from "../secrets/secret.ts";
+import type { SecretCommand, Step } from "../machine/change-secrets.ts";
+import type { Reply } from "../machine/command.ts";
+import type { SecretRecord, SecretTarget } from "../secrets/secret.ts";
 import type { VersionChoice } from "../secrets/queries/get-secret-value.ts";
 import type { ServiceDeps } from "./deps.ts";
 import { owningServiceOf } from "../secrets/owning-service.ts";
@@ -24,6 +26,40 @@ export interface Extensions {
   readonly primaries: IsPrimaryIn[];
   readonly watchAccess: readonly WatchAccess[];
   readonly checks: Checks[];
+  readonly environments: Environments | undefined;
+}
+
+/** What a command or a batch is about to do to one secret. */
+export interface PlannedSecret {
+  readonly before: SecretRecord | undefined;
+  readonly after: SecretRecord | undefined;
+  readonly steps: readonly Step[];
+}
+
+/** Where the operations on secrets meet environments. Each function throws `RefusedError`. */
+export interface Environments {
+  /** The step to add if the change puts a definition into effect. */
+  readonly acceptanceOf: (call: OperationCall, planned: PlannedSecret) => Promise<Step | undefined>;
+  /** Proposes the command with that step. Undefined if it needs none, and was not proposed. */
+  readonly proposeChecked: (
+    call: Omit<OperationCall, "keyring">,
+    command: SecretCommand,
+  ) => Promise<Reply | undefined>;
+  /** Returns how many environments it did not check, because the caller may not describe them. */
+  readonly checkBatch: (
+    call: OperationCall,
+    planned: ReadonlyMap<string, PlannedSecret>,
+    folderLists: readonly (readonly string[])[],
+  ) => Promise<number>;
+  readonly readAsSecret: (
+    call: OperationCall,
+    environment: SecretTarget,
+    choice: VersionChoice,
+  ) => Promise<ResponseOf<"GetSecretValue">>;
+  readonly describeAsSecret: (
+    call: OperationCall,
+    environment: SecretTarget,
+  ) => Promise<ResponseOf<"DescribeSecret">>;
 }
 
 /**

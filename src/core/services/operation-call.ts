@@ -1,4 +1,5 @@
 // The context that a handler receives, and the steps that handlers share.
+import { concernsDefinition } from "../../contract/environment/definition.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { OperationName, RequestOf, ResponseOf } from "../../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";
@@ -54,6 +55,11 @@ export async function propose<C extends Command>(
   command: C,
 ): Promise<ReplyTo<C>> {
   requireWaiting({ deps, caller });
+  const any: Command = command;
+  if ("arn" in any && concernsDefinition(any.name)) {
+    const reply = await deps.extensions.environments?.proposeChecked({ deps, caller }, any);
+    if (reply !== undefined) return reply;
+  }
   const outcome = await deps.group.propose(command, caller);
   if (!outcome.ok) throw new RefusedError(outcome.refusal);
   return outcome.reply;

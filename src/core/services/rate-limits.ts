@@ -62,10 +62,14 @@ export class RateLimits {
     );
   }
 
-  /** Returns `rate_exceeded` if the call is over its quota. A rejected call is not counted. */
-  admit(principalArn: string, call: RatedCall): Refusal | undefined {
+  /**
+   * Returns `rate_exceeded` if the call is over its quota. A rejected call is not counted.
+   * `further`: how many such calls a request that was already admitted has stood for.
+   */
+  admit(principalArn: string, call: RatedCall, further?: number): Refusal | undefined {
     const of = operations[call].rate;
-    const isWithin = this.#buckets.get(of)?.take(principalArn, this.#clock.monotonicMs()) ?? true;
+    const isWithin =
+      this.#buckets.get(of)?.take(principalArn, this.#clock.monotonicMs(), further) ?? true;
     return isWithin ? undefined : { code: "rate_exceeded", facts: { of } };
   }
 }

@@ -2,7 +2,7 @@
 // error about one secret is returned in the response, alongside the values of the others.
 import { describeRefusal, refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
-import { findSecret } from "../../core/services/secrets/find-secret.ts";
+import { findSecret, lookUpSecret } from "../../core/services/secrets/find-secret.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { PageBudget } from "../../contract/codec.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
@@ -15,7 +15,7 @@ import { enforce, required } from "../../core/services/requirements.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import { searchVisible } from "./search-visible.ts";
 import { requireStoredValue } from "../../core/secrets/owning-service.ts";
-import { readValue } from "../../core/services/secrets/read-secret.ts";
+import { readNamed } from "../../core/services/secrets/read-secret.ts";
 import { errorCodes } from "../../contract/errors/batch-errors.ts";
 
 const maxValues = 20;
@@ -46,7 +46,7 @@ interface SelectedItem {
   /** The position from which to resume if a page ends with this item. */
   readonly place: unknown;
   /** Looks the secret up again, in the event-loop turn that reads it; undefined if it is gone. */
-  readonly find: () => SecretRecord | undefined;
+  readonly find: () => Pick<SecretRecord, "tags"> | undefined;
 }
 
 type BatchRequest = RequestOf<"BatchGetSecretValue">;
@@ -68,7 +68,9 @@ function named(
     place: at + 1,
     find: () => {
       requireReadable(call, secretId);
-      return findSecret(call, secretId);
+      return lookUpSecret(call, secretId).environment
+        ? { tags: undefined }
+        : findSecret(call, secretId);
     },
   }));
   return { listing, items: items.slice(done), next: undefined };
@@ -145,7 +147,7 @@ async function read(call: OperationCall, { secretId, find }: SelectedItem): Prom
     const choice = { versionId: undefined, label: undefined };
 
     return {
-      secretValues: [await readValue(call, secret, choice)],
+      secretValues: [await readNamed(call, secretId, choice)],
     };
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error;

@@ -101,6 +101,7 @@ function searchOf(request: RequestOf<"ListSecrets">): SortedSearch {
   return {
     filters: completeFilters(request.filters ?? []),
     includePlannedDeletion: request.includePlannedDeletion ?? false,
+    ...(request.includeDefinitions === true && { includeDefinitions: true }),
     sortBy: request.sortBy ?? "created-date",
     direction: request.sortOrder === "desc" ? "descending" : "ascending",
   };

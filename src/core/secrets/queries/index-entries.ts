@@ -22,6 +22,7 @@ import { keyRefsOf } from "../versions.ts";
  * - `key`: the IDs of the KMS keys that wrap its data keys, and its `kmsKeyId` as the caller gave
  *   it.
  * - `principal`: the unique IDs of the principals that its resource policy names.
+ * - `environment`: for a definition, `environmentTerm` of its name and `sourceTerm` of each source.
  */
 export type IndexName =
   | "name"
@@ -37,7 +38,8 @@ export type IndexName =
   | "owed"
   | "replica-failed"
   | "key"
-  | "principal";
+  | "principal"
+  | "environment";
 
 export interface IndexEntry {
   readonly index: IndexName;
@@ -77,6 +79,14 @@ export function numberTerm(number: number): string {
 /** Terminated, so that one region's name is not a prefix of another's term. */
 export function owedTerm(region: string): string {
   return `${region} `;
+}
+
+export function environmentTerm(name: string): string {
+  return `=${beforeZero(name)}`;
+}
+
+export function sourceTerm(source: string): string {
+  return `<${beforeZero(source)} `;
 }
 
 /** All of a secret's index entries, without duplicates. */
@@ -196,6 +206,12 @@ const rules: Readonly<Record<IndexName, IndexRule>> = {
   principal: {
     isSame: (one, other) => one.policyPrincipals === other.policyPrincipals,
     texts: ({ policyPrincipals }) => policyPrincipals ?? [],
+  },
+  environment: {
+    isSame: (one, other) => one.definition === other.definition && one.deletion === other.deletion,
+    texts: ({ name, definition, deletion }) =>
+      definition && !deletion ? [environmentTerm(name), ...definition.sources.map(sourceTerm)] : [],
+    isWhole: true,
   },
 };
 

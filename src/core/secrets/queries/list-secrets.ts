@@ -1,4 +1,5 @@
 // The filters of a search (AWS: ListSecrets and BatchGetSecretValue, `Filters`).
+import { isDefinition } from "../commands/accept-definition.ts";
 import { owningServiceOf } from "../owning-service.ts";
 import { homeRegionOf } from "../placement.ts";
 import type { SecretRecord } from "../secret.ts";
@@ -22,6 +23,8 @@ export interface SecretSearch {
   /** All of them have to match. */
   readonly filters: readonly SecretFilter[];
   readonly includePlannedDeletion: boolean;
+  /** Otherwise the definitions of environments are left out. */
+  readonly includeDefinitions?: true | undefined;
   /** A further condition, checked last. */
   readonly only?: (secret: SecretRecord) => boolean;
 }
@@ -35,6 +38,7 @@ export function secretFinder(search: SecretSearch): (secret: SecretRecord) => bo
   });
   return (secret) => {
     if (secret.deletion !== undefined && !search.includePlannedDeletion) return false;
+    if (isDefinition(secret) && !search.includeDefinitions) return false;
     const words = new SecretWords(secret);
     return filters.every((matches) => matches(words)) && (search.only?.(secret) ?? true);
   };

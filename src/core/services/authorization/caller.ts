@@ -48,6 +48,10 @@ export interface RequestSubject {
   secret?: string | undefined;
   /** Whose permissions the request may increase: an entity's ID, or `*` for the whole region. */
   grantsAccessTo?: string | undefined;
+  /** The versions that were read for an environment. Each is audited and rate-limited as a read. */
+  reads?: readonly Readonly<Record<"arn" | "versionId", string>>[] | undefined;
+  /** The ARNs of the environments that the response has in place of secrets. */
+  environments?: readonly string[] | undefined;
 }
 
 /** What a transport knows about a call besides its origin. */

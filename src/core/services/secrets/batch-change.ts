@@ -43,7 +43,10 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
       // An earlier attempt of this request was applied during planning, and caused the error.
       throw stored() === undefined ? error : refuseCall("records_changed", {});
     });
-    const response = { results: planned.map(({ result }) => result) };
+    const response = {
+      results: planned.map(({ result }) => result),
+      ...(await checkEnvironments(call, request, planned)),
+    };
     if (dryRun) return response;
     // Planning yields, and a move that has ended meanwhile would leave the new secrets behind.
     if (activeRegion(group.view) !== active) throw refuseCall("records_changed", {});
@@ -56,6 +59,19 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
     return response;
   });
 };
+
+async function checkEnvironments(
+  call: OperationCall,
+  { checkEnvironments: isWanted, plainEnvironments = [] }: RequestOf<"ChangeSecrets">,
+  planned: readonly PlannedChange[],
+): Promise<Pick<ResponseOf<"ChangeSecrets">, "hiddenEnvironments">> {
+  if (isWanted !== true) return {};
+  const secrets = new Map(planned.map(({ batched, secret }) => [batched.name, secret]));
+  const lists = plainEnvironments.map(({ folders = [] }) => folders);
+  return {
+    hiddenEnvironments: await call.deps.extensions.environments?.checkBatch(call, secrets, lists),
+  };
+}
 
 export const receiptDigestBytes = 32;
 

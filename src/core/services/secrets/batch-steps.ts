@@ -14,6 +14,7 @@ import {
 import { isHiddenTombstone } from "../../secrets/placement.ts";
 import { currentLabel, previousLabel, type SecretRecord } from "../../secrets/secret.ts";
 import { callWith, type OperationCall, type Handler } from "../operation-call.ts";
+import type { PlannedSecret } from "../extensions.ts";
 import type { NodeTrail } from "../deps.ts";
 import {
   deleteInBatch,
@@ -44,6 +45,7 @@ type ResultStep = NonNullable<Result["steps"]>[number];
 
 export interface PlannedChange {
   readonly batched: BatchedSecret;
+  readonly secret: PlannedSecret;
   readonly result: Result;
   /** Audit events for side effects, to be recorded once the batch is applied. */
   readonly events: readonly Parameters<NodeTrail["record"]>[];
@@ -63,7 +65,7 @@ export async function planChange(
   change: Change,
   batch: BatchSoFar,
 ): Promise<PlannedChange> {
-  const { name, expectedVersionId, expectedLastChangedDate: expectedChangedAt } = change;
+  const { name, expectedLastChangedDate: expectedChangedAt } = change;
   requireAllowedName(name);
   requireConsistent(change, batch.token);
 
@@ -73,6 +75,11 @@ export async function planChange(
   if (deleted === undefined) await write(staged, change);
 
   staged.requireBatching();
+  const planned = { before, after: staged.secret, steps: staged.steps };
+  const accepted = await call.deps.extensions.environments?.acceptanceOf(call, planned);
+  if (accepted !== undefined) staged.stage(accepted);
+  // The check of a definition holds only for the one that it replaces.
+  const { expectedVersionId = accepted && (before?.labels.get(currentLabel) ?? "") } = change;
 
   const { secret, steps, events, done } = staged;
   const expectedArn = before?.arn ?? "";
@@ -82,7 +89,7 @@ export async function planChange(
   const versionId = secret?.labels.get(currentLabel);
   const result = { name, arn: deleted?.arn ?? secret?.arn, versionId, steps: done };
   const added = Number(secret !== undefined) - Number(before !== undefined);
-  return { batched, result, events, added };
+  return { batched, result, events, added, secret: { before, after: secret, steps } };
 }
 
 const ofAnyAction = ["name", "action", "expectedVersionId", "expectedLastChangedDate"];
@@ -310,7 +317,11 @@ class StagedSecret {
       propose: (command) => Promise.resolve({ ...this.stage(command as Step), index } as never),
     });
     const deferred = overriding(trail, { record: (...event) => void this.events.push(event) });
-    this.call = callWith(call, { deps: { ...call.deps, group: staging, trail: deferred } });
+    // A definition is checked once, after the last step.
+    const extensions = { ...call.deps.extensions, environments: undefined };
+    this.call = callWith(call, {
+      deps: { ...call.deps, group: staging, trail: deferred, extensions },
+    });
   }
 
   get exists(): boolean {
@@ -373,7 +384,10 @@ class StagedSecret {
 }
 
 /** `target` with some properties replaced. A spread would lose the methods of a class. */
-function overriding<Target extends object>(target: Target, members: Partial<Target>): Target {
+export function overriding<Target extends object>(
+  target: Target,
+  members: Partial<Target>,
+): Target {
   return new Proxy(target, {
     get(_target, key): unknown {
       if (key in members) return Reflect.get(members, key);

@@ -2,14 +2,19 @@
 import type { Principal } from "../../access/principal.ts";
 import {
   arnIn,
+  arnSuffix,
   parseSecretId,
+  storedSecretArn,
   unmintedArn,
   type RegionIdentity,
   type SecretReference,
 } from "../../../base/arn.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { isReplica } from "../../secrets/placement.ts";
-import type { SecretRecord } from "../../secrets/secret.ts";
+import { definitionName } from "../../../contract/environment/definition.ts";
+import { folderOf } from "../../../contract/references.ts";
+import { definesEnvironment } from "../../secrets/commands/accept-definition.ts";
+import type { SecretRecord, SecretTarget } from "../../secrets/secret.ts";
 import type { Resource } from "../authorization/resource.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
@@ -57,6 +62,8 @@ export function findOwnSecret(call: Call, secretId: string): SecretRecord {
 export interface LookedUpSecret {
   readonly reference: SecretReference;
   readonly secret: SecretRecord | undefined;
+  /** Without a secret: the environment that has this name or ARN. */
+  readonly environment?: SecretTarget;
 }
 
 export function lookUpSecret({ deps, caller }: Call, secretId: string): LookedUpSecret {
@@ -97,7 +104,33 @@ export function resourceNamed(
   const secret = found !== undefined && isVisible(found, addressed) ? found : undefined;
   const arnIfAbsent = possibleArn(identity, reference);
   const arn = secret?.arn ?? arnIfAbsent;
-  return { reference, secret, resource: { named: secretId, arn, arnIfAbsent, secret } };
+  const resource = { named: secretId, arn, arnIfAbsent, secret };
+  const placed = secret ? undefined : definitionFor(reference, group.view, addressed);
+  if (placed === undefined) return { reference, secret, resource };
+  return {
+    reference,
+    secret,
+    environment: environmentOf(placed),
+    resource: { ...resource, placed },
+  };
+}
+
+function definitionFor(
+  reference: SecretReference,
+  view: Pick<StateView, "secret">,
+  addressed: string | undefined,
+): SecretRecord | undefined {
+  if (reference.kind === "elsewhere" || !reference.name.endsWith("/")) return undefined;
+  const found = view.secret(definitionName(reference.name));
+  if (!found || !definesEnvironment(found) || !isVisible(found, addressed)) return undefined;
+  return reference.kind === "name" || reference.arn === environmentOf(found).arn
+    ? found
+    : undefined;
+}
+
+/** An environment's ARN has its folder's name, and the suffix of its definition's. */
+function environmentOf({ name, arn }: SecretRecord): SecretTarget {
+  return { name: folderOf(name), arn: storedSecretArn(`${folderOf(arn)}-${arnSuffix(arn)}`) };
 }
 
 /** The ARN to authorize for a missing secret, so that the decision does not reveal its absence. */

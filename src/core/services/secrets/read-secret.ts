@@ -1,10 +1,11 @@
 // The operations that read one secret, GetSecretValue and DescribeSecret, and GetRandomPassword.
 import { textOf } from "../../../base/bytes.ts";
-import { RefusedError } from "../../../contract/errors/errors.ts";
+import { refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import { markIn } from "../../../contract/sensitive.ts";
 import { describeSecret as describe } from "../../secrets/queries/describe-secret.ts";
 import { defaultPasswordRequest, randomPassword } from "../../secrets/queries/random-password.ts";
-import { findSecret } from "./find-secret.ts";
+import { isMet, own } from "../requirements.ts";
+import { lookUpSecret, resourceNamed } from "./find-secret.ts";
 import type { Handler, OperationCall } from "../operation-call.ts";
 import { replicationView } from "./replication.ts";
 import { describedMembers, stagesByVersion } from "./secret-view.ts";
@@ -21,13 +22,32 @@ import { requireStoredValue } from "../../secrets/owning-service.ts";
 /** AWS: GetSecretValue. Also throws `decryption_failed` if the stored value does not decrypt. */
 export const getSecretValue: Handler<"GetSecretValue"> = async (call, request) => {
   const { secretId, versionId, versionStage: label } = request;
-
-  const secret = findSecret(call, secretId);
-  return readValue(call, secret, { versionId, label });
+  return readNamed(call, secretId, { versionId, label });
 };
 
+/** The value of the secret, or else of the environment, that has this name or ARN. */
+export function readNamed(
+  call: OperationCall,
+  secretId: string,
+  choice: VersionChoice,
+): ReturnType<typeof readValue> {
+  const { secret, environment } = lookUpSecret(call, secretId);
+  if (secret !== undefined) return readValue(call, secret, choice);
+  const { environments } = call.deps.extensions;
+  if (environment && environments) return environments.readAsSecret(call, environment, choice);
+  throw notFound(call, secretId);
+}
+
+/** Suggests the environment to a caller who may read it and has left out the final slash. */
+function notFound(call: OperationCall, secretId: string): RefusedError {
+  const { environment, resource } = resourceNamed(call.deps, `${secretId}/`, call.caller.principal);
+  const isKnown =
+    environment && isMet(call, [own({ operation: "GetSecretValue", context: {} }, resource)]);
+  return refuseCall("secret_not_found", isKnown ? { environment: environment.name } : {});
+}
+
 /** The stored value, or the one that the secret's kind produces for this caller. */
-export function readValue(
+function readValue(
   call: OperationCall,
   secret: SecretRecord,
   choice: VersionChoice,
@@ -40,7 +60,10 @@ export function readValue(
 
 /** AWS: DescribeSecret. Works on a secret marked for deletion. */
 export const describeSecret: Handler<"DescribeSecret"> = async (call, request) => {
-  const secret = findSecret(call, request.secretId);
+  const { secret, environment } = lookUpSecret(call, request.secretId);
+  const { environments } = call.deps.extensions;
+  if (environment && environments) return environments.describeAsSecret(call, environment);
+  if (secret === undefined) throw notFound(call, request.secretId);
   const description = describe(call.deps.accessNotes.shown(secret));
   return {
     ...describedMembers(description),

@@ -5,7 +5,7 @@ import { parseResourcePolicy } from "../../access/policy-parse.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { principalsNamedIn } from "../named-principals.ts";
 import { PlannedRecords } from "../change-records.ts";
-import { findLiveSecret, findOwnSecret } from "./find-secret.ts";
+import { lookUpSecret, findLiveSecret, findOwnSecret } from "./find-secret.ts";
 import { propose, type Handler } from "../operation-call.ts";
 
 /**
@@ -34,6 +34,8 @@ export const putResourcePolicy: Handler<"PutResourcePolicy"> = async (call, requ
 
 /** AWS: GetResourcePolicy. Returns the policy byte for byte; absent if there is none. */
 export const getResourcePolicy: Handler<"GetResourcePolicy"> = async (call, request) => {
+  const { environment } = lookUpSecret(call, request.secretId);
+  if (environment !== undefined) return environment;
   const { name, arn } = findLiveSecret(call, request.secretId);
   return { arn, name, resourcePolicy: call.deps.group.view.resourcePolicy(name) };
 };

@@ -3,7 +3,14 @@ import { epochMs, type EpochMs } from "../../../base/ids.ts";
 import type { BatchedSecret, Step } from "../../machine/change-secrets.ts";
 import type { Command } from "../../machine/command.ts";
 import { counterOf, type Fields, type internal } from "./internal-codec.ts";
-import { optionalText, targetFrom, targetTo, textOr } from "./message-fields.ts";
+import {
+  definitionFrom,
+  definitionTo,
+  optionalText,
+  targetFrom,
+  targetTo,
+  textOr,
+} from "./message-fields.ts";
 
 type Decoded = ReturnType<typeof internal.Envelope.decode>;
 
@@ -12,10 +19,17 @@ export function batchedTo(
   commandTo: (command: Command) => Fields<"Envelope">,
 ): Fields<"BatchedSecret"> {
   const dates = steps.find((step) => step.kind === "backdate_secret");
+  const accepted = steps.find((step) => step.kind === "accept_definition");
   return {
     ...rest,
     expectedChangedAtMs: expectedChangedAt,
-    steps: steps.filter((step) => step.kind !== "backdate_secret").map(commandTo),
+    steps: steps
+      .filter((step) => step.kind !== "backdate_secret" && step.kind !== "accept_definition")
+      .map(commandTo),
+    acceptDefinition: accepted && {
+      target: targetTo(accepted),
+      ...definitionTo(accepted.definition),
+    },
     backdate: dates && {
       target: targetTo(dates),
       createdAtMs: dates.createdAt,
@@ -30,7 +44,7 @@ export function batchedFrom(
   commandFrom: (message: Decoded) => Command,
 ): BatchedSecret {
   const steps = (field.steps ?? []).map((step) => commandFrom(step as Decoded) as Step);
-  const { backdate } = field;
+  const { backdate, acceptDefinition: accepted } = field;
   if (backdate) {
     steps.push({
       kind: "backdate_secret",
@@ -42,6 +56,10 @@ export function batchedFrom(
         createdAt: dateFrom(createdAtMs) ?? epochMs(0),
       })),
     });
+  }
+  if (accepted) {
+    const definition = definitionFrom(accepted);
+    steps.push({ kind: "accept_definition", ...targetFrom(accepted.target), definition });
   }
   return {
     name: textOr(field.name),

@@ -6,6 +6,7 @@ import type { KeyringRecord, RootSeal } from "../../keys/keyring-record.ts";
 import type { NoteAccesses } from "../../secrets/commands/note-accesses.ts";
 import type { Labels } from "../../secrets/labels.ts";
 import type {
+  AcceptedDefinition,
   NewVersion,
   SealedValue,
   SecretLimits,
@@ -285,4 +286,15 @@ export function dataKeysFrom(
     sealedDataKey: bytesOr(sealedDataKey),
     replaces: bytesOr(replaces),
   }));
+}
+
+export function definitionTo({ versionId, sources }: AcceptedDefinition): Fields<"DefinitionRow"> {
+  return { versionId, sources: [...sources] };
+}
+
+export function definitionFrom({
+  versionId,
+  sources,
+}: Fields<"DefinitionRow">): AcceptedDefinition {
+  return { versionId: textOr(versionId), sources: sources ?? [] };
 }

@@ -15,6 +15,8 @@ import {
   type Fields,
 } from "./internal-codec.ts";
 import {
+  definitionFrom,
+  definitionTo,
   accessedDayFrom,
   bytesOr,
   keyringFrom,
@@ -73,6 +75,7 @@ function fieldsAfterVersions(secret: SecretRecord): Fields<"SecretRow"> {
     policyPrincipals: namedTo(secret.policyPrincipals),
     rotation: secret.rotation && rotationTo(secret.rotation),
     placement: placementTo(secret.placement),
+    definition: secret.definition && definitionTo(secret.definition),
   };
 }
 
@@ -112,6 +115,7 @@ function secretFrom(bytes: Uint8Array, versions: PackedVersions | undefined): Se
     ...(row.policyPrincipals && { policyPrincipals: namedFrom(row.policyPrincipals) }),
     ...(row.rotation && { rotation: rotationFrom(row.rotation) }),
     ...(placement !== undefined && { placement }),
+    ...(row.definition && { definition: definitionFrom(row.definition) }),
   };
 }
 

@@ -262,6 +262,7 @@ const indexes: Readonly<Record<IndexName, KeyText>> = {
   "replica-failed": "ix",
   key: "is",
   principal: "ip",
+  environment: "ie",
 };
 
 /** The bytes before a term (tag and index), and after it (a zero byte and the order). */

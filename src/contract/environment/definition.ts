@@ -1,0 +1,56 @@
+// The definition of an environment, as the value of its secret. docs/reference/formats.md has it.
+import { isObject, jsonIfAny, repeatedKeys } from "../../base/json-object.ts";
+import type { EnvironmentDefinition } from "../../generated/public-contract.ts";
+
+export type Definition = EnvironmentDefinition;
+
+export const definitionTag = "holdfast:environment";
+const lastPart = ".environment";
+
+export function definitionName(folder: string): string {
+  return folder + lastPart;
+}
+
+/** The folder that a secret of this name could define. */
+export function definedFolder(name: string): string | undefined {
+  return name.endsWith(`/${lastPart}`) ? name.slice(0, -lastPart.length) : undefined;
+}
+
+/** Whether a secret of this name could be a definition, or hide an environment. */
+export function concernsDefinition(name: string): boolean {
+  return name.endsWith("/") || definedFolder(name) !== undefined;
+}
+
+/** Listed in docs/reference/limits.md. */
+const lists = {
+  include: { max: 8, form: /^[\w+=.@-][\w/+=.@!-]{0,500}\/$/, of: "folders that end with a slash" },
+  uses: { max: 100, form: /^[\w/+=.@!-]{1,512}$/, of: "names of secrets" },
+  allow: { max: 100, form: /^[\w.-]{1,256}$/, of: "names of variables" },
+} as const;
+
+export function definitionText({ include, uses, allow }: Partial<Definition>): string {
+  const fields = Object.entries({ include, uses, allow });
+  return JSON.stringify(Object.fromEntries(fields.filter(([, list]) => Boolean(list?.length))));
+}
+
+/** Returns why it is malformed instead, without quoting it. */
+export function parseDefinition(folder: string, text: string): Definition | string {
+  const content = jsonIfAny(text);
+  if (!lists.include.form.test(folder)) return "its folder does not have a valid name";
+  if (!isObject(content)) return "it is not a JSON object";
+  if (repeatedKeys(text).next().done !== true) return "it has a key twice";
+  if (!Object.keys(content).every((key) => Object.hasOwn(lists, key))) {
+    return `it has a key other than ${Object.keys(lists).join(", ")}`;
+  }
+  const definition = { include: [], uses: [], allow: [], ...content } as Definition;
+  for (const [key, { max, form, of }] of Object.entries(lists)) {
+    const list: unknown = Reflect.get(definition, key);
+    const isValid =
+      Array.isArray(list) &&
+      list.length <= max &&
+      new Set(list).size === list.length &&
+      list.every((each) => typeof each === "string" && form.test(each));
+    if (!isValid) return `"${key}" must be a list of at most ${max} different ${of}`;
+  }
+  return definition.include.includes(folder) ? "it includes its own folder" : definition;
+}

@@ -1,0 +1,100 @@
+// An environment as AWS clients see it: a secret with its folder's name, whose value is a JSON
+// object of the resolved variables.
+import { arnSuffix } from "../../base/arn.ts";
+import { epochMs, type EpochMs } from "../../base/ids.ts";
+import { jsonObject } from "../../base/json-object.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { digestOf } from "../../core/crypto/digest.ts";
+import { decodePurged, purgedTable } from "../../core/machine/history.ts";
+import { hasStoredValue } from "../../core/secrets/owning-service.ts";
+import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
+import { recordsOf } from "../../core/services/all-records.ts";
+import type { Environments } from "../../core/services/extensions.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
+import { enforce } from "../../core/services/requirements.ts";
+import { toSeeDefinition } from "./definitions.ts";
+import { resolveAll, withSnapshot } from "./resolution.ts";
+import type { Snapshot } from "./snapshot.ts";
+
+export const readAsSecret: Environments["readAsSecret"] = (call, { name, arn }, choice) => {
+  enforce(call, [toSeeDefinition(call, name)]);
+  const { label = currentLabel } = choice;
+  if (label !== currentLabel) throw refuseCall("label_not_found", { label });
+  return withSnapshot(call, name, async (snapshot) => {
+    const { versionId, changedAt } = await versionOf(call, snapshot);
+    // AWS's caches read the version that DescribeSecret named, and fail if it is gone. Only the AWS
+    // API has signed requests.
+    const wanted = call.caller.accessKeyId === undefined ? choice.versionId : undefined;
+    if (wanted !== undefined && wanted !== versionId) {
+      throw refuseCall("version_not_found", { versionId: wanted });
+    }
+    const values = await resolveAll(call, snapshot);
+    const { subject } = call.caller;
+    if (subject) subject.environments = [...(subject.environments ?? []), arn];
+    const secretString = jsonObject(
+      Array.from(values, ([variable, value]) => [variable.name, JSON.stringify(value)]),
+    );
+    return { arn, name, versionId, versionStages: [label], createdDate: changedAt, secretString };
+  });
+};
+
+export const describeAsSecret: Environments["describeAsSecret"] = (call, { name, arn }) => {
+  enforce(call, [toSeeDefinition(call, name)]);
+  return withSnapshot(call, name, async (snapshot) => {
+    const { versionId, changedAt } = await versionOf(call, snapshot);
+    const { createdAt, description } = snapshot.folders.at(-1)?.definedBy ?? {};
+    const versionIdsToStages = new Map([[versionId, [currentLabel]]]);
+    return {
+      arn,
+      name,
+      description,
+      createdDate: createdAt,
+      lastChangedDate: changedAt,
+      versionIdsToStages,
+    };
+  });
+};
+
+/**
+ * Derived from what replicates, so that all regions agree. It covers the times of changes and of
+ * deletions, so that it does not recur when a change is undone.
+ */
+export async function versionOf(
+  call: OperationCall,
+  snapshot: Snapshot,
+): Promise<{ readonly versionId: string; readonly changedAt: EpochMs }> {
+  const { folders, used } = snapshot;
+  const secrets = [
+    ...folders.flatMap((each) => [each.definedBy, ...each.members]),
+    ...used.values(),
+  ]
+    .filter((secret) => secret !== undefined)
+    .filter(hasStoredValue);
+  const purges = await Promise.all(folders.map(({ prefix }) => lastPurge(call, snapshot, prefix)));
+  const times = secrets.map((each) => each.deletion?.requestedAt ?? each.changedAt);
+  const changedAt = epochMs(Math.max(...purges, ...times));
+  const stamps = secrets.filter(({ deletion }) => deletion === undefined).map(stampOf);
+  const digest = digestOf([changedAt, ...stamps].join("\n"));
+  return {
+    changedAt,
+    versionId: digest.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5"),
+  };
+}
+
+function stampOf({ name, arn, labels, changedAt }: SecretRecord): string {
+  return `${name} ${arnSuffix(arn)} ${labels.get(currentLabel) ?? ""} ${changedAt}`;
+}
+
+/** A permanently deleted secret has no record that could show when the environment changed. */
+async function lastPurge(
+  call: OperationCall,
+  { contains }: Snapshot,
+  prefix: string,
+): Promise<number> {
+  let last = 0;
+  for await (const record of recordsOf(call.deps.group.view, purgedTable, prefix)) {
+    const { name, deletedAt } = decodePurged(record);
+    if (contains(name)) last = Math.max(last, deletedAt);
+  }
+  return last;
+}

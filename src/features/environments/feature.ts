@@ -1,0 +1,18 @@
+// Environments: folders with a definition, which every client reads as one. See DESIGN.md.
+import { defineFeature } from "../../core/feature/feature.ts";
+import { handlersIn } from "../../core/services/handlers-in.ts";
+import { onListing } from "../../core/services/requirements.ts";
+import { acceptanceOf, proposeChecked } from "./accept-definitions.ts";
+import { describeAsSecret, readAsSecret } from "./as-secret.ts";
+import { checkBatch } from "./check-batch.ts";
+import * as getEnvironment from "./get-environment.ts";
+import * as listEnvironments from "./list-environments.ts";
+
+export const environmentHandlers = handlersIn(getEnvironment, listEnvironments);
+
+export const environments = defineFeature({
+  name: "environments",
+  requirements: { GetEnvironment: getEnvironment.toGetEnvironment, ListEnvironments: onListing },
+  environments: { acceptanceOf, proposeChecked, checkBatch, readAsSecret, describeAsSecret },
+  start: () => ({ handlers: environmentHandlers }),
+});

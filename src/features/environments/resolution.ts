@@ -1,0 +1,238 @@
+// Turns a snapshot into variables with the one evaluator, under the rules of a read that the server
+// resolves. It works in slices, so that one caller's references do not delay another's read.
+import { exactNameIn, secretNameIn } from "../../base/arn.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { bindingOf, isUsable, referenceTo } from "../../contract/environment/binding.ts";
+import {
+  evaluateAsync,
+  Evaluator,
+  missingError,
+  UnresolvedError,
+  type Need,
+  type Stored,
+} from "../../contract/environment/evaluator.ts";
+import { isGuardedInEnvironment, powerOf } from "../../contract/environment/guarded-names.ts";
+import {
+  isNamedByValue,
+  maxEnvironmentBytes,
+  originOf,
+  sourcesIn,
+  variablesOf,
+  type Content,
+  type Folder,
+  type FolderSecret,
+  type Variable,
+} from "../../contract/environment/variables.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
+import { ResolveError } from "../../contract/references.ts";
+import { hasStoredValue } from "../../core/secrets/owning-service.ts";
+import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
+import { planUntilApplied } from "../../core/services/change-records.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
+import { enforce, own } from "../../core/services/requirements.ts";
+import { secretResource } from "../../core/services/secrets/requirements.ts";
+import { WorkSlices } from "../../core/services/work-slices.ts";
+import { givesVariables, takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
+import { ReadLimitError, Sources, versionIdOf, type Version } from "./sources.ts";
+
+/** Hidden ones included. Listed in docs/reference/limits.md. */
+const maxVariables = 10_000;
+
+export interface Rules {
+  /**
+   * What becomes of a secret that the caller may not read. `peek` reads it for its own variable,
+   * but follows no reference into it, so that a written value cannot probe its keys or its size.
+   */
+  readonly unreadable: "deny" | "skip" | "peek";
+  /** `skip` leaves references to outside and leased secrets to the client. */
+  readonly outside: "reject" | "skip";
+}
+
+export class Resolution {
+  readonly sources: Sources;
+  readonly evaluator = new Evaluator("environment");
+  readonly #call: OperationCall;
+  readonly #snapshot: Snapshot;
+  readonly #rules: Rules;
+  readonly #slices: WorkSlices;
+  readonly #members: ReadonlyMap<string, SecretRecord>;
+  /** Of the JSON object so far. */
+  #bytes = 1;
+
+  constructor(call: OperationCall, snapshot: Snapshot, rules: Rules) {
+    this.sources = new Sources(call);
+    this.#call = call;
+    this.#snapshot = snapshot;
+    this.#rules = rules;
+    this.#slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
+    this.#members = new Map(
+      snapshot.folders.flatMap(({ members }) => members.map((each) => [each.name, each] as const)),
+    );
+  }
+
+  member(name: string): SecretRecord | undefined {
+    return this.#members.get(name);
+  }
+
+  /** Call it first. Reads the secrets whose names do not say which variables they hold. */
+  async variables(): Promise<ReadonlyMap<string, Variable>> {
+    const folders: Folder[] = [];
+    let count = 0;
+    for (const { prefix, definition, members } of this.#snapshot.folders) {
+      const secrets: FolderSecret[] = [];
+      for (const member of members.filter(({ deletion }) => deletion === undefined)) {
+        if (this.#slices.isOver()) await this.#slices.rest();
+        const { name, labels } = member;
+        const isNeeded = givesVariables(member) && isNamedByValue(prefix, member);
+        const value = isNeeded ? this.#read(member, {}, [name]).value : undefined;
+        const secret = {
+          name,
+          value,
+          versionId: labels.get(currentLabel),
+          isLeased: !hasStoredValue(member),
+        };
+        secrets.push(secret);
+        count += isNeeded ? sourcesIn(prefix, secret).length : 1;
+        if (count > maxVariables) {
+          throw new ReadLimitError(`It has more than ${maxVariables} variables`);
+        }
+      }
+      folders.push({ prefix, definition, secrets });
+    }
+    const variables = variablesOf(folders);
+    this.evaluator.binding = bindingOf(folders, variables);
+    return variables;
+  }
+
+  render(variable: Pick<Variable, "secret" | "key">): Promise<Content> {
+    const steps = this.evaluator.render([{ secretId: variable.secret.name, key: variable.key }]);
+    return evaluateAsync(steps, (need) =>
+      this.#slices.isOver()
+        ? this.#slices.rest().then(() => this.#supply(need))
+        : this.#supply(need),
+    );
+  }
+
+  /** The value as a program may get it. Throws `ResolveError`. */
+  async deliver(variable: Variable): Promise<string> {
+    // First, so that only a caller who may read the variable learns its name from an error.
+    const value = await this.render(variable);
+    referenceTo(variable);
+    const { name } = variable;
+    const { prefix = "", definition } = this.#snapshot.folders.at(-1) ?? {};
+    const failure = (reason: string): ResolveError =>
+      new ResolveError(`Cannot set ${name} from ${originOf(variable)}: ${reason}`);
+    if (isGuardedInEnvironment(name) && definition?.allow.includes(name) !== true) {
+      const remedy = quotedCommand("env update", prefix, { allow: name });
+      throw failure(`it controls ${powerOf(name)}. To allow that, run ${remedy}`);
+    }
+    if (typeof value !== "string" || value.includes("\0")) throw failure("the value is binary");
+    const { variable: maxOne, all } = maxEnvironmentBytes;
+    if (Buffer.byteLength(`${name}=${value}`) > maxOne) {
+      throw failure(`it is longer than ${maxOne} bytes`);
+    }
+    this.#bytes += Buffer.byteLength(JSON.stringify([name, value])) - 1;
+    if (this.#bytes > all) throw new ReadLimitError(`It exceeds ${all} bytes`);
+    return value;
+  }
+
+  #supply({ reference, chain, from }: Need): Stored {
+    const { folders, used, contains } = this.#snapshot;
+    const find = (name: string): SecretRecord | undefined =>
+      this.#members.get(name) ?? used.get(name);
+    // An ARN of any region names the local secret, so that a standby gives the same result.
+    const name = exactNameIn(reference.secretId, (each) => find(each)?.arn);
+    const secret = find(name);
+    if (from !== undefined && !contains(name) && !isUsable(folders, name, from)) {
+      if (this.#rules.outside === "skip") return { name };
+      const remedy = quotedCommand("env update", folders.at(-1)?.prefix ?? "", {
+        use: secretNameIn(reference.secretId),
+      });
+      throw new UnresolvedError(
+        chain,
+        `that secret is outside the environment. To allow it, run ${remedy}`,
+      );
+    }
+    if (secret !== undefined) return this.#read(secret, reference, chain);
+    if (this.#rules.unreadable === "deny") {
+      const context = { secretId: name };
+      const resource = secretResource(this.#call, context);
+      enforce(this.#call, [own({ operation: "GetSecretValue", context }, resource)]);
+    }
+    throw missingError(chain, "there is no such secret in this region");
+  }
+
+  #read(secret: SecretRecord, version: Version, chain: readonly string[]): Stored {
+    const [{ unreadable, outside }, { name }] = [this.#rules, secret];
+    if (unreadable === "deny") {
+      const folder = this.#snapshot.folders.find(({ prefix }) => name.startsWith(prefix));
+      this.sources.requireReadable(secret, version, folder?.prefix);
+    }
+    const versionId = versionIdOf(secret, version);
+    if (versionId === undefined) throw missingError(chain, "it is deleted, or has no such version");
+    if (!hasStoredValue(secret)) {
+      if (outside === "skip") return { name };
+      throw new UnresolvedError(
+        chain,
+        `that secret is leased, so only ${quotedCommand("run")} and templates can use it`,
+      );
+    }
+    const isOpen =
+      (unreadable === "peek" && chain.length === 1) || this.sources.mayRead(secret, version);
+    return isOpen ? this.sources.open(secret, versionId) : { name };
+  }
+}
+
+/** Why each included folder is missing: it may be mistyped, or not replicated to this region. */
+export function missingFolders({ folders }: Snapshot): readonly string[] {
+  return folders
+    .slice(0, -1)
+    .filter(({ definition, members }) => !definition && !members.some(givesVariables))
+    .map(
+      ({ prefix }) =>
+        `The included folder ${prefix} has no secret and no definition in this region`,
+    );
+}
+
+export function requireFolders(snapshot: Snapshot): void {
+  const [missing] = missingFolders(snapshot);
+  if (missing !== undefined) throw new ResolveError(missing);
+}
+
+/** All variables with their values, or an error. The reads are recorded. */
+export async function resolveAll(
+  call: OperationCall,
+  snapshot: Snapshot,
+): Promise<ReadonlyMap<Variable, string>> {
+  requireFolders(snapshot);
+  const resolution = new Resolution(call, snapshot, { unreadable: "deny", outside: "reject" });
+  const values = new Map<Variable, string>();
+  for (const variable of (await resolution.variables()).values()) {
+    values.set(variable, await resolution.deliver(variable));
+  }
+  resolution.sources.record();
+  return values;
+}
+
+/** Repeats `read` with a new snapshot if one of its versions has gone meanwhile. */
+export function withSnapshot<Result>(
+  call: OperationCall,
+  target: Target,
+  read: (snapshot: Snapshot) => Promise<Result>,
+): Promise<Result> {
+  const isList = typeof target !== "string";
+  const name = isList ? target.join(", ") : target;
+  // The caller can still read a list of folders with ListSecrets and GetSecretValue.
+  const notListed = (error: unknown): never => {
+    const isRebuilding = error instanceof RefusedError && error.refusal.code === "index_rebuilding";
+    if (!isList || !(isRebuilding || error instanceof ResolveError)) throw error;
+    throw refuseCall("folders_not_listed", { reason: error.message.replace(/\.$/, "") });
+  };
+  return planUntilApplied({}, () => takeSnapshot(call, target).then(read, notListed)).catch(
+    (error: unknown) => {
+      if (isList && error instanceof ReadLimitError) notListed(error);
+      if (!(error instanceof ResolveError)) throw error;
+      throw refuseCall("environment_unresolved", { name, reason: error.message });
+    },
+  );
+}

@@ -1,0 +1,125 @@
+// Authorizes and decrypts the versions that a snapshot names. A version never changes, so this may
+// take many turns of the event loop and still read one state.
+import { maxSecretsRead, type Stored } from "../../contract/environment/evaluator.ts";
+import type { Content } from "../../contract/environment/variables.ts";
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { folderOf, ResolveError, type Reference } from "../../contract/references.ts";
+import { chooseVersion } from "../../core/secrets/queries/get-secret-value.ts";
+import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
+import { toDecrypt } from "../../core/services/keys/key-use.ts";
+import { mayDescribe } from "../../core/services/listing/visible-secrets.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
+import { enforce, isMet, own, type Permission } from "../../core/services/requirements.ts";
+import { decrypted } from "./definitions.ts";
+
+/** Of stored values. Listed in docs/reference/limits.md. */
+const maxBytesRead = 2 * 1024 * 1024;
+
+export type Version = Pick<Reference, "versionId" | "versionStage">;
+
+export interface Opened extends Stored {
+  readonly value: Content;
+  readonly secret: SecretRecord;
+  readonly versionId: string;
+}
+
+/** Undefined if the secret is deleted, or has no such version. */
+export function versionIdOf(secret: SecretRecord, version: Version = {}): string | undefined {
+  const chosen = chooseVersion(secret, {
+    versionId: version.versionId,
+    label: version.versionStage,
+  });
+  return chosen.ok ? chosen.reply.versionId : undefined;
+}
+
+export function isDescribable(call: OperationCall, secret: SecretRecord): boolean {
+  return mayDescribe(call, { named: secret.name, arn: secret.arn, secret });
+}
+
+/** A limit on what one call reads, as opposed to a problem of one variable. */
+export class ReadLimitError extends ResolveError {}
+
+export class Sources {
+  readonly #call: OperationCall;
+  /** By version ID and name. */
+  readonly #opened = new Map<string, Opened>();
+  readonly #decisions = new Map<string, boolean>();
+  #bytes = 0;
+
+  constructor(call: OperationCall) {
+    this.#call = call;
+  }
+
+  mayRead(secret: SecretRecord, version: Version = {}): boolean {
+    const key = `${secret.name} ${version.versionId ?? ""} ${version.versionStage ?? ""}`;
+    const isAllowed =
+      this.#decisions.get(key) ?? isMet(this.#call, this.#toRead(secret, version, secret.name));
+    this.#decisions.set(key, isAllowed);
+    return isAllowed;
+  }
+
+  /** Throws the denial. It names only `folder` if the caller may not know of the secret. */
+  requireReadable(
+    secret: SecretRecord,
+    version: Version = {},
+    folder = folderOf(secret.name),
+  ): void {
+    if (this.mayRead(secret, version)) return;
+    const named = isDescribable(this.#call, secret) ? secret.name : `${folder}*`;
+    enforce(this.#call, this.#toRead(secret, version, named));
+  }
+
+  /** Does not authorize. Throws `ReadLimitError`, and `records_changed` if the version is gone. */
+  open(captured: SecretRecord, versionId: string): Opened {
+    const { name, arn } = captured;
+    const known = this.#opened.get(`${versionId} ${name}`);
+    if (known !== undefined) return known;
+    // The version's data key may have been rewrapped since the snapshot.
+    const secret = this.#call.deps.group.view.secret(name);
+    if (secret?.arn !== arn || !secret.versions.has(versionId)) {
+      throw refuseCall("records_changed", {});
+    }
+    const value = decrypted(this.#call, secret, versionId);
+    this.#bytes += Buffer.byteLength(value);
+    if (this.#opened.size >= maxSecretsRead || this.#bytes > maxBytesRead) {
+      throw new ReadLimitError(
+        `It needs more than ${maxSecretsRead} secrets, or more than ${maxBytesRead} bytes of them`,
+      );
+    }
+    const opened = { name, value, secret, versionId };
+    this.#opened.set(`${versionId} ${name}`, opened);
+    return opened;
+  }
+
+  /** The version that was current in the snapshot, if it has been read. */
+  current({ name, labels }: SecretRecord): Opened | undefined {
+    return this.#opened.get(`${labels.get(currentLabel) ?? ""} ${name}`);
+  }
+
+  /** Call it before anything that was read leaves: the pipeline audits and counts these reads. */
+  record(): void {
+    const { deps, caller } = this.#call;
+    const reads = Array.from(this.#opened.values(), ({ secret, versionId }) => {
+      deps.accessNotes.note(secret, versionId);
+      return { arn: secret.arn, versionId };
+    });
+    if (caller.subject) caller.subject.reads = [...(caller.subject.reads ?? []), ...reads];
+  }
+
+  #toRead(captured: SecretRecord, version: Version, named: string): readonly Permission[] {
+    const { name, arn } = captured;
+    // The resource policy is read from the present state, so the record must be of that state too.
+    const secret = this.#call.deps.group.view.secret(name);
+    if (secret?.arn !== arn) throw refuseCall("records_changed", {});
+    const versionId = versionIdOf(captured, version);
+    const context = {
+      secretId: name,
+      versionId: version.versionId,
+      versionStage: version.versionStage,
+    };
+    return [
+      own({ operation: "GetSecretValue", context }, { named, arn, secret }),
+      ...toDecrypt(this.#call, secret.versions.get(versionId ?? "")?.keyRef, { arn, versionId }),
+    ];
+  }
+}
