@@ -35,7 +35,7 @@ describe("regions that write, rotate, revoke, split, take over and are restored"
 describe("a region and its standbys, whose clients go on creating and deleting", () => {
   /** Namesakes in three regions; a secret in only one standby; a switchover beside a failover. */
   const standbySeeds =
-    SEED === undefined ? [2, 3, 4, 6, 13, 15, 28, 29, 37, 49, 55, 88, 350] : seeds;
+    SEED === undefined ? [2, 3, 4, 6, 13, 15, 28, 29, 37, 49, 55, 88, 350, 602] : seeds;
 
   it("leave nothing behind, and end with one primary and equal replicas", async () => {
     for (const seed of standbySeeds) {

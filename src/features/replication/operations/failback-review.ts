@@ -47,6 +47,11 @@ function mayBeNew(secret: SecretRecord): boolean {
   return !isEmptied(secret) && secret.placement?.returned !== true;
 }
 
+/** Whether it joined a takeover here, and has not moved since. */
+function hasOnlyJoined({ placement }: SecretRecord): boolean {
+  return placement?.lineage.length === 1 && placement.lineage[0]?.generation === 0;
+}
+
 /** A region that this one took over from. */
 interface Lender extends Takeover {
   readonly region: string;
@@ -114,7 +119,6 @@ export class FailbackReview {
   #nextActiveFor(secret: SecretRecord): string | undefined {
     const [home, { group, identity }] = [this.#home, this.#call.deps];
     if (home === undefined) return undefined;
-    if (this.#lenders.length === 0 && home.region !== identity.region) return undefined;
     const to = decidingRegion(home) === identity.region ? home.before : decidingRegion(home);
     if (to === undefined || !home.regions.includes(to)) return undefined;
     if (this.#request.keepNew === true && originOf(secret.placement) === undefined) {
@@ -122,16 +126,17 @@ export class FailbackReview {
     }
     const origin = secret.placement?.protection?.origin ?? "";
     const isHeld = isMatched(standbyRules(rulesFrom(group.view, origin)), secret);
+    // Outside a takeover, the origin keeps its secrets, and a standby those that `keepNew` left.
+    const isMoving = this.#lenders.length > 0 || home.region === identity.region;
+    if (!isMoving && (!isHeld || hasOnlyJoined(secret))) return undefined;
     return (isHeld && isSentTo(secret, to)) || isForStandby(this.#call, secret, to)
       ? to
       : undefined;
   }
 
-  /** Whether `keepNew` applies: it joined the takeover here, and has not moved since. */
   #isKept(secret: SecretRecord): boolean {
-    if (this.#request.keepNew !== true || isReplica(secret) || !mayBeNew(secret)) return false;
-    const [first, second] = secret.placement?.lineage ?? [];
-    return first?.generation === 0 && second === undefined;
+    if (this.#request.keepNew !== true || isReplica(secret)) return false;
+    return mayBeNew(secret) && hasOnlyJoined(secret);
   }
 
   visit(secret: SecretRecord): void {
