@@ -104,7 +104,9 @@ restore, recoveryWindowInDays and forceDeleteWithoutRecovery.`,
 async function namesEnvironment(texts: readonly string[]): Promise<boolean> {
   if (texts.every((text) => /[/:*]/.test(text))) return false;
   const found = await (await import("../run/project.ts")).findFolderProject();
-  return texts.some((text) => Object.hasOwn(found?.project.environments ?? {}, text));
+  const project = found?.project;
+  if (project?.version === 3) return true;
+  return texts.some((text) => Object.hasOwn(project?.environments ?? {}, text));
 }
 
 export const historyCommands = [

@@ -10,7 +10,7 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { command, subcommand } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { readText } from "../core/input.ts";
-import { pathKinds, sources } from "../guesses/names.ts";
+import { isEnvironmentKind, pathKinds, projectEnvironments, sources } from "../guesses/names.ts";
 import { placeholderOf } from "../core/parameters.ts";
 import { readProfiles } from "../core/profiles.ts";
 
@@ -197,8 +197,12 @@ async function valuesOf(
     deadlineMs: lookupMs,
     onAnswer: () => undefined,
   });
-  if (source === undefined) return await secretNames(client, word);
-  return (await source(client)).map((name = "") => [name]);
+  if (source !== undefined) return (await source(client)).map((name = "") => [name]);
+  const [secrets, environments] = await Promise.all([
+    secretNames(client, word),
+    isEnvironmentKind(kind) ? projectEnvironments(client) : [],
+  ]);
+  return [...environments, ...secrets];
 }
 
 /** A shell blocks while it waits. */

@@ -52,6 +52,7 @@ export class Session implements Disposable {
       if (warning !== undefined) session.partial.set(prefix, warning);
     }
     session.#update(folders);
+    if (environment.isUnread) return session;
     // No other secret can win over one of the last folder that has the variable's own name.
     const only = session.variables.get(environment.only ?? "");
     if (only?.isOwn === true && only.prefix === session.home) return session;

@@ -9,7 +9,8 @@ import { folderNamed } from "../../contract/environment/variables.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import type { Output } from "../core/output.ts";
-import { folderProjectText, isEnvironmentName, parseProject } from "../run/project-file.ts";
+import { isEnvironmentName } from "../run/plain-project.ts";
+import { folderProjectText } from "../run/project-file.ts";
 import { findProject, projectFileName } from "../run/project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -45,7 +46,7 @@ export async function setup(
             `Next, run ${quotedCommand("import", ".env")} or ${quotedCommand("set", "NAME=VALUE")}.`,
           ]),
     ];
-    const Environments = Object.keys(parseProject(text).environments);
+    const Environments = names;
     return { json: { File: file, Default, Environments }, text: lines.join("\n") };
   } catch (error) {
     const message = `Cannot write "${file}": ${readFailure(error)}`;
@@ -76,7 +77,7 @@ async function environmentsIn(client: HoldfastClient, prefix: string): Promise<s
 async function kept(file: string, prefix: string, found: readonly string[]): Promise<Output> {
   const { project } = (await findProject().catch(() => undefined)) ?? {};
   const folders = project?.version === 2 ? Object.values(project.environments).flat() : [];
-  if (project === undefined || !folders.some((folder) => folder.startsWith(prefix))) {
+  if (project?.version !== 2 || !folders.some((folder) => folder.startsWith(prefix))) {
     const message = `Cannot write "${file}": it exists`;
     throw new CommandFailure("file_exists", message, "Edit it, or use --force.");
   }

@@ -59,6 +59,11 @@ async function aliases(client: HoldfastClient): Promise<(string | undefined)[]> 
 /** The placeholders for a secret or a folder. */
 export const pathKinds = ["secret", "prefix", "location", "left", "right", "environment"];
 
+/** Whether the placeholder also takes the name of an environment of the project. */
+export function isEnvironmentKind(kind: string): boolean {
+  return ["environment", "left", "right", "destination"].includes(kind);
+}
+
 /** Of a folder, so that a mistyped name costs a bounded number of calls. */
 const maxPages = 10;
 
@@ -123,16 +128,29 @@ async function closestName(
   }
 }
 
+/** The own folder of each of the project's environments, by name. Empty if they are not known. */
+export async function projectEnvironments(client: HoldfastClient): Promise<Map<string, string>> {
+  const { project } = (await findFolderProject().catch(() => undefined)) ?? {};
+  if (project?.version !== 3) {
+    const entries = project?.version === 2 ? Object.entries(project.environments) : [];
+    return new Map(entries.map(([name, folders]) => [name, folders.at(-1) ?? ""]));
+  }
+  const { definitionsOf, namesIn } = await import("../environment/definitions.ts");
+  const { application: prefix } = project;
+  const defined = await definitionsOf(client, { prefix }).catch((error: unknown) => {
+    if (!isCallError(error)) throw error;
+  });
+  return new Map(namesIn(prefix, defined?.keys() ?? []).map((name) => [name, `${prefix}${name}/`]));
+}
+
 /** For a command that accepts a folder which has no secret yet, because it may get some. */
 export async function warnIfMistyped(
   client: HoldfastClient,
   folder: string,
   self: Command,
 ): Promise<void> {
-  const environments =
-    (await findFolderProject().catch(() => undefined))?.project.environments ?? {};
-  const own = Object.entries(environments).find(([name]) => name === folder)?.[1] as unknown;
-  const near = Array.isArray(own) ? String(own.at(-1)) : await nearName(client, "prefix", folder);
+  const own = folder.includes("/") ? undefined : (await projectEnvironments(client)).get(folder);
+  const near = own ?? (await nearName(client, "prefix", folder));
   if (near === undefined || near === `${folder}/`) return;
   printWarning(
     `${folder} ${own === undefined ? "matches no secret" : "is taken as a folder"}. Did you mean ${near}?`,
@@ -178,17 +196,13 @@ async function inProject(client: HoldfastClient, name: string): Promise<string |
 export async function nearMatches(command: Command): Promise<string> {
   const named = parametersOf(command)
     .filter(({ kind }) => kind in sources || pathKinds.includes(kind))
-    .flatMap(({ kind, values }) => values.slice(0, 5).map((value) => ({ kind, value })))
-    // The name of an environment is checked against the project file.
-    .filter(
-      ({ kind, value }) => !["environment", "left", "right"].includes(kind) || value.includes("/"),
-    );
+    .flatMap(({ kind, values }) => values.slice(0, 5).map((value) => ({ kind, value })));
   if (named.length === 0) return "";
   try {
     const options = { ...clientOptionsOf(command), onAnswer: () => undefined };
     using client = await connect({ ...options, otherRegions: [], deadlineMs: 2_000 });
     const hints = named.map(async ({ kind, value }) => {
-      const near =
+      const near = isEnvironmentKind(kind) && !value.includes("/") ? closestWord(value, (await projectEnvironments(client)).keys()) :
         (await closestName(client, kind, value)) ??
         (kind === "secret" ? await inProject(client, value) : undefined);
       if (kind === "secret" && near?.endsWith("/") === true) {

@@ -8,7 +8,7 @@ import { isObject } from "../../base/json-object.ts";
 import { isReservedInProject } from "../../contract/environment/guarded-names.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
 import { soleReference } from "./environment.ts";
-import { maxEntries, type FolderProject } from "./plain-project.ts";
+import { isEnvironmentName, maxEntries, serverIn, type ApplicationProject, type FolderProject } from "./plain-project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const tooMany = `must have at most ${maxEntries} entries`;
@@ -16,9 +16,10 @@ const aName = "must have up to 64 letters, digits and _ . - and start with a let
 const aReference = "must be one reference such as shop/dev/db#password, without other text";
 const aPrefix = "must be the start of a name, such as shop/dev/";
 const aFolder = "must be a folder, such as shop/dev/";
+const aServer = "must be a line such as server: https://secrets.example.com";
 const aFile = "must be a file in the project's folder, such as .env.local";
 
-const environmentName = z.string(aName).regex(/^[A-Za-z\d][\w.-]{0,63}$/, aName);
+const environmentName = z.string(aName).refine(isEnvironmentName, aName);
 const reference = z.string(aReference).refine(isReference, aReference);
 const variableName = z
   .string()
@@ -64,14 +65,15 @@ const environment = onlyKeys({
   "names no secret; add from, fromPrefix or env",
 );
 
-const folders = listOf(z.string(aFolder).transform(folderNamed).pipe(z.string(aFolder))).refine(
+const oneFolder = z.string(aFolder).transform(folderNamed).pipe(z.string(aFolder));
+const folders = listOf(oneFolder).refine(
   (list) => list.length > 0,
   aFolder,
 );
 
 const olderProject = onlyKeys({
   version: z
-    .literal([1, "1"], "must be 1 or 2; a later format needs a later release of Holdfast")
+    .literal([1, "1"], "must be 1, 2 or 3; a later format needs a later release of Holdfast")
     .optional(),
   default: environmentName.optional(),
   environments: mappingOf(environmentName, environment),
@@ -87,12 +89,26 @@ const folderProject = onlyKeys({
   environments: mappingOf(environmentName, folders),
 });
 
-export type Project = z.infer<typeof olderProject> | FolderProject;
+const applicationProject = onlyKeys({
+  version: z.unknown().transform(() => 3 as const),
+  application: oneFolder,
+  default: environmentName.optional(),
+  overrides: folderProject.shape.overrides,
+  server: z.string(aServer).optional(),
+});
+
+type ListingProject = z.infer<typeof olderProject> | FolderProject;
+export type Project = ListingProject | ApplicationProject;
 export type ProjectEnvironment = z.infer<typeof environment>;
 
-function schemaFor(content: unknown): z.ZodType<Project> {
-  const isOfFolders = isObject(content) && [2, "2"].includes(content["version"] as string);
-  const project: z.ZodType<Project> = isOfFolders ? folderProject : olderProject;
+function schemaFor(content: unknown, text: string): z.ZodType<Project> {
+  const has = (version: number): boolean =>
+    isObject(content) && [version, String(version)].includes(content["version"] as string);
+  if (has(3)) {
+    const issue = { path: ["server"], error: aServer };
+    return applicationProject.refine(({ server }) => server === serverIn(text), issue);
+  }
+  const project: z.ZodType<ListingProject> = has(2) ? folderProject : olderProject;
   return project
     .refine(({ environments }) => Object.keys(environments).length > 0, {
       path: ["environments"],
@@ -116,13 +132,13 @@ function isReference(text: string): boolean {
 /** Throws `TextError`. */
 export function parseProject(text: string): Project {
   const { content } = parseYaml(text);
-  const { data: parsed, error } = schemaFor(content).safeParse(content);
+  const { data: parsed, error } = schemaFor(content, text).safeParse(content);
   if (parsed !== undefined) return parsed;
   // A misspelled key also causes a missing one.
   const unknown = error.issues.find((each) => each.code === "unrecognized_keys");
   const issue = unknown ?? error.issues[0];
   const line = lineOfField(text, [...(issue?.path ?? []), ...(unknown?.keys.slice(0, 1) ?? [])]);
-  const whole = issue?.path.length === 0 ? "it" : '"environments"';
+  const whole = issue?.path.length === 0 ? "it" : `"${String(issue?.path[0])}"`;
   throw new TextError(`${line === undefined ? whole : `line ${line}`} ${messageOf(issue)}`);
 }
 
@@ -164,6 +180,11 @@ export function folderProjectText(list: readonly string[], chosen: string | unde
   return text;
 }
 
-export function isEnvironmentName(name: string): boolean {
-  return environmentName.safeParse(name).success;
+/** Throws `TextError`. */
+export function applicationProjectText(project: Omit<ApplicationProject, "version">): string {
+  const { application, overrides, server } = project;
+  const content = { version: 3, application, default: project.default, overrides, server };
+  const text = `# Commit this file, but not your overrides. ${quotedCommand("env list")} shows the environments.\n${yamlText(content)}`;
+  parseProject(text);
+  return text;
 }

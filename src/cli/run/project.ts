@@ -6,20 +6,21 @@ import { folderNamed } from "../../contract/environment/variables.ts";
 import type { GetEnvironmentRequest } from "../../generated/public-contract.ts";
 import { UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
-import { plainProject } from "./plain-project.ts";
+import { isEnvironmentName, plainProject, type ApplicationProject } from "./plain-project.ts";
 import { attempt } from "./processes.ts";
 import type { Project, ProjectEnvironment } from "./project-file.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export const projectFileName = "holdfast.yaml";
 const input = { what: "the project file", limitBytes: 64 * 1024 };
+const invalidName = "Invalid environment: expected a name such as dev, or a folder: shop/dev/";
 
 export interface FoundProject {
   readonly file: string;
   readonly project: Project;
 }
 
-/** An environment of version 2, or a folder that was named in its place. */
+/** An environment of version 2 or 3, or a folder that was named in its place. */
 export interface Environment {
   readonly name: string;
   /** A later one wins, and writes go to the last. */
@@ -30,6 +31,8 @@ export interface Environment {
   readonly needs?: Pick<GetEnvironmentRequest, "only" | "overridden">;
   /** The one variable that a command needs. The others may then remain unknown. */
   readonly only?: string;
+  /** The command needs no variable, so no value is read. */
+  readonly isUnread?: true;
   /** The project's file of overrides, which need not exist. */
   readonly overrides?: { readonly root: string; readonly path: string } | undefined;
 }
@@ -55,12 +58,12 @@ export async function findProject(named?: string): Promise<FoundProject | undefi
 
 /**
  * For a command line that release 0.4.0 ran without reading the file: only a file that says
- * `version: 2` changes its meaning, or makes it fail.
+ * `version: 2` or 3 changes its meaning, or makes it fail.
  */
 export async function findFolderProject(): Promise<FoundProject | undefined> {
   const file = nearestFile();
   const text = file === undefined ? undefined : attempt(() => readFound(file, input, "--project"));
-  return /\bversion["']?\s*:\s*["']?2\b/.test(text ?? "") ? await findProject() : undefined;
+  return /\bversion["']?\s*:\s*["']?[23]\b/.test(text ?? "") ? await findProject() : undefined;
 }
 
 /** Any user can put a file into a folder such as /tmp, and a repository can hold any link. */
@@ -99,6 +102,7 @@ export function chosenIn(
   { file, project }: FoundProject,
   requested: string | undefined,
 ): Environment | { readonly name: string; readonly sources: ProjectEnvironment } {
+  if (project.version === 3) return definedIn(file, project, requested);
   const names = Object.keys(project.environments);
   const name = requested ?? project.default ?? (names.length === 1 ? names[0] : undefined);
   if (name === undefined || !names.includes(name)) {
@@ -108,9 +112,23 @@ export function chosenIn(
     );
   }
   if (project.version !== 2) return { name, sources: project.environments[name] ?? {} };
-  const { overrides: path, environments } = project;
-  const overrides = path === undefined ? undefined : { root: dirname(file), path };
-  return { name, folders: environments[name] ?? [], overrides };
+  const overrides = overridesOf(file, project.overrides);
+  return { name, folders: project.environments[name] ?? [], overrides };
+}
+
+function definedIn(file: string, project: ApplicationProject, name = project.default): Environment {
+  if (name === undefined) {
+    throw new UsageError(
+      `Cannot use ${input.what}: it has no default environment; name one of ${quotedCommand("env list")} with -e (in "${file}")`,
+    );
+  }
+  if (!isEnvironmentName(name)) throw new UsageError(invalidName);
+  const overrides = overridesOf(file, project.overrides);
+  return { name, folders: [`${project.application}${name}/`], definition: "required", overrides };
+}
+
+function overridesOf(file: string, path: string | undefined): Environment["overrides"] {
+  return path === undefined ? undefined : { root: dirname(file), path };
 }
 
 /** No environment's name has a slash. Throws `UsageError`. */
@@ -118,7 +136,7 @@ export function folderEnvironment(requested: string | undefined): Environment | 
   if (requested?.includes("/") !== true) return undefined;
   const folder = folderNamed(requested);
   if (folder !== undefined) return { name: folder, folders: [folder], definition: "optional" };
-  throw new UsageError("Invalid environment: expected a name such as dev, or a folder: shop/dev/");
+  throw new UsageError(invalidName);
 }
 
 export function noProject(requested: string | undefined): UsageError {
@@ -128,7 +146,7 @@ export function noProject(requested: string | undefined): UsageError {
   );
 }
 
-/** For a command that knows only version 2. Throws `UsageError`. */
+/** For a command that does not know version 1. Throws `UsageError`. */
 export async function environmentOf(requested: string | undefined): Promise<Environment> {
   const folder = folderEnvironment(requested);
   if (folder !== undefined) return folder;

@@ -11,9 +11,11 @@ import {
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { shellWord } from "../../base/env-file.ts";
 import { readFailure } from "../../base/text-file.ts";
+import type { HoldfastClient } from "../../client/client.ts";
 import { minBytes } from "../../contract/scan/values.ts";
-import { CommandFailure, UsageError } from "../core/errors.ts";
+import { CommandFailure, unlessDenied, UsageError } from "../core/errors.ts";
 import type { Output } from "../core/output.ts";
+import { definitionsOf } from "../environment/definitions.ts";
 import { soleReference } from "../run/environment.ts";
 import { attempt } from "../run/processes.ts";
 import { findProject, projectFileName } from "../run/project.ts";
@@ -98,8 +100,22 @@ interface Scope {
 }
 
 /** The secrets of all of the project's environments. */
-export async function scopeOf(file: string): Promise<Scope> {
+export async function scopeOf(client: HoldfastClient, file: string): Promise<Scope> {
   const { project } = (await findProject(file)) ?? {};
+  if (project?.version === 3) {
+    const { application, overrides } = project;
+    const defined = await unlessDenied(definitionsOf(client, { prefix: application }));
+    const outside = (field: "include" | "uses"): string[] =>
+      [...new Set([...(defined?.values() ?? [])].flatMap((each) => each[field]))].filter(
+        (name) => !name.startsWith(application),
+      );
+    return {
+      prefix: [application, ...outside("include")],
+      secret: outside("uses"),
+      shared: outside("include"),
+      overrides: overrides && join(dirname(file), overrides),
+    };
+  }
   if (project?.version === 2) {
     const prefix = [...new Set(Object.values(project.environments).flat())];
     return {

@@ -97,7 +97,7 @@ function findingLine(each: Scanned["findings"][number]): string {
 export async function scanCommit(client: HoldfastClient, project: string): Promise<Output> {
   const { isExampleDefault, scopeOf } = await import("./hook.ts");
   const values = new KnownValues();
-  const scope = await scopeOf(project);
+  const scope = await scopeOf(client, project);
   const coverage = await load(client, values, scope);
   const objects = stagedObjects();
   const isExcluded = exclusionOf([]);

@@ -12,10 +12,12 @@ export interface CommandTable {
   "unset": [[...Word[]], "environment", "dryRun" | "yes"];
   "edit": [[], "environment", "yes"];
   "diff": [[Word?, Word?], never, "showValues" | "exitCode"];
-  "env list": [[], never, never];
-  "env create": [[Word?], never, never];
-  "env update": [[Word?], "use" | "allow", never];
   "promote": [[Word?, Word?, ...Word[]], never, "dryRun" | "yes"];
+  "env list": [[Word?], never, never];
+  "env show": [[Word?], never, never];
+  "env create": [[Word?], "include" | "use" | "allow", "force" | "dryRun" | "yes"];
+  "env update": [[Word?], "include" | "use" | "allow" | "removeInclude" | "removeUse" | "removeAllow", "force" | "dryRun" | "yes"];
+  "env delete": [[Word?], never, "force" | "dryRun" | "yes"];
   "export": [[Word?], "from" | "prefix" | "mode" | "owner" | "environment" | "format" | "dialect" | "existing" | "rate", "skipInvalid" | "dryRun" | "yes"];
   "secret create": [[Word?], "valueFile" | "token" | "description" | "kmsKey" | "tag" | "type" | "replica", "valueStdin" | "binary" | "overwriteReplica"];
   "secret get": [[Word?], "versionId" | "stage" | "field", "valueOnly" | "resolve"];

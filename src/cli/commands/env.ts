@@ -1,0 +1,67 @@
+// The commands for the definitions of environments. The work is in ../environment, which loads only
+// when one of them runs.
+import { Option, type Command } from "commander";
+import { collect, command } from "../core/command.ts";
+import { planOptions } from "../core/input.ts";
+import type { DefineOptions } from "../environment/define.ts";
+
+const define = () => import("../environment/define.ts");
+const definitions = () => import("../environment/definitions.ts");
+
+const environmentArgument = [
+  "<environment>",
+  "an environment of holdfast.yaml, or a folder such as shop/dev/",
+] as const;
+
+const additions = [
+  new Option("--include <environment>", "inherit its variables; repeatable, and a later one wins"),
+  new Option("--use <secret>", "let values refer to this secret elsewhere; repeatable"),
+  new Option("--allow <variable>", "serve a guarded variable, such as NODE_OPTIONS; repeatable"),
+].map((option) => option.argParser(collect));
+
+const batchOptions = [
+  new Option("--force", "continue even if an environment would no longer resolve"),
+  ...planOptions,
+];
+
+export const commands = [
+  command("env list", "list the environments, and what each inherits", "", "shop/previews/")
+    .argument("[prefix]", "only below this folder; default: the project's application")
+    .call(async (client, prefix: string | undefined, _options: object, self: Command) =>
+      (await definitions()).list(client, prefix, self),
+    ),
+
+  command("env show", "show a definition, and the environments that include it", "staging")
+    .argument(...environmentArgument)
+    .run(async (name: string, _options: object, self: Command) =>
+      (await definitions()).show(name, self),
+    ),
+
+  command("env create", "define an environment", "qa", "shop/previews/12/ --include shop/staging/")
+    .argument(...environmentArgument)
+    .addOptions([...additions, ...batchOptions])
+    .details("If the environment exists, it only gets what its definition lacks.")
+    .run(async (name: string, options: DefineOptions, self: Command) =>
+      (await define()).create(name, options, self),
+    ),
+
+  command("env update", "change the definition of an environment", "prod --include shared/")
+    .argument(...environmentArgument)
+    .addOptions(additions)
+    .option("--remove-include <environment>", "stop inheriting from it; repeatable", collect)
+    .option("--remove-use <secret>", "undo a --use; repeatable", collect)
+    .option("--remove-allow <variable>", "undo an --allow; repeatable", collect)
+    .addOptions(batchOptions)
+    .details("Including an environment also includes the folders that it includes at that time.")
+    .run(async (name: string, options: DefineOptions, self: Command) =>
+      (await define()).update(name, options, self),
+    ),
+
+  command("env delete", "delete an environment with its own variables", "shop/previews/12/ --yes")
+    .argument(...environmentArgument)
+    .addOptions(batchOptions)
+    .details("It can be restored for 30 days. Environments inside its folder stay.")
+    .run(async (name: string, options: DefineOptions, self: Command) =>
+      (await define()).remove(name, options, self),
+    ),
+];

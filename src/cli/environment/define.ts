@@ -1,0 +1,231 @@
+// `env create`, `env update` and `env delete`. Each is one batch, which the server checks.
+import type { Command } from "commander";
+import { secretNameIn } from "../../base/arn.ts";
+import { oneLine } from "../../base/terminal.ts";
+import { codeOf } from "../../client/call-errors.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { batchLimits } from "../../contract/batch-limits.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
+import {
+  definitionName,
+  definitionTag,
+  definitionText,
+  parseDefinition,
+  type Definition,
+} from "../../contract/environment/definition.ts";
+import { labelsOf } from "../../contract/undo/values.ts";
+import { planLines } from "../changes/plan.ts";
+import type { Change } from "../core/batches.ts";
+import { CommandFailure, UsageError } from "../core/errors.ts";
+import { confirmPlan, type PlanOptions } from "../core/input.ts";
+import { printWarning, type Output } from "../core/output.ts";
+import { labelOf } from "../run/project.ts";
+import { definable, emptyDefinition, viewOf } from "./definitions.ts";
+import { lockedOutBy } from "./locked-out.ts";
+import { openEnvironment } from "./regions.ts";
+import type { Session } from "./session.ts";
+
+type Flag = "include" | "use" | "allow";
+
+export type DefineOptions = PlanOptions & { readonly force?: true } & Readonly<
+    Partial<Record<Flag | `remove${Capitalize<Flag>}`, readonly string[]>>
+  >;
+
+const fields = ["include", "uses", "allow"] as const;
+
+export async function create(name: string, options: DefineOptions, self: Command): Promise<Output> {
+  using session = await openEnvironment(await definable(name, "optional"), "write", self);
+  const { definition = emptyDefinition } = session;
+  const added = await named(options.include, options.use, options.allow);
+  // A repeated command must not change which folder wins.
+  const include = added.include.filter((folder) => !definition.include.includes(folder));
+  const wanted = await extended(session, definition, { ...added, include });
+  return await define(session, wanted, options, self);
+}
+
+export async function update(name: string, options: DefineOptions, self: Command): Promise<Output> {
+  const added = await named(options.include, options.use, options.allow);
+  const removed = await named(options.removeInclude, options.removeUse, options.removeAllow);
+  if (fields.every((field) => added[field].length + removed[field].length === 0)) {
+    throw new UsageError("Expected a change, such as --include FOLDER or --use SECRET");
+  }
+  using session = await openEnvironment(await definable(name, "required"), "write", self);
+  const kept = { ...(session.definition ?? emptyDefinition) };
+  for (const field of fields) {
+    const absent = removed[field].find((each) => !kept[field].includes(each));
+    if (absent !== undefined) {
+      throw new CommandFailure(
+        "command_failed",
+        `Nothing was changed: ${name} does not have ${absent} in "${field}"`,
+        `Run ${quotedCommand("env show", name)} to see its definition.`,
+      );
+    }
+    kept[field] = kept[field].filter((each) => !removed[field].includes(each));
+  }
+  return await define(session, await extended(session, kept, added), options, self);
+}
+
+async function named(
+  environments: readonly string[] = [],
+  secrets: readonly string[] = [],
+  allow: readonly string[] = [],
+): Promise<Definition> {
+  const include: string[] = [];
+  for (const name of environments) include.push(...(await definable(name, "optional")).folders);
+  return { include, uses: secrets.map((each) => secretNameIn(each)), allow };
+}
+
+/** Each added folder goes last, after the folders that it includes itself. */
+async function extended(
+  { client, home }: Session,
+  before: Definition,
+  added: Definition,
+): Promise<Definition> {
+  const include = new Set(before.include);
+  for (const name of added.include) {
+    const source = await client.getEnvironment({ name, view: "secrets" }).catch(unlessMissing);
+    for (const folder of source?.folders.at(-1)?.definition?.include ?? []) {
+      if (folder !== home) include.add(folder);
+    }
+    include.delete(name);
+    include.add(name);
+  }
+  return {
+    ...before,
+    include: [...include],
+    uses: [...new Set([...before.uses, ...added.uses])],
+    allow: [...new Set([...before.allow, ...added.allow])],
+  };
+}
+
+function unlessMissing(error: unknown): undefined {
+  if (!["secret_not_found", "unknown_operation"].includes(codeOf(error))) throw error;
+  return undefined;
+}
+
+/** For a folder without a definition. It replaces one that is deleted, or was never checked. */
+export async function firstDefinition(
+  client: HoldfastClient,
+  folder: string,
+  definition: Definition,
+): Promise<Change> {
+  const name = definitionName(folder);
+  const versions = [{ secretString: definitionText(definition) }];
+  const old = await client.describeSecret({ secretId: name }).catch(unlessMissing);
+  if (old?.tags?.some(({ key }) => key === definitionTag) !== true) {
+    return { name, action: "create", versions, tags: [{ key: definitionTag, value: "true" }] };
+  }
+  const expectedVersionId = labelsOf(old.versionIdsToStages).get("AWSCURRENT") ?? "";
+  const restore = old.deletedDate !== undefined;
+  return { name, action: "update", versions, expectedVersionId, restore };
+}
+
+async function define(
+  session: Session,
+  wanted: Definition,
+  options: DefineOptions,
+  self: Command,
+): Promise<Output> {
+  const { client, home, definition: before } = session;
+  const secretString = definitionText(wanted);
+  const problem = parseDefinition(home, secretString);
+  if (typeof problem === "string") throw new UsageError(`Cannot define ${home}: ${problem}`);
+  const json = { ...viewOf(home, wanted), DryRun: options.dryRun === true };
+  if (before !== undefined && definitionText(before) === secretString) {
+    const text = `Nothing to change in ${labelOf(session.environment)}.`;
+    return { json: { ...json, Changed: false, LockedOut: [] }, text };
+  }
+  if (!session.isUpgraded) {
+    const message = "Nothing was changed: the region cannot define environments yet";
+    throw new CommandFailure("upgrade_under_way", message, "Upgrade all of its nodes first.");
+  }
+  const change = before
+    ? { ...storedDefinition(session), action: "update", versions: [{ secretString }] }
+    : await firstDefinition(client, home, wanted);
+  const { readers, notes } = await lockedOutBy(session, wanted);
+  const plan: Plan = {
+    changes: [change],
+    lines: [...differences(before ?? emptyDefinition, wanted), ...notes.map(oneLine)],
+    verbs: before ? ["Would update", "Updated"] : ["Would create", "Created"],
+    needsConsent: readers.length > 0,
+  };
+  const text = await apply(session, plan, options, self);
+  return { json: { ...json, Changed: true, LockedOut: readers }, text };
+}
+
+function storedDefinition({ home, folders }: Session): Pick<Change, "name" | "expectedVersionId"> {
+  return { name: definitionName(home), expectedVersionId: folders.at(-1)?.definitionVersionId };
+}
+
+function differences(before: Definition, after: Definition): readonly string[] {
+  return planLines(
+    fields.flatMap((action) => {
+      const [was, now] = [before[action].join(", "), after[action].join(", ")];
+      return was === now ? [] : { action, name: now || "nothing", detail: was && `(was ${was})` };
+    }),
+  );
+}
+
+export async function remove(name: string, options: DefineOptions, self: Command): Promise<Output> {
+  using session = await openEnvironment(await definable(name, "required"), "write", self);
+  const { home, folders } = session;
+  const { secrets = [], isPartial = false } = folders.at(-1) ?? {};
+  if (isPartial) {
+    const message = `Nothing was changed: you may not see every secret of ${home}`;
+    throw new CommandFailure("access_denied", message, "Ask an administrator to delete it.");
+  }
+  const own = secrets.filter(({ isDeleted, isLeased }) => isDeleted !== true && isLeased !== true);
+  if (own.length >= batchLimits.changes) {
+    throw new CommandFailure(
+      "command_failed",
+      `Nothing was changed: ${home} has ${own.length} secrets, and one batch can delete ${batchLimits.changes - 1}`,
+      `Remove some with ${quotedCommand("edit", { environment: name })} first.`,
+    );
+  }
+  const changes = [
+    storedDefinition(session),
+    ...own.map((each) => ({ name: each.name, expectedVersionId: each.versionId ?? "" })),
+  ].map((each) => ({ ...each, action: "delete" }));
+  const leased = secrets.filter(({ isDeleted, isLeased }) => isDeleted !== true && isLeased);
+  const lines = planLines([
+    ...changes.map((each) => ({ ...each, detail: "" })),
+    ...leased.map((each) => ({ action: "keep", name: each.name, detail: "it is leased" })),
+  ]);
+  const plan: Plan = { changes, lines, verbs: ["Would delete", "Deleted"], needsConsent: true };
+  const text = await apply(session, plan, options, self);
+  const DryRun = options.dryRun === true;
+  const undo = ` For 30 days, ${quotedCommand("restore", { prefix: home, at: "TIME" })} brings it back.`;
+  return {
+    json: { Folder: home, Deleted: changes.map((each) => each.name), DryRun },
+    text: DryRun ? text : text + undo,
+  };
+}
+
+interface Plan {
+  readonly changes: readonly Change[];
+  readonly lines: readonly string[];
+  readonly verbs: readonly [planned: string, done: string];
+  readonly needsConsent: boolean;
+}
+
+/** Returns what to print. Throws before the prompt if the server would reject the batch. */
+async function apply(
+  { client, environment }: Session,
+  { changes, lines, verbs: [planned, done], needsConsent }: Plan,
+  options: DefineOptions,
+  self: Command,
+): Promise<string> {
+  const { dryRun = false, yes = false, force = false } = options;
+  const summary = (verb: string): string => `${verb} the environment ${labelOf(environment)}.`;
+  const prompts = needsConsent && !dryRun && !yes;
+  const request = { changes, checkEnvironments: !force };
+  const first = await client.changeSecrets({ ...request, dryRun: dryRun || prompts });
+  const { hiddenEnvironments: hidden = 0 } = first;
+  if (hidden > 0) {
+    printWarning(`Environments that this affects, and that you may not see: ${hidden}.`, self);
+  }
+  if (!prompts) return [...lines, summary(dryRun ? planned : done)].join("\n");
+  await confirmPlan([...lines, summary(planned)].join("\n"), options);
+  await client.changeSecrets(request);
+  return summary(done);
+}

@@ -1,0 +1,77 @@
+// Finds the definitions of environments: `env list`, `env show`, and what other commands need.
+import type { Command } from "commander";
+import type { HoldfastClient } from "../../client/client.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
+import type { Definition } from "../../contract/environment/definition.ts";
+import { byStage } from "../../contract/environment/stages.ts";
+import { pagesOf } from "../../contract/pages.ts";
+import { unlessDenied, UsageError } from "../core/errors.ts";
+import type { Output } from "../core/output.ts";
+import { isEnvironmentName } from "../run/plain-project.ts";
+import { environmentOf, findFolderProject, type Environment } from "../run/project.ts";
+import { openEnvironment } from "./regions.ts";
+
+export const emptyDefinition: Definition = { include: [], uses: [], allow: [] };
+
+/** Those that the caller may describe, by folder. */
+export async function definitionsOf(
+  client: HoldfastClient,
+  filter: { readonly prefix?: string | undefined; readonly source?: string },
+): Promise<Map<string, Definition>> {
+  const found = new Map<string, Definition>();
+  const pages = pagesOf((nextToken) => client.listEnvironments({ ...filter, nextToken }));
+  for await (const { environments } of pages) {
+    for (const { prefix = "", definition = emptyDefinition } of environments) {
+      found.set(prefix, definition);
+    }
+  }
+  return found;
+}
+
+/** The names by which a project file knows those of the folders that are directly in `application`. */
+export function namesIn(application: string, folders: Iterable<string>): string[] {
+  return Array.from(new Set(folders), (folder) => folder.slice(application.length, -1))
+    .filter(isEnvironmentName)
+    .sort(byStage);
+}
+
+/** For a command that works on the definition, and so reads no value. Throws `UsageError`. */
+export async function definable(
+  name: string,
+  definition: "required" | "optional",
+): Promise<Environment> {
+  const environment = await environmentOf(name);
+  if (environment.definition !== undefined) return { ...environment, definition, isUnread: true };
+  throw new UsageError(
+    `The project file has version 2, which ignores definitions: convert it with ${quotedCommand("setup", "APPLICATION")}, or name a folder, such as ${environment.folders.at(-1)}`,
+  );
+}
+
+export function viewOf(folder: string, definition: Definition): Record<string, unknown> {
+  const { include, uses, allow } = definition;
+  return { Folder: folder, Include: include, Uses: uses, Allow: allow };
+}
+
+export async function list(
+  client: HoldfastClient,
+  typed: string | undefined,
+  self: Command,
+): Promise<Output> {
+  const project = typed === undefined ? (await findFolderProject())?.project : undefined;
+  const prefix = project?.version === 3 ? project.application : typed;
+  const found = await definitionsOf(client, { prefix });
+  if (found.size === 0 && typed !== undefined) {
+    await (await import("../guesses/names.ts")).warnIfMistyped(client, typed, self);
+  }
+  return {
+    json: { Environments: Array.from(found, ([folder, each]) => viewOf(folder, each)) },
+    columns: ["Environments", "Folder", "Include", "Uses"],
+  };
+}
+
+export async function show(name: string, self: Command): Promise<Output> {
+  using session = await openEnvironment(await definable(name, "required"), "read", self);
+  const { client, home, definition = emptyDefinition } = session;
+  const others = await unlessDenied(definitionsOf(client, { source: home }));
+  return { json: { ...viewOf(home, definition), IncludedBy: others && [...others.keys()] } };
+}

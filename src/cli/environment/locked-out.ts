@@ -1,0 +1,95 @@
+// Who reads an environment now, and may not read a source that is to be added. An environment is
+// served whole or not at all, so that reader would lose all of it.
+import type { HoldfastClient } from "../../client/client.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { definitionName, type Definition } from "../../contract/environment/definition.ts";
+import { foldersIn } from "../../contract/environment/load.ts";
+import { hasVariables, isNamedByValue } from "../../contract/environment/variables.ts";
+import { pagesOf } from "../../contract/pages.ts";
+import { isCallError, unlessDenied } from "../core/errors.ts";
+import type { Session } from "./session.ts";
+
+/** Of each added folder. For every one, the server evaluates the policies of all principals. */
+const maxChecked = 50;
+
+interface Readers {
+  readonly names: ReadonlySet<string>;
+  readonly isPartial: boolean;
+}
+
+export async function lockedOutBy(
+  session: Session,
+  wanted: Definition,
+): Promise<Record<"readers" | "notes", readonly string[]>> {
+  const { client, home, definition, folders } = session;
+  const had = definition ? [...definition.include, ...definition.uses] : [];
+  const added = [...wanted.include, ...wanted.uses].filter((each) => !had.includes(each));
+  const own =
+    folders.at(-1)?.secrets.find(hasVariables)?.name ?? (definition && definitionName(home));
+  if (own === undefined || added.length === 0) return { readers: [], notes: [] };
+  const present = await readersOf(client, own);
+  const [readers, notes] = [new Set<string>(), [] as string[]];
+  for (const source of added) {
+    const { names, isPartial } = await lacking(session, present, source);
+    for (const name of names) {
+      readers.add(name);
+      const grant = quotedCommand("access grant", name, "read", source);
+      notes.push(`${name} ${isPartial ? "may be" : "is"} locked out by this without ${grant}.`);
+    }
+    if (isPartial) {
+      notes.push(`Every reader of ${home} also needs to read ${source}. Not all could be checked.`);
+    }
+  }
+  return { readers: [...readers], notes };
+}
+
+/** Those of the present readers who may not read some secret of the source. */
+async function lacking(
+  session: Session,
+  present: Readers | undefined,
+  source: string,
+): Promise<Readers> {
+  const names = new Set<string>();
+  const secrets = present && (await unlessDenied(secretsOf(session, source)));
+  if (!present || !secrets) return { names, isPartial: true };
+  let isPartial = present.isPartial || secrets.length === 0 || secrets.length > maxChecked;
+  for (const secret of secrets.slice(0, maxChecked)) {
+    const allowed = await readersOf(session.client, secret);
+    if (allowed === undefined) return { names, isPartial: true };
+    isPartial ||= allowed.isPartial;
+    for (const name of present.names) if (!allowed.names.has(name)) names.add(name);
+  }
+  return { names, isPartial };
+}
+
+/** Without those that the environment overrides, which a reader does not need. */
+async function secretsOf({ client, home, variables }: Session, source: string): Promise<string[]> {
+  if (!source.endsWith("/")) return [source];
+  const request = { name: source, folders: [source], view: "secrets" };
+  const { secrets = [], definition } = foldersIn(await client.getEnvironment(request)).at(-1) ?? {};
+  const isNeeded = (name: string): boolean =>
+    isNamedByValue(source, { name }) || variables.get(name.slice(source.length))?.prefix !== home;
+  const names = secrets.filter(hasVariables).map(({ name }) => name);
+  return [...names.filter(isNeeded), ...(definition?.uses ?? [])];
+}
+
+/** Undefined if the caller may not know. Checks first, because a denied call is audited. */
+async function readersOf(client: HoldfastClient, secretId: string): Promise<Readers | undefined> {
+  const checks = [{ action: "holdfast:ListSecretAccess", resource: secretId }];
+  if ((await client.checkPermissions({ checks })).allowed[0] !== true) return undefined;
+  const readers = { names: new Set<string>(), isPartial: false };
+  try {
+    const pages = pagesOf((nextToken) => client.listSecretAccess({ secretId, nextToken }));
+    for await (const { entries, isPartial = false } of pages) {
+      // A principal that assumes a role reads with the rights of that role, which is listed too.
+      for (const { principal = "", through } of entries) {
+        if (through.length === 0) readers.names.add(principal);
+      }
+      readers.isPartial ||= isPartial;
+    }
+    return readers;
+  } catch (error) {
+    if (!isCallError(error)) throw error;
+    return undefined;
+  }
+}
