@@ -29,6 +29,7 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     set: ["set variables", environment],
     unset: ["remove variables", environment],
     edit: ["edit all variables in an editor", environment],
+    history: ["show who changed a variable", environment],
     diff: ["compare environments, prefixes or regions", changes],
     promote: ["copy variables to another environment", environment],
     env: ["define environments, and what they inherit", () => import("./commands/env.ts")],

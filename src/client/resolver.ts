@@ -33,7 +33,7 @@ export class Resolver {
   readonly expiryNotices = new Set<string>();
   readonly evaluator: Evaluator;
   /** Called for each reference in the value of the secret `from`, once `name` has been read. */
-  onFollowed: ((name: string, from: string) => void) | undefined;
+  onFollowed: ((name: string, from: string, key?: string) => void) | undefined;
   readonly #source: SecretSource;
   readonly #reads = new Map<string, Promise<GetSecretValueResponse>>();
   readonly #versions = new Map<GetSecretValueResponse, Version>();
@@ -90,7 +90,7 @@ export class Resolver {
     try {
       const stored = await this.read(reference);
       const version = this.#versions.get(stored) ?? this.#noted(stored);
-      if (from !== undefined) this.onFollowed?.(version.name, from);
+      if (from !== undefined) this.onFollowed?.(version.name, from, reference.key);
       return version;
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;

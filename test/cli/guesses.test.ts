@@ -65,7 +65,6 @@ const guesses: Readonly<Record<string, string>> = {
   "secret list --prefix prod/":
     'That is an argument here. For example: "holdfast secret list prod/',
   // Ours, in another place or misspelled
-  history: '"holdfast secret history SECRET"',
   ls: '"holdfast list"',
   "offboard dana": '"holdfast access offboard PERSON"',
   failover: '"holdfast region failover --to REGION"',

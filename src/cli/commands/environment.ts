@@ -2,7 +2,7 @@
 // too. The work is in ../environment, which loads only when one of them runs.
 import type { Command } from "commander";
 import { command } from "../core/command.ts";
-import { environmentOption, planOptions, yesOption } from "../core/input.ts";
+import { breakOption, environmentOption, planOptions, yesOption } from "../core/input.ts";
 import type { EnvironmentOptions } from "../environment/session.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -37,7 +37,7 @@ export const commands = [
   )
     .argument("<name=value...>", "a name without = takes its value from a prompt or a pipe")
     .option("--plain", "mark them as settings, which are shown in lists and are not masked")
-    .addOptions([environmentOption, ...planOptions])
+    .addOptions([environmentOption, breakOption, ...planOptions])
     .details(
       "A value may refer to another variable as {{holdfast:./NAME}}.\nA value from a pipe loses its one final newline.",
     )
@@ -51,7 +51,7 @@ export const commands = [
 
   command("unset", "remove variables, all or none", "OLD_FLAG")
     .argument("<variable...>", "their names")
-    .addOptions([environmentOption, ...planOptions])
+    .addOptions([environmentOption, breakOption, ...planOptions])
     .details(
       `A variable's secret can be restored for 30 days, with ${quotedCommand("secret restore")}.`,
     )
@@ -59,8 +59,15 @@ export const commands = [
       (await import("../environment/set.ts")).unset(names, options, self),
     ),
 
+  command("history", "show who changed a variable, and when", "DATABASE_URL", "-e prod API_KEY")
+    .argument("<variable>", "its name")
+    .addOption(environmentOption)
+    .run(async (name: string, options: EnvironmentOptions, self: Command) =>
+      (await import("../environment/show.ts")).history(name, options, self),
+    ),
+
   command("edit", "edit the environment as a .env file, in $VISUAL or $EDITOR", "", "-e staging")
-    .addOptions([environmentOption, yesOption])
+    .addOptions([environmentOption, breakOption, yesOption])
     .details("Changes that cannot be saved are kept, and the next edit begins with them.")
     .run(async (options: EnvironmentOptions, self: Command) =>
       (await import("../environment/edit.ts")).edit(options, self),
@@ -75,7 +82,7 @@ export const commands = [
     .argument("<environment>", "where to copy from: an environment of holdfast.yaml, or a folder")
     .argument("<destination>", "another one")
     .argument("[variable...]", "the variables; default: those that the destination lacks")
-    .addOptions(planOptions)
+    .addOptions([breakOption, ...planOptions])
     .run(async (...[from, to, names, options, self]: [string, string, string[], object, Command]) =>
       (await import("../environment/promote.ts")).promote([from, to], names, options, self),
     ),

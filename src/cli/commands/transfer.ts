@@ -7,6 +7,7 @@ import { maxFileBytes } from "../../base/text-file.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
 import {
+  breakOption,
   environmentOption,
   inFile,
   planOptions,
@@ -90,7 +91,7 @@ export const commands = [
     .option("--current-only", "leave out earlier versions, version IDs, dates and ARNs")
     .option("--no-policies", "leave out the resource policies of AWS")
     .option("--kms-key <kms-key>", "the key that encrypts the new secrets")
-    .addOptions(sharedOptions)
+    .addOptions([breakOption, ...sharedOptions])
     .details(
       `${locations}\nIn an environment, the plan replaces values that differ unless --existing says otherwise.\nTo resume an import, run it again.`,
     )

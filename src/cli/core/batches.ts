@@ -13,6 +13,15 @@ export interface ApplyOptions {
   readonly dryRun?: boolean | undefined;
   /** Called after each batch, with numbers of secrets. */
   readonly onProgress?: (done: number, total: number) => void;
+  /** Has the server reject a batch after which an environment would no longer resolve. */
+  readonly check?: EnvironmentCheck | undefined;
+}
+
+interface EnvironmentCheck {
+  /** Lists of folders to check, besides the environments that have a definition. */
+  readonly lists: readonly (readonly string[])[];
+  /** Called with the number of environments that the caller may not describe, if there are any. */
+  readonly onHidden: (count: number) => void;
 }
 
 /**
@@ -22,7 +31,7 @@ export interface ApplyOptions {
 export async function applyChanges(
   client: HoldfastClient,
   changes: readonly Change[],
-  { dryRun = false, onProgress }: ApplyOptions = {},
+  { dryRun = false, onProgress, check }: ApplyOptions = {},
 ): Promise<readonly ChangeResult[]> {
   const batches = splitIntoBatches(changes);
   const note = dryRun || batches.length === 1 ? () => undefined : printErr;
@@ -40,6 +49,8 @@ export async function applyChanges(
         changes: sent,
         dryRun,
         earlierCreations,
+        checkEnvironments: check && true,
+        plainEnvironments: check?.lists.map((folders) => ({ folders })),
       })
       .catch((error: unknown) => {
         note(
@@ -51,6 +62,8 @@ export async function applyChanges(
       const steps = [...(results.get(result.name)?.steps ?? []), ...result.steps];
       results.set(result.name, { ...result, steps });
     });
+    const { hiddenEnvironments = 0 } = response;
+    if (hiddenEnvironments > 0) check?.onHidden(hiddenEnvironments);
     earlierCreations += creationsIn(response.results);
     onProgress?.(results.size, changes.length);
   }

@@ -133,6 +133,10 @@ export interface PlanOptions {
 
 export const dryRunOption = new Option("--dry-run", "show the plan and change nothing");
 export const yesOption = new Option("-y, --yes", "do not prompt for confirmation");
+export const breakOption = new Option(
+  "--force",
+  "save even if an environment would no longer resolve",
+);
 export const planOptions = [dryRunOption, yesOption];
 
 /** Shows the plan on standard error. Throws `UsageError` unless the operator agrees. */

@@ -10,7 +10,7 @@ import { printWarning, type Output } from "../core/output.ts";
 import { editBytes, wantsAnotherEdit } from "../local/editor.ts";
 import { environmentOf } from "../run/project.ts";
 import { DraftFile, draftIn, editableValues, editorText, type Draft } from "./draft.ts";
-import { planFor, save } from "./save.ts";
+import { idsIn, planFor, save } from "./save.ts";
 import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 
@@ -101,7 +101,9 @@ async function store(
       "The next edit shows their value beside yours.",
     );
   }
-  return save(latest, await planFor(latest, wanted), options, self);
+  const stored = new Set([...before.values()].flatMap(idsIn));
+  const plan = await planFor(latest, wanted, { ...options, isTyped: (id) => !stored.has(id) });
+  return save(latest, plan, options, self);
 }
 
 /** Throws `UsageError`. */

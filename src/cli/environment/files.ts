@@ -36,6 +36,7 @@ interface ImportOptions extends TransferOptions, FileOptions {
   readonly dialect?: Dialect | undefined;
   readonly plain?: readonly string[];
   readonly kmsKey?: string;
+  readonly force?: true;
 }
 
 export async function importEnvironment(
@@ -53,9 +54,11 @@ export async function importEnvironment(
   }
   using session = await openEnvironment(environment, "write", self);
   const wanted = await withExistingKept(session, all, options, self);
+  // An exported file has the inherited variables too, which must go on following their source.
+  for (const [name, each] of wanted) wanted.set(name, { ...each, mayInherit: true });
   const { plan, skipped } = options.skipInvalid
-    ? await planOfPossible(session, wanted, options.kmsKey)
-    : { plan: await planFor(session, wanted, options.kmsKey), skipped: [] };
+    ? await planOfPossible(session, wanted, options)
+    : { plan: await planFor(session, wanted, options), skipped: [] };
   if (options.existing === "fail") requireNew(session, plan.steps, wanted);
   const output = await save(session, plan, { ...options, skipped }, self);
   if (options.dryRun === true) return output;
@@ -196,7 +199,7 @@ export async function exportEnvironment(
     contents.report("skip", name, reason);
   };
   for (const gap of session.gaps()) leaveOut(environment.name, gap);
-  if (session.variables.size === 0) {
+  if (session.variables.size === 0 && session.definition === undefined) {
     throw new ResolveError(`There is no variable in ${labelOf(environment)}`);
   }
   await session.read();

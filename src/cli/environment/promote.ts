@@ -2,17 +2,18 @@
 import type { Command } from "commander";
 import { textOf } from "../../base/bytes.ts";
 import { isSameContent, type Step, type Wanted } from "../../contract/environment/changes.ts";
+import { referencesInto } from "../../contract/environment/links.ts";
 import { promoted } from "../../contract/environment/promotion.ts";
-import { isSetting, type Variable } from "../../contract/environment/variables.ts";
+import { isSetting, originOf, type Variable } from "../../contract/environment/variables.ts";
 import type { DiffOptions } from "../changes/compare.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
-import type { PlanOptions } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { referenceTo } from "../../contract/environment/binding.ts";
+import { setupAdvice } from "../run/listed-variables.ts";
 import { environmentOf, labelOf } from "../run/project.ts";
-import { planFor, planOfPossible, requirePossible, save } from "./save.ts";
+import { planFor, planOfPossible, requirePossible, save, type Wishes } from "./save.ts";
 import { openEnvironment } from "./regions.ts";
-import type { Session } from "./session.ts";
+import type { EnvironmentOptions, Session } from "./session.ts";
 import { aligned } from "./show.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -21,15 +22,13 @@ type Pair = readonly [string, string];
 export async function promote(
   [from, to]: Pair,
   names: readonly string[],
-  options: PlanOptions,
+  options: EnvironmentOptions,
   self: Command,
 ): Promise<Output> {
   const [origin, destination] = [await environmentOf(from), await environmentOf(to)];
   using target = await openEnvironment(destination, "write", self);
   using source = await openEnvironment(origin, "read", self);
-  if (target.home.startsWith(source.home) || source.home.startsWith(target.home)) {
-    throw new UsageError("Cannot promote: the folders are the same, or one lies inside the other");
-  }
+  requireSeparate(source, target);
   const isPartial = source.warnOfGaps(self);
   // A variable that the caller cannot see is not missing.
   if (names.length === 0 && (isPartial || (target.variables.size > 0 && target.warnOfGaps(self)))) {
@@ -41,23 +40,17 @@ export async function promote(
   }
   if (source.variables.size === 0) throw empty(labelOf(origin));
   const missing = [...source.variables.keys()].filter((name) => !target.variables.has(name));
-  const chosen = names.length > 0 ? names : missing;
-  await source.read(chosen);
-  const [wanted, refused] = [new Map<string, Wanted>(), [] as Step[]];
-  for (const variable of chosen.map((name) => source.require(name))) {
-    const { name, secret } = variable;
-    referenceTo(variable);
-    // For the server's own error, which says how to get access.
-    if (source.unreadable.has(secret.name)) await source.resolve(variable);
-    const wish = promoted(variable, source.home);
-    if ("reason" in wish) refused.push({ name, action: "cannot", notes: [wish.reason] });
-    else wanted.set(name, wish);
+  const chosen = names.length > 0 ? names : missing.filter((name) => !source.inherits(name));
+  const { wanted, refused } = await copiesOf(source, chosen);
+  for (const name of names.length > 0 ? wanted.keys() : missing) {
+    for (const warning of warningsOn(source.require(name), source, target))
+      printWarning(warning, self);
   }
   if (names.length > 0) {
     requirePossible(target, refused);
-    return await save(target, await planFor(target, wanted), options, self);
+    return await save(target, await planFor(target, wanted, options), options, self);
   }
-  const { plan, skipped } = await planOfPossible(target, wanted);
+  const { plan, skipped } = await planOfPossible(target, wanted, options);
   const left = [...refused, ...skipped];
   const output = await save(target, plan, { ...options, skipped: left }, self);
   if (missing.length === 0) {
@@ -65,6 +58,57 @@ export async function promote(
     printWarning(`${destination.name} has every variable of ${origin.name}. ${advice}`, self);
   }
   return { ...output, isFailure: left.length > 0 };
+}
+
+/** A folder with a definition is no part of a defined environment around it. */
+function requireSeparate(source: Session, target: Session): void {
+  const overlaps =
+    source.definition && target.definition
+      ? source.home === target.home
+      : target.home.startsWith(source.home) || source.home.startsWith(target.home);
+  if (!overlaps) return;
+  throw new UsageError("Cannot promote: the folders are the same, or one lies inside the other");
+}
+
+async function copiesOf(
+  source: Session,
+  names: readonly string[],
+): Promise<{ readonly wanted: Wishes; readonly refused: readonly Step[] }> {
+  await source.read(names.filter((name) => !source.inherits(name)));
+  const [wanted, refused] = [new Map<string, Wanted>(), [] as Step[]];
+  for (const variable of names.map((name) => source.require(name))) {
+    const { name, secret } = variable;
+    referenceTo(variable);
+    // For the server's own error, which says how to get access.
+    if (source.unreadable.has(secret.name)) await source.resolve(variable);
+    const wish = source.inherits(name)
+      ? { reason: notOwn(variable) }
+      : promoted(variable, source.home);
+    if ("reason" in wish) refused.push({ name, action: "cannot", notes: [wish.reason] });
+    else wanted.set(name, wish);
+  }
+  return { wanted, refused };
+}
+
+function notOwn(variable: Variable): string {
+  return `it is inherited from ${originOf(variable)}, and a promotion copies only an environment's own variables`;
+}
+
+/** What the source's other folders mean for the promotion of this variable. */
+function warningsOn(variable: Variable, source: Session, target: Session): readonly string[] {
+  const { name, value } = variable;
+  if (source.inherits(name)) return [`${name} is left out: ${notOwn(variable)}.`];
+  if (source.definition !== undefined) return [];
+  const kept = source.folders
+    .slice(0, -1)
+    .filter(({ prefix }) => !target.folders.some((each) => each.prefix === prefix))
+    .flatMap(({ prefix }) => (typeof value === "string" ? referencesInto(value, prefix) : []));
+  return [
+    variable.prefix !== source.home &&
+      `${name} comes from ${originOf(variable)}. A copy in ${target.home} hides the value of any shared folder.`,
+    kept.length > 0 &&
+      `In ${target.environment.name}, ${name} would still refer to ${kept.join(", ")}.`,
+  ].flatMap((warning) => (warning === false ? [] : `${warning} ${setupAdvice}`));
 }
 
 function empty(label: string): CommandFailure {

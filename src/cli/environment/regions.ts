@@ -2,6 +2,7 @@
 // all go to that one, because another region may have only some of the secrets.
 import type { Command } from "commander";
 import { isOutage } from "../../client/call-errors.ts";
+import { definitionName } from "../../contract/environment/definition.ts";
 import { hasVariables } from "../../contract/environment/variables.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
@@ -21,6 +22,13 @@ export const openEnvironment: typeof choose = async (environment, purpose, self)
   return session;
 };
 
+/** The errors of the nearest region after which another is tried. */
+const passedOver: Record<"read" | "write", typeof isOutage> = {
+  read: isOutage,
+  // A new definition may not have been replicated yet.
+  write: (code) => isOutage(code) || code === "secret_not_found",
+};
+
 async function choose(
   environment: Environment,
   purpose: "read" | "write",
@@ -28,11 +36,11 @@ async function choose(
 ): Promise<Session> {
   const { otherRegions = [], ...near } = clientOptionsOf(self);
   const failures: unknown[] = [];
-  const nearest = await openIn(near, environment, failures);
+  const nearest = await openIn(near, environment, failures, passedOver[purpose]);
   const primary = purpose === "write" && nearest ? await primaryElsewhere(nearest) : undefined;
   if (nearest && primary === undefined && (purpose === "read" || hasHome(nearest))) return nearest;
   for (const access of otherRegions) {
-    const session = await openIn(access, environment, failures, "any failure");
+    const session = await openIn(access, environment, failures, () => true);
     const isCopy = session !== undefined && (await primaryElsewhere(session)) !== undefined;
     // Another region that lacks the folder says nothing about it.
     const hasFolder =
@@ -62,14 +70,14 @@ async function openIn(
   access: Parameters<typeof connect>[0],
   environment: Environment,
   failures: unknown[],
-  tolerates: "an outage" | "any failure" = "an outage",
+  tolerates: typeof isOutage,
 ): Promise<Session | undefined> {
   const client = await connect({ deadlineMs: 30_000, ...access });
   try {
     return await Session.open(client, environment);
   } catch (error) {
     client.close();
-    if (!isCallError(error) || (tolerates === "an outage" && !isOutage(error.code))) throw error;
+    if (!isCallError(error) || !tolerates(error.code)) throw error;
     failures.push(error);
     return undefined;
   }
@@ -103,12 +111,24 @@ async function warnOfStandby({ client, home }: Session, self: Command): Promise<
 }
 
 /** Undefined unless all of the last folder's secrets are replicas, or it is empty in a standby. */
-async function primaryElsewhere({ client, folders }: Session): Promise<string | undefined> {
-  const primaries = folders.at(-1)?.secrets.map(({ primaryRegion }) => primaryRegion) ?? [];
+async function primaryElsewhere(session: Session): Promise<string | undefined> {
+  const primaries = await primariesOf(session);
   if (primaries.includes(undefined)) return undefined;
-  const { region, standby } = await client.status();
+  const { region, standby } = await session.client.status();
   const regions = primaries.length === 0 ? [standby?.activeRegion] : primaries;
   return regions.includes(region) ? undefined : regions[0];
+}
+
+/** Of each secret of the last folder. An empty environment belongs where its definition does. */
+async function primariesOf({ client, folders, home }: Session): Promise<(string | undefined)[]> {
+  const { secrets = [], definition } = folders.at(-1) ?? {};
+  if (secrets.length > 0 || !definition) return secrets.map(({ primaryRegion }) => primaryRegion);
+  try {
+    return [(await client.describeSecret({ secretId: definitionName(home) })).primaryRegion];
+  } catch (error) {
+    if (isCallError(error) && error.code === "access_denied") return [];
+    throw error;
+  }
 }
 
 function onlyReplicas(

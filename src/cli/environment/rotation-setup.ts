@@ -17,7 +17,7 @@ import { confirm } from "../core/input.ts";
 import { isoDate, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
-import { requirePossible } from "./save.ts";
+import { checkFor, requirePossible } from "./save.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 
 /** A function may wait 30 seconds for a database. */
@@ -42,7 +42,7 @@ export async function setUpRotation(
     Plan: rows.map(({ name: Name, action: Action, detail: Detail }) => ({ Name, Action, Detail })),
     Notes: plan.notes,
   };
-  await requireRights(session, plan);
+  await requireRights(session, plan, self);
   if (options.dryRun === true) {
     return {
       json: { ...json, DryRun: true },
@@ -95,8 +95,13 @@ function planOf(session: Session, name: string, choices: RotationChoices): Rotat
 }
 
 /** Before anything changes, so that the set-up does not stop halfway. */
-async function requireRights({ client, home }: Session, plan: RotationPlan): Promise<void> {
-  await applyChanges(client, [...plan.ofLogin, ...plan.ofVariables], { dryRun: true });
+async function requireRights(session: Session, plan: RotationPlan, self: Command): Promise<void> {
+  const { client, home } = session;
+  const changes = [...plan.ofLogin, ...plan.ofVariables];
+  await applyChanges(client, changes, {
+    dryRun: true,
+    check: await checkFor(session, changes, self),
+  });
   const checks = [{ action: "secretsmanager:RotateSecret", resource: plan.login }];
   if ((await client.checkPermissions({ checks })).allowed[0] === true) return;
   const hint = `Ask someone who manages ${home} to run this command.`;

@@ -1,60 +1,118 @@
 // What `set`, `unset`, `edit`, `import` and `promote` share: plan the changes, show them, and apply
 // them as one batch.
 import type { Command } from "commander";
+import { secretNameIn } from "../../base/arn.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
+import { batchLimits } from "../../contract/batch-limits.ts";
 import {
   changesFor,
   type Plan,
   type Step,
   type Wanted,
 } from "../../contract/environment/changes.ts";
+import { referencesIn } from "../../contract/environment/links.ts";
 import {
   outsideReferences,
   withOutsideChecked,
+  withUses,
   type Presence,
 } from "../../contract/environment/outside.ts";
 import { originOf } from "../../contract/environment/variables.ts";
+import { absoluteId, folderOf } from "../../contract/references.ts";
 import { planLines } from "../changes/plan.ts";
-import { applyChanges, splitIntoBatches } from "../core/batches.ts";
-import { CommandFailure, isCallError } from "../core/errors.ts";
-import { confirm, type PlanOptions } from "../core/input.ts";
+import { applyChanges, splitIntoBatches, type ApplyOptions } from "../core/batches.ts";
+import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
+import { confirm } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
 import { attempt } from "../run/processes.ts";
-import { labelOf } from "../run/project.ts";
-import type { Session } from "./session.ts";
+import { findProject, labelOf } from "../run/project.ts";
+import type { EnvironmentOptions, Session } from "./session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type Wishes = ReadonlyMap<string, Wanted>;
 
-/** Reads the values that it compares, and for a removal those that could refer to it. */
-export async function planFor(session: Session, wanted: Wishes, kmsKeyId?: string): Promise<Plan> {
-  const removes = [...wanted.values()].some(({ value }) => value === undefined);
-  await session.read(removes ? undefined : wanted.keys());
+interface Choices extends Pick<EnvironmentOptions, "force"> {
+  readonly kmsKey?: string | undefined;
+  /** Whether the caller has just typed a reference to this secret. By default, to none. */
+  readonly isTyped?: (secretId: string) => boolean;
+}
+
+export async function planFor(
+  session: Session,
+  wanted: Wishes,
+  { force, kmsKey: kmsKeyId, isTyped = () => false }: Choices,
+): Promise<Plan> {
+  await session.read(neededFor(session, wanted));
   const resource =
     session.home + ([...wanted.keys()].find((name) => /^\w{1,99}$/.test(name)) ?? "A");
   const checks = [{ action: "secretsmanager:TagResource", resource }];
   const [marksSettings = false] = (await session.client.checkPermissions({ checks })).allowed;
-  const plan = changesFor(session.folders, wanted, { marksSettings, kmsKeyId });
-  const { client, environment } = session;
-  const ids = [...wanted.values()].flatMap(({ value }) =>
-    outsideReferences(value, environment.folders),
-  );
+  const plan = changesFor(session.folders, wanted, { marksSettings, kmsKeyId, force });
+  const prefixes = session.folders.map(({ prefix }) => prefix);
+  const ids = force
+    ? []
+    : [...wanted.values()].flatMap(({ value }) => outsideReferences(value, prefixes));
   const presences = new Map<string, Presence>();
-  for (const id of new Set(ids)) presences.set(id, await presenceOf(client, id));
+  for (const id of new Set(ids)) presences.set(id, (await lookUp(session, id)).presence);
   const steps = plan.steps.map((step) =>
     withOutsideChecked(step, wanted.get(step.name)?.value, presences),
   );
-  return { ...plan, steps };
+  const home = session.folders.at(-1);
+  if (home?.definition === undefined) return { ...plan, steps };
+  const typed = new Map<string, readonly string[]>();
+  for (const [name, { value }] of wanted) {
+    typed.set(name, await outsideNames(session, idsIn(value).filter(isTyped)));
+  }
+  return withUses({ ...plan, steps }, home, typed);
 }
 
-async function presenceOf(client: Session["client"], secretId: string): Promise<Presence> {
+/** The variables to compare. If the server cannot check a removal, all that could refer to it. */
+function neededFor(session: Session, wanted: Wishes): Iterable<string> {
+  const written = [...wanted.keys()].filter((name) => wanted.get(name)?.value !== undefined);
+  const isChecked =
+    session.isUpgraded &&
+    wanted.size <= batchLimits.changes &&
+    (session.definition !== undefined || session.partial.size === 0);
+  if (written.length < wanted.size && !isChecked) return session.variables.keys();
+  return written.filter((name) => !session.inherits(name));
+}
+
+/** The secrets that the value refers to, as they are written. */
+export function idsIn(value: Wanted["value"]): string[] {
+  return typeof value === "string" ? referencesIn(value).map(({ secretId }) => secretId) : [];
+}
+
+/** The names of those secrets that are no part of the defined environment. */
+async function outsideNames(session: Session, ids: readonly string[]): Promise<string[]> {
+  const { folders, home } = session;
+  const isInside = (name: string): boolean =>
+    folders.some(
+      ({ prefix, secrets }) =>
+        folderOf(name) === prefix || secrets.some((each) => each.name === name),
+    );
+  const names = new Set<string>();
+  for (const id of new Set(ids.map((each) => absoluteId(each, home)))) {
+    if (isInside(id)) continue;
+    const { name, presence } = await lookUp(session, id);
+    // A deeper secret that exists and is no member belongs to a nested environment.
+    const isDeeper = folders.some(({ prefix }) => name.startsWith(prefix));
+    if (!isInside(name) && (!isDeeper || presence === "found")) names.add(name);
+  }
+  return [...names];
+}
+
+async function lookUp(
+  { client }: Session,
+  secretId: string,
+): Promise<{ readonly name: string; readonly presence: Presence }> {
   try {
-    const { deletedDate } = await client.describeSecret({ secretId });
-    return deletedDate === undefined ? "found" : "missing";
+    const { name = secretId, deletedDate } = await client.describeSecret({ secretId });
+    return { name, presence: deletedDate === undefined ? "found" : "missing" };
   } catch (error) {
     if (!isCallError(error)) throw error;
-    return error.code === "secret_not_found" ? "missing" : "hidden";
+    const presence = error.code === "secret_not_found" ? "missing" : "hidden";
+    return { name: secretNameIn(secretId), presence };
   }
 }
 
@@ -62,18 +120,18 @@ async function presenceOf(client: Session["client"], secretId: string): Promise<
 export async function planOfPossible(
   session: Session,
   wanted: Wishes,
-  kmsKeyId?: string,
+  choices: Choices,
 ): Promise<{ readonly plan: Plan; readonly skipped: readonly Step[] }> {
   const [left, skipped] = [new Map(wanted), [] as Step[]];
   for (;;) {
-    const plan = await planFor(session, left, kmsKeyId);
+    const plan = await planFor(session, left, choices);
     const dropped = plan.steps.filter((step) => step.action === "cannot" && left.delete(step.name));
     if (dropped.length === 0) return { plan, skipped };
     skipped.push(...dropped);
   }
 }
 
-export interface SaveOptions extends PlanOptions {
+export interface SaveOptions extends EnvironmentOptions {
   /** Steps of `cannot` that the plan leaves out. */
   readonly skipped?: readonly Step[];
 }
@@ -85,9 +143,9 @@ export async function save(
   options: SaveOptions,
   self: Command,
 ): Promise<Output> {
-  const { skipped = [], dryRun = false, yes = false } = options;
+  const { skipped = [], dryRun = false, yes = false, force = false } = options;
   requirePossible(session, steps);
-  if (session.environment.name.includes("/") && session.folders.at(-1)?.secrets.length === 0) {
+  if (session.isBareFolder && session.folders.at(-1)?.secrets.length === 0) {
     await (await import("../guesses/names.ts")).warnIfMistyped(session.client, session.home, self);
   }
   const rows = [...steps, ...skipped].map(rowOf);
@@ -95,15 +153,14 @@ export async function save(
   const lines = planLines(rows.filter(({ action }) => action !== "unchanged"));
   const prompts = !dryRun && !yes && changes.length > 0;
   const Batches = splitIntoBatches(changes).length;
-  if (prompts || dryRun || Batches > 1) {
-    await applyChanges(session.client, changes, { dryRun: true });
-  }
+  const apply = await checkedBatch(session, changes, options, self);
+  if (prompts || dryRun || force || Batches > 1) await apply({ dryRun: true });
   const summary = (verb: string): string => summaryOf(verb, session, made.length, steps.length);
   if (prompts) {
     printErr(`${[...lines, summary("Would change")].join("\n")}\n`);
     await confirm(options, "yes");
   }
-  if (!dryRun) await applyChanges(session.client, changes);
+  if (!dryRun) await (force ? applyChanges(session.client, changes) : apply({}));
   warnOfOverrides(session, made, self);
   const Plan = rows.map(({ name, action, detail }) => ({
     Name: name,
@@ -120,6 +177,73 @@ export async function save(
     },
     text: [...(prompts ? [] : lines), summary(dryRun ? "Would change" : "Changed")].join("\n"),
   };
+}
+
+/** Returns a function that sends the changes. With `force`, it only warns of a break. */
+async function checkedBatch(
+  session: Session,
+  changes: Plan["changes"],
+  { force }: SaveOptions,
+  self: Command,
+): Promise<(options: ApplyOptions) => Promise<unknown>> {
+  const check = await checkFor(session, changes, self);
+  return (options) =>
+    applyChanges(session.client, changes, { ...options, check }).catch((error: unknown) => {
+      if (!isCallError(error) || error.code !== "environments_broken") throw error;
+      if (force !== true) {
+        const hint = "Correct that first, or add --force to save it anyway.";
+        throw new CommandFailure(
+          "variable_rejected",
+          `Nothing was changed. ${error.message}`,
+          hint,
+        );
+      }
+      printWarning(error.message, self);
+    });
+}
+
+/** Undefined if the server cannot check these changes against the environments that they reach. */
+export async function checkFor(
+  session: Session,
+  changes: Plan["changes"],
+  self: Command,
+): Promise<ApplyOptions["check"]> {
+  if (!session.isUpgraded) return undefined;
+  // The server would take a reference to a variable of a later batch for a break.
+  if (splitIntoBatches(changes).length > 1) {
+    printWarning(
+      "These changes exceed one batch, so their effect on other environments is not checked.",
+      self,
+    );
+    return undefined;
+  }
+  let isReported = false;
+  const onHidden = (count: number): void => {
+    if (isReported) return;
+    isReported = true;
+    printWarning(
+      `The change is not checked against ${count} environment${count === 1 ? "" : "s"} that you may not describe.`,
+      self,
+    );
+  };
+  return { lists: await listsAround(session), onHidden };
+}
+
+/** The limit of `plain_environments`. */
+const maxLists = 100;
+
+/** This environment if it has no definition, and those of a version 2 project that share its folder. */
+async function listsAround({ definition, folders, home }: Session): Promise<string[][]> {
+  // A command that names its folder does not depend on a valid project file.
+  const found = await findProject().catch((error: unknown) => {
+    if (!(error instanceof UsageError)) throw error;
+    return undefined;
+  });
+  const lists = [
+    definition ? [] : folders.map(({ prefix }) => prefix),
+    ...(found?.project.version === 2 ? Object.values(found.project.environments) : []),
+  ].filter((list) => list.some((folder) => home.startsWith(folder) || folder.startsWith(home)));
+  return [...new Map(lists.map((list) => [list.join(), [...list]])).values()].slice(0, maxLists);
 }
 
 export function isConflict(error: unknown): boolean {
@@ -154,7 +278,8 @@ export function requirePossible(session: Session, steps: readonly Step[]): void 
 
 function remedyFor(session: Session, { name, obstacle, source }: Step): string {
   if (obstacle === "missing") return session.adviceFor(name);
-  if (obstacle === "reference") return "Set what it refers to, or change it in the same command.";
+  if (obstacle === "reference")
+    return "Set what it refers to, or change it in the same command. --force saves it anyway.";
   if (source === undefined) return "Correct it, or leave it out.";
   if (obstacle === "shared") {
     return `To remove it for every environment, run ${quotedCommand("unset", name, { environment: source.prefix })}.`;

@@ -23,6 +23,7 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface EnvironmentOptions extends PlanOptions {
   readonly environment?: string | undefined;
+  readonly force?: true;
 }
 
 const maxChecks = 100;
@@ -38,7 +39,7 @@ export class Session implements Disposable {
   /** Set if the nearest region did not respond, and this one has only replicas. */
   fallback: string | undefined;
   folders: readonly ListedFolder[] = [];
-  /** Names each secret outside the environment that a resolved value has led to. */
+  /** Names each outside or overridden secret that a resolved value has led to. */
   onOutside: (warning: string) => void = () => undefined;
   variables: ReadonlyMap<string, Variable> = new Map();
   readonly #listing: Listing;
@@ -83,6 +84,17 @@ export class Session implements Disposable {
 
   get definition(): ListedFolder["definition"] {
     return this.folders.at(-1)?.definition;
+  }
+
+  /** Neither a project nor a definition says that it exists, so its name may be mistyped. */
+  get isBareFolder(): boolean {
+    return this.environment.name.includes("/") && this.definition === undefined;
+  }
+
+  /** Whether the variable comes from a folder that the definition includes. */
+  inherits(name: string): boolean {
+    const { prefix = this.home } = this.variables.get(name) ?? {};
+    return this.definition !== undefined && prefix !== this.home;
   }
 
   /** Whether the region accepts definitions, and checks a batch against environments. */
@@ -170,13 +182,19 @@ export class Session implements Disposable {
     const unknown = this.folders.flatMap(({ prefix, secrets }) =>
       secrets.filter((each) => this.unreadable.has(each.name) && isNamedByValue(prefix, each)),
     );
+    // The server loads the values of a defined environment only if no folder is missing.
+    const isWhole = this.definition !== undefined && this.environment.needs !== undefined;
     const empty = this.folders
       .slice(0, -1)
-      .filter(({ definition, secrets }) => !definition && !secrets.some(hasVariables));
+      .filter(({ definition, secrets }) => !isWhole && !definition && !secrets.some(hasVariables));
     return [
       ...(this.fallback === undefined ? [] : [this.fallback]),
       ...this.partial.values(),
-      ...empty.map(({ prefix }) => `${emptyShared(prefix)}.`),
+      ...empty.map(({ prefix }) =>
+        this.definition
+          ? `The included folder ${prefix} has no secret and no definition in this region.`
+          : `${emptyShared(prefix)}.`,
+      ),
       ...unknown.map(({ name }) => `You cannot read ${name}, so its variables are not known.`),
     ];
   }

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
-import { isVariableName, type Wanted } from "../../contract/environment/changes.ts";
+import { isVariableName, type Plan } from "../../contract/environment/changes.ts";
 import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
 import { applyChanges } from "../core/batches.ts";
 import { UsageError } from "../core/errors.ts";
@@ -38,7 +38,7 @@ export async function set(
   const values = new Map(given.map(([name, value]) => [name, value ?? crypto.randomUUID()]));
   if (prompted.length > 0) {
     // What is typed at the prompt must not be lost to an error that was known before.
-    const plan = await planFor(session, wishesFor(values, options));
+    const plan = await planOf(session, values, options);
     requirePossible(session, plan.steps);
     await applyChanges(session.client, plan.changes, { dryRun: true });
   }
@@ -89,10 +89,10 @@ export async function unset(
 
 type Values = ReadonlyMap<string, string | undefined>;
 
-function wishesFor(values: Values, { plain }: SetOptions): Map<string, Wanted> {
-  return new Map(
-    Array.from(values, ([name, value]) => [name, { value, isSetting: plain === true }]),
-  );
+function planOf(session: Session, values: Values, options: SetOptions): Promise<Plan> {
+  const isSetting = options.plain === true;
+  const wanted = new Map(Array.from(values, ([name, value]) => [name, { value, isSetting }]));
+  return planFor(session, wanted, { ...options, isTyped: () => true });
 }
 
 /** The values do not depend on what was there, so after a concurrent change they are set again. */
@@ -104,7 +104,7 @@ async function change(
 ): Promise<Output> {
   for (let attempt = 1; ; attempt += 1) {
     const session = attempt === 1 ? first : await first.reopened();
-    const plan = await planFor(session, wishesFor(values, options));
+    const plan = await planOf(session, values, options);
     // A new guarded variable stops `run` for everyone, so that alone needs a confirmation.
     const isRisky = plan.steps.some(
       ({ name, action }) => isGuardedInEnvironment(name) && /^(?:create|restore)$/.test(action),

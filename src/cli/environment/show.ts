@@ -1,7 +1,8 @@
-// `holdfast get` and `list`: the environment as `run` would give it on this machine.
+// `holdfast get` and `list`, which show what `run` would give on this machine, and `history`.
 import type { Command } from "commander";
 import { textOf } from "../../base/bytes.ts";
 import { oneLine } from "../../base/terminal.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
 import { isSetting, originOf, type Variable } from "../../contract/environment/variables.ts";
 import { inFolder, type Template } from "../../contract/references.ts";
@@ -66,20 +67,29 @@ export async function list(options: EnvironmentOptions, self: Command): Promise<
   for (const Name of Object.keys(local.variables)) {
     const stored = rows.get(Name)?.Origin;
     const Note = stored === undefined ? undefined : `overrides ${stored}`;
-    rows.set(Name, { Name, Setting: false, Value: undefined, Origin: local.file, Note });
+    rows.set(Name, {
+      ...rows.get(Name),
+      Name,
+      Setting: false,
+      Value: undefined,
+      Origin: local.file,
+      Note,
+    });
   }
   for (const { name, isLeased, isDeleted } of session.folders.flatMap(({ secrets }) => secrets)) {
     if (isLeased !== true || isDeleted === true) continue;
     printWarning(`The leased secret ${name} gives no variable unless one refers to it.`, self);
   }
   const Variables = [...rows.values()].sort((one, other) => (one.Name < other.Name ? -1 : 1));
-  const lines = Variables.map(({ Name, Value, Origin, Note }) => [
-    Name,
-    Value === undefined ? "*****" : shortened(Value),
-    Note === undefined ? Origin : `${Origin} (${Note})`,
-  ]);
-  // An environment of the project exists even while it is empty. A folder does not.
-  const isUnmatched = lines.length === 0 && environment.name.includes("/");
+  const lines = Variables.map(({ Name, Value, Origin, Note, Hides }) => {
+    const notes = [Note, Hides && `hides ${Hides.join(", ")}`].filter(Boolean).join("; ");
+    return [
+      Name,
+      Value === undefined ? "*****" : shortened(Value),
+      notes === "" ? Origin : `${Origin} (${notes})`,
+    ];
+  });
+  const isUnmatched = lines.length === 0 && session.isBareFolder;
   return {
     json: { Environment: environment.name, Variables },
     text: lines.length === 0 ? `${labelOf(environment)} has no variables.` : aligned(lines),
@@ -88,16 +98,44 @@ export async function list(options: EnvironmentOptions, self: Command): Promise<
   };
 }
 
+/** Of the secret that holds the variable, or that held it until it was unset. */
+export async function history(
+  name: string,
+  options: EnvironmentOptions,
+  self: Command,
+): Promise<Output> {
+  const environment = await environmentOf(options.environment);
+  using session = await openEnvironment({ ...environment, only: name }, "read", self);
+  const variable = session.variables.get(name);
+  const named = session.folders
+    .flatMap(({ prefix, secrets }) => secrets.filter((each) => each.name === prefix + name))
+    .at(-1);
+  const secret = variable?.secret ?? named ?? session.require(name).secret;
+  if (secret.name !== session.home + name) {
+    session.warnOfGaps(self);
+    printWarning(`${name} comes from ${secret.name}, so this is the history of that secret.`, self);
+  }
+  if (named?.isDeleted === true && named !== secret) {
+    printWarning(
+      `For its removed override, run ${quotedCommand("secret history", named.name)}.`,
+      self,
+    );
+  }
+  return await (await import("../changes/undo.ts")).history(session.client, secret.name, self);
+}
+
 interface Row {
   readonly Name: string;
   readonly Setting: boolean;
   readonly Value: string | undefined;
   readonly Origin: string;
   readonly Note: string | undefined;
+  readonly Hides?: readonly string[] | undefined;
 }
 
 function rowOf(variable: Variable, { unreadable }: Session): Row {
-  const { name, value, rivals, secret } = variable;
+  const { name, value, rivals, covered, secret } = variable;
+  const hidden = covered.filter((each) => !rivals.includes(each));
   const notes = [
     secret.isRotated === true && "rotated",
     unreadable.has(secret.name) && "unreadable",
@@ -111,6 +149,7 @@ function rowOf(variable: Variable, { unreadable }: Session): Row {
     Value: Setting && typeof value === "string" ? value : undefined,
     Origin: originOf(variable),
     Note: notes.filter(Boolean).join("; ") || undefined,
+    Hides: hidden.length > 0 ? hidden.map(originOf) : undefined,
   };
 }
 

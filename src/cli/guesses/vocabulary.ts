@@ -52,6 +52,7 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   set: "set, secret set, variable set, variable create, environment set, secret set =, create",
   unset: "delete, secret delete, secret unset, variable unset, variable delete, environment unset",
   edit: "variable edit, environment edit",
+  history: "variable history, variable audit",
   diff: "secret diff, environment diff, variable diff",
   promote:
     "secret copy, variable copy, environment copy, pipeline promote, sync, environment promote",
@@ -82,7 +83,7 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   "secret restore": "undelete, recover, secret undelete, secret recover",
   "secret versions": "secret list version, version list, secret show get",
   "secret move-label": "secret version stage, secret update version stage",
-  "secret history": "history, variable history, variable audit, secret audit, audit, blame",
+  "secret history": "history, secret audit, audit, blame",
   "secret rollback": "rollback, variable rollback, history rollback",
   "secret readers": "who get, secret who get",
   "secret rotate": "rotate, rotate enable, rotate set, rotate create, rotate schedule, rotate now",

@@ -1,17 +1,18 @@
 // The variables that `holdfast run` takes from an environment, from --from and from --from-prefix.
 import type { Resolver } from "../../client/resolver.ts";
-import { bindingOf, isUsable } from "../../contract/environment/binding.ts";
+import { bindingOf, isUsable, winnersOf } from "../../contract/environment/binding.ts";
 import {
   hasVariables,
   identifier,
   isNamedByValue,
+  originOf,
   sourcesIn,
   variablesOf,
   type Folder,
   type FolderSecret,
   type Variable,
 } from "../../contract/environment/variables.ts";
-import { ResolveError, type Reference } from "../../contract/references.ts";
+import { nameOf, ResolveError, type Reference } from "../../contract/references.ts";
 import { partialListWarning, siblingWarning } from "../core/partial-list.ts";
 import type { Listing } from "./listing.ts";
 import type { Environment } from "./project.ts";
@@ -25,6 +26,8 @@ export interface Reader {
 
 export const coveringRisk =
   " The program may get an earlier folder's value in place of one that you cannot see.";
+
+export const setupAdvice = `To have environments inherit instead, convert the project with ${quotedCommand("setup", "APPLICATION")}.`;
 
 export async function environmentVariables(
   environment: Environment,
@@ -79,7 +82,20 @@ export function resolveIn(
   const members = new Set(folders.flatMap(({ secrets }) => secrets.map(({ name }) => name)));
   const reached = new Set(members);
   resolver.evaluator.binding = bindingOf(folders, variables);
-  resolver.onFollowed = (name, from) => {
+  const winners = definition ? undefined : winnersOf(variables);
+  resolver.onFollowed = (name, from, key) => {
+    const origin = nameOf({ secretId: name, key });
+    const winner = winners?.get(origin) ?? winners?.get(name);
+    if (winner !== undefined && winner.secret.name !== from) {
+      const user = [...variables.values()].find(
+        (each) =>
+          each.secret.name === from &&
+          (each.key === undefined || String(each.value).includes(origin)),
+      );
+      warn(
+        `${user?.name ?? from} is built from ${origin}, although ${originOf(winner)} overrides that. ${setupAdvice}`,
+      );
+    }
     if (!reached.has(from) || members.has(name)) return;
     reached.add(name);
     const isInside = !definition && folders.some((folder) => name.startsWith(folder.prefix));

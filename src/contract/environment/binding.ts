@@ -31,6 +31,17 @@ export function overrideSources(
   }
 }
 
+/** For each origin that a later folder overrides, the variable that wins. */
+export function winnersOf(variables: ReadonlyMap<string, Variable>): ReadonlyMap<string, Variable> {
+  const winners = new Map<string, Variable>();
+  for (const variable of variables.values()) {
+    for (const source of variable.covered) {
+      if (source.prefix !== variable.prefix) winners.set(originOf(source), variable);
+    }
+  }
+  return winners;
+}
+
 /**
  * With a definition, `./X` is this environment's X, whichever folder the value comes from. Without
  * one there is no binding, and it is the secret beside that value.
@@ -44,12 +55,7 @@ export function bindingOf(
   const live = new Set(
     folders.flatMap(({ secrets }) => secrets.filter(isLive).map(({ name }) => name)),
   );
-  const winners = new Map<string, Variable>();
-  for (const variable of variables.values()) {
-    for (const source of variable.covered) {
-      if (source.prefix !== variable.prefix) winners.set(originOf(source), variable);
-    }
-  }
+  const winners = winnersOf(variables);
   const pointedAt = (
     reference: Reference,
     variable: Variable | undefined,

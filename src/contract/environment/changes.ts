@@ -5,6 +5,7 @@ import type { SecretChange } from "../../generated/public-contract.ts";
 import { folderOf, withAbsoluteReferences } from "../references.ts";
 import { autoMark, plainTag } from "../sensitive.ts";
 import { isSameValue, type Value } from "../undo/values.ts";
+import { definedFolder } from "./definition.ts";
 import { isGuardedInEnvironment, powerOf } from "./guarded-names.ts";
 import { brokenReferences, referencesIn, withVariablesLocated } from "./links.ts";
 import { looksLikeSetting } from "../obvious-settings.ts";
@@ -33,6 +34,8 @@ export interface Wanted {
   readonly isSetting?: boolean;
   /** The variable that it copies. A new one is stored in the same way, so references still fit. */
   readonly like?: Source;
+  /** An inherited variable that already has the value gets no override. */
+  readonly mayInherit?: boolean;
   /** For the plan. */
   readonly notes?: readonly string[];
 }
@@ -60,6 +63,8 @@ export interface PlanChoices {
   readonly marksSettings: boolean;
   /** The key of new secrets. By default, that of most of the folder's secrets. */
   readonly kmsKeyId?: string | undefined;
+  /** Plans a change even if a reference would no longer resolve. */
+  readonly force?: boolean | undefined;
 }
 
 /**
@@ -83,6 +88,7 @@ export function changesFor(
     const isMade = step.action !== "cannot" && step.action !== "unchanged";
     steps.set(name, isMade ? { ...step, notes: [...(each.notes ?? []), ...step.notes] } : step);
   }
+  if (choices.force === true) return { steps: [...steps.values()], changes: planner.changes };
   const brokenBefore = brokenReferences(folders);
   for (const [name, reason] of brokenReferences(planner.result)) {
     const { action = "unchanged" } = steps.get(name) ?? {};
@@ -149,7 +155,8 @@ class Planner {
       return cannot(name, "a name has up to 256 letters, digits and characters of _.-");
     }
     const isSettled = current?.rivals.length === 0;
-    if (isSettled && isSameContent(current.value, value)) return this.#keep(current, wanted);
+    const mayStay = isSettled && (wanted.mayInherit === true || !this.#isInherited(current));
+    if (mayStay && isSameContent(current.value, value)) return this.#keep(current, wanted);
     const isHere = isSettled && current.prefix === this.#prefix;
     if (isHere && current.secret.isRotated === true) return rotated(current);
     const write =
@@ -158,6 +165,10 @@ class Planner {
     const problem = this.#problemWith(write, value);
     if (problem !== undefined) return cannot(name, problem);
     return this.#store(name, write, wanted);
+  }
+
+  #isInherited({ prefix }: Variable): boolean {
+    return this.#definition !== undefined && prefix !== this.#prefix;
   }
 
   #keep(current: Variable, wanted: Wanted): Step {
@@ -183,7 +194,7 @@ class Planner {
     const { key } = model;
     const folder = folderOf(secretName);
     const text =
-      typeof value === "string" && folder !== this.#prefix
+      typeof value === "string" && folder !== this.#prefix && this.#definition === undefined
         ? withAbsoluteReferences(value, this.#prefix)
         : value;
     const content = key === undefined ? text : withKey(stored, model, text);
@@ -193,8 +204,8 @@ class Planner {
       sourcesIn(this.#prefix, { name: secretName, value: held }).map((each) => each.name);
     const [was, now] = [hasVariables(secret) ? namesIn(stored) : [], namesIn(content)];
     const fits = [name, ...was].every((each) => now.includes(each));
-    const isAlone = this.#variables.get(name)?.rivals.length !== 0 && this.#variables.has(name);
-    return fits && !isAlone ? { secret, key, content } : undefined;
+    const hasRivals = this.#variables.get(name)?.rivals.length !== 0 && this.#variables.has(name);
+    return fits && !hasRivals ? { secret, key, content } : undefined;
   }
 
   /** In the secret that is named after the variable. Otherwise, why that is impossible. */
@@ -214,6 +225,9 @@ class Planner {
 
   #problemWith({ secret, content }: Write, value: Content): string | undefined {
     if (typeof value === "string" && value.includes("\0")) return "its value has a NUL character";
+    if (definedFolder(secret.name) !== undefined) {
+      return `the name ${secret.name} is reserved for the environment's definition`;
+    }
     const isFull = (): boolean =>
       [...this.#after.values()].filter(hasVariables).length >= maxSecretsInFolder;
     if (!hasVariables(secret) && isFull()) {
@@ -236,7 +250,7 @@ class Planner {
       source?.isOwn === false && `in ${originOf(source)}`,
       current !== undefined &&
         current.secret.name !== secret.name &&
-        `in place of ${[current, ...current.rivals].map(originOf).join(" and ")}`,
+        `${this.#isInherited(current) ? "now overrides" : "in place of"} ${[current, ...current.rivals].map(originOf).join(" and ")}`,
       secret.mark !== undefined && mark !== secret.mark && !isNowSetting && "no longer a setting",
       droppedReferences(current?.value, wanted.value),
       ...surprisesIn(

@@ -72,14 +72,14 @@ export function variablesOf(folders: readonly Folder[]): ReadonlyMap<string, Var
       const before = variables.get(source.name);
       const covered = before === undefined ? [] : [before, ...before.covered];
       const rivals = source.isOwn ? [] : covered.filter((each) => each.prefix === prefix);
-      const value = relativeTo(home?.definition ? prefix : home?.prefix, source);
+      const value = home?.definition ? source.value : relativeTo(home?.prefix, source);
       variables.set(source.name, { ...source, value, covered, rivals });
     }
   }
   return new Map([...variables].sort(([one], [other]) => (one < other ? -1 : 1)));
 }
 
-/** In the value of a variable, `./` means the environment, or else the last folder. */
+/** Without a definition, `./` in the value of a variable means the last folder. */
 function relativeTo(home: string | undefined, { secret, value }: Source): Content | undefined {
   const folder = folderOf(secret.name);
   return typeof value !== "string" || folder === home

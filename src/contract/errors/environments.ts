@@ -14,7 +14,7 @@ export const environmentErrors = {
   environments_broken: error<{ problems: readonly string[] }>(
     invalidState,
     ({ problems }) =>
-      `Nothing was changed, because an environment would no longer resolve. ${problems.join(" ")}`,
+      `With this change, an environment would no longer resolve. ${problems.join(" ")}`,
   ),
   folders_not_listed: error<{ reason: string }>(
     limitExceeded,

@@ -236,7 +236,7 @@ describe("an environment on the command line", () => {
     assert.equal(await reader.ok(["run", "sh", "-c", "echo $A $PORT"]), "***** 1\n");
 
     await until("the reads are audited", async () => (await reads()).length === 5);
-    assert.equal((await auditOf(admin, "rae", { action: "BatchGetSecretValue" })).length, 1);
+    assert.equal((await auditOf(admin, "rae", { action: "GetEnvironment" })).length, 2);
   });
 
   it("gets a variable without reading the login beside it", async () => {

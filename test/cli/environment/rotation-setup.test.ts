@@ -121,6 +121,11 @@ for (const [engine, [start, superuser, ...statements]] of Object.entries(databas
         if (!secretId.startsWith("shop/")) continue;
         await node.client.deleteSecret({ secretId, forceDeleteWithoutRecovery: true });
       }
+      await node.client.createSecret({
+        name: "shop/prod/.environment",
+        secretString: "{}",
+        tags: [{ key: "holdfast:environment", value: "" }],
+      });
       await node.says(0, `set DATABASE_URL=${url} DB_USER=app -e shop/prod/`);
       await node.client.createSecret({ name: "shop/prod/DB_PASSWORD", secretString: password });
       const words = [
