@@ -8,6 +8,7 @@ import { chartOf } from "./benchmark/chart.ts";
 import { measureCommands } from "./benchmark/commands.ts";
 import { conditionsOf } from "./benchmark/conditions.ts";
 import { Contest, type RunResult } from "./benchmark/contest.ts";
+import { measureEnvironments } from "./benchmark/environments.ts";
 import { measureFailover } from "./benchmark/failover.ts";
 import { parseFlags, usage, type Flags } from "./benchmark/flags.ts";
 import { measureLargeStore } from "./benchmark/large-store.ts";
@@ -43,6 +44,7 @@ const withExitCode = {
   commands: measureCommands,
   console: async (count: number) => (await import("./benchmark/console.ts")).measureConsole(count),
   leases: async (count: number) => (await import("./benchmark/leases.ts")).measureLeases(count),
+  environments: measureEnvironments,
   questions: measureQuestions,
   copies: measureCopies,
   scan: measureScan,

@@ -5,6 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { holdfastProgram } from "../../test/cli/run-holdfast.ts";
 import { BenchRegion, regionName } from "./bench-region.ts";
+import { defineEnvironment } from "./environments.ts";
 import { quantile } from "./load.ts";
 import { VaultRegion } from "./vault-region.ts";
 
@@ -33,7 +34,7 @@ const commands: { name: string; words: string[]; base: number; goal?: number | u
       name: ["holdfast run", ...flags, `with ${size} variables`].join(" "),
       words: [...holdfast, "run", "-e", `of${size}`, ...flags, "--", "echo", "ready"],
       base: ofGet,
-      goal: size === 30 ? 1.2 : undefined,
+      goal: size === 30 ? 1.2 : 1.5,
     })),
   ),
 ];
@@ -71,16 +72,8 @@ export async function measureCommands(rounds: number): Promise<number> {
 /** Stores the secrets, and returns the commands' environment. */
 async function prepare(region: BenchRegion, vault: VaultRegion): Promise<NodeJS.ProcessEnv> {
   using client = region.client();
-  for (const size of sizes) {
-    const changes = Array.from({ length: size }, (_, at) => ({
-      name: `bench/of${size}/S${at}`,
-      action: "create",
-      versions: [{ secretString: `the-value-of-${at}` }],
-    }));
-    await client.changeSecrets({ changes });
-  }
-  const environments = sizes.map((size) => `  of${size}: bench/of${size}/\n`).join("");
-  writeFileSync(join(region.home, "holdfast.yaml"), `version: 2\nenvironments:\n${environments}`);
+  for (const size of sizes) await defineEnvironment(client, size);
+  writeFileSync(join(region.home, "holdfast.yaml"), "version: 3\napplication: bench/\n");
   // oxlint-disable-next-line id-denylist -- Vault's name
   await vault.write("secret/data/bench/0", { data: { value: "the-value-of-0" } });
   const variables = region.fleet.environment(regionName);

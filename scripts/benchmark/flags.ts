@@ -25,6 +25,7 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
     --only REGEX  only the loads whose names match, such as read or aws-role-read
     --minutes N   how long to measure, 5 by default
   --commands N    N rounds of secret get and run instead: their CPU time, beside vault kv get
+  --environments N  the server's CPU time for environments instead, alone and among N secrets
   --soak N        N minutes of reads and writes instead, ten at least: fails when memory grows
   --large N       one node with N secrets instead: its restart, its memory, its backup
   --new-keys N    a backup of N secrets instead: the time and memory of a restore with new keys
@@ -44,6 +45,7 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
 /** Flags that replace the standard runs with another measurement. Each takes a count. */
 const others = [
   "commands",
+  "environments",
   "large",
   "new-keys",
   "fill",
@@ -88,6 +90,7 @@ export function parseFlags(words: readonly string[]): Flags {
       only: { type: "string", default: "" },
       minutes: { type: "string", default: "5" },
       commands: { type: "string" },
+      environments: { type: "string" },
       fill: { type: "string" },
       "new-keys": { type: "string" },
       large: { type: "string" },
