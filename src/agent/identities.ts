@@ -4,6 +4,7 @@ import { HoldfastError, isOutage, isUnauthenticated } from "../client/call-error
 import { HoldfastClient, type ClientOptions } from "../client/client.ts";
 import { SecretCache, type SecretSource } from "../client/secret-cache.ts";
 import type { WatchOptions } from "../client/watch.ts";
+import { maxEnvironmentBytes } from "../contract/environment/variables.ts";
 import type {
   GetSecretValueRequest,
   GetSecretValueResponse,
@@ -46,7 +47,7 @@ export class Identity implements Required<SecretSource>, Disposable {
     this.watching = new Promise((resolve) => (onWatching = resolve));
     this.cache = new SecretCache(this, {
       maxEntries,
-      maxBytes: maxEntries * maxEntryBytes,
+      maxBytes: maxEntries * maxEntryBytes + maxEnvironmentBytes.all,
       ttlMs: ttl * 1_000,
       revalidateMs: config.cache.revalidate_seconds * 1_000,
       maxStaleMs: Math.max(ttl, maxStale) * 1_000,

@@ -32,7 +32,7 @@ export class Templates {
   readonly #rendered = new Set<string>();
   #files: readonly TemplateFile[];
   /** The secrets that the latest pass read. Only changes to these trigger a refresh. */
-  #resolvers: readonly Pick<Resolver, "secretIds">[] = [];
+  #resolvers: readonly Pick<Resolver, "secretIds" | "sources">[] = [];
   #contents: Contents = new Map();
 
   /** After `stop`, no command starts, and one that runs gets a moment to finish. */
@@ -101,7 +101,7 @@ export class Templates {
     const contents = new Map<string, Buffer>();
     const readers = this.#files.map((file) => ({ ...file, resolver: new Resolver(source) }));
     failures.clear();
-    this.#resolvers = readers.map(({ resolver }) => ({ secretIds: resolver.secretIds }));
+    this.#resolvers = readers.map(({ resolver: { secretIds, sources } }) => ({ secretIds, sources }));
     for (const { resolver, template } of readers) resolver.prefetch(template);
     let bytes = 0;
     for (let next = readers.shift(); next !== undefined; next = readers.shift()) {

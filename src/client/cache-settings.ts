@@ -21,7 +21,7 @@ export interface CacheOptions {
   readonly authRefreshMs?: number;
   /** `on` (default): refresh a secret as soon as it changes. Requires `ListSecrets`. */
   readonly watch?: "on" | "off";
-  /** Watch only secrets with one of these name prefixes. Default: all secrets. */
+  /** Watch only these name prefixes, which must cover an environment's sources. Default: all. */
   readonly watchPrefixes?: readonly string[];
   /** Called for every cache event, for metrics. Must not throw. */
   readonly onEvent?: (event: CacheEvent) => void;

@@ -1,7 +1,8 @@
 // The cache's bounded store. It evicts the least recently used entry first, and wipes every value
-// that it removes. Entries are indexed by request, and by secret ID, name and ARN.
+// that it removes. Entries are indexed by request, and by secret ID, name, ARN and source.
 import type { HoldfastError } from "./call-errors.ts";
 import type { KeptValue } from "./cached-secret.ts";
+import { sourcesAfter, sourcesWith } from "./environment-sources.ts";
 
 /** The request for one version of a secret. */
 export interface ValueRequest {
@@ -39,7 +40,7 @@ export class CacheStore implements Disposable {
   readonly #bounds: CacheBounds;
   /** Least recently used first. */
   readonly #entries = new Map<string, Entry>();
-  /** Entry keys by requested secret ID, by name and by ARN. */
+  /** Entry keys by requested secret ID, by name, by ARN and by `sourceKey`. */
   readonly #keysByName = new Map<string, Set<string>>();
   #bytes = 0;
 
@@ -100,6 +101,11 @@ export class CacheStore implements Disposable {
     });
   }
 
+  /** The entries of the environments that a change to this secret affects. */
+  dependingOn(name: string): readonly (readonly [key: string, entry: Entry])[] {
+    return sourcesWith(name).flatMap((source) => this.under(sourceKey(source)));
+  }
+
   all(): readonly (readonly [key: string, entry: Entry])[] {
     return [...this.#entries];
   }
@@ -139,9 +145,16 @@ function weightOf({ value }: Entry): number {
   return entryBytes + (value?.sizeBytes ?? 0);
 }
 
-function namesOf({ asked, value }: Entry): ReadonlySet<string> {
+/** No secret's name has a space. */
+function sourceKey(source: string): string {
+  return `source ${source}`;
+}
+
+function namesOf({ asked, value, refusal }: Entry): ReadonlySet<string> {
+  const sources = value?.sources ?? sourcesAfter(refusal?.error, asked.secretId);
   return new Set([
     asked.secretId,
     ...(value === undefined ? [] : [value.facts.name, value.facts.arn]),
+    ...sources.map(sourceKey),
   ]);
 }

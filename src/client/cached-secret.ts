@@ -22,6 +22,8 @@ export class KeptValue implements Disposable {
   readAt: number;
   /** When a leased login expires, in epoch milliseconds. Infinity for any other value. */
   readonly validUntil: number;
+  /** Empty unless the value is an environment's: see environment-sources.ts. */
+  readonly sources: readonly string[];
   readonly #kind: "text" | "binary";
   readonly #bytes: Uint8Array;
 
@@ -31,6 +33,7 @@ export class KeptValue implements Disposable {
     this.facts = { arn, name, versionId, versionStages: [...versionStages], createdDate };
     this.readAt = readAt;
     this.validUntil = loginExpiry(response);
+    this.sources = response.environment?.sources ?? [];
     this.#kind = response.secretBinary === undefined ? "text" : "binary";
     this.#bytes = response.secretBinary?.slice() ?? utf8(response.secretString ?? "");
     response.secretBinary?.fill(0);

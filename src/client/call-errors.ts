@@ -54,6 +54,7 @@ const throttles: ReadonlySet<CallErrorCode> = new Set(["overloaded", "rate_excee
 const outages: ReadonlySet<CallErrorCode> = new Set([
   ...throttles,
   "audit_unavailable",
+  "index_rebuilding",
   "internal_error",
   "low_space",
   "no_leader",

@@ -5,6 +5,7 @@ import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 import type { ReadCause } from "./cache-settings.ts";
 import type { ValueRequest } from "./cache-store.ts";
 import { KeptValue, type CachedSecret } from "./cached-secret.ts";
+import { environmentIn, sourcesWith } from "./environment-sources.ts";
 
 /** A caller that waits for a read in flight. */
 interface Waiter {
@@ -21,6 +22,8 @@ export interface Reading {
   readonly waiters: Waiter[];
   /** The number of changes to the secret since the read began. */
   changes: number;
+  /** The sources that changed during the request. Only its response says which of them matter. */
+  readonly changedSources: Set<string>;
 }
 
 export interface FoundValue {
@@ -40,6 +43,7 @@ export interface ReadingDeps {
 
 /** The maximum number of requests for one read of a secret that keeps changing. */
 const maxRequests = 3;
+const maxChangedSources = 1_000;
 
 export class Readings {
   readonly #parts: ReadingDeps;
@@ -64,7 +68,7 @@ export class Readings {
   begin(key: string, request: ValueRequest, cause: ReadCause): Reading {
     const underWay = this.#underWay.get(key);
     if (underWay !== undefined) return underWay;
-    const reading: Reading = { key, asked: request, cause, waiters: [], changes: 0 };
+    const reading: Reading = { key, asked: request, cause, waiters: [], changes: 0, changedSources: new Set() };
     this.#underWay.set(key, reading);
     void this.#carryOut(reading);
     return reading;
@@ -74,6 +78,15 @@ export class Readings {
   outdate(isMeant: (request: ValueRequest) => boolean): void {
     for (const reading of this.#underWay.values()) {
       if (isMeant(reading.asked)) reading.changes += 1;
+    }
+  }
+
+  /** Records a changed secret for the reads in flight that may return an environment. */
+  noteChange(name: string): void {
+    for (const reading of this.#underWay.values()) {
+      if (environmentIn(reading.asked.secretId) === undefined) continue;
+      if (reading.changedSources.size >= maxChangedSources) reading.changes += 1;
+      else for (const source of sourcesWith(name)) reading.changedSources.add(source);
     }
   }
 
@@ -103,10 +116,11 @@ export class Readings {
   async #newest(reading: Reading): Promise<FoundValue> {
     const { ask, clock } = this.#parts;
     for (let count = 1; ; count += 1) {
-      const { changes } = reading;
+      const { changes, changedSources } = reading;
+      changedSources.clear();
       const requestedAt = clock.monotonicMs();
       const value = new KeptValue(await ask(reading.asked), requestedAt);
-      const isOutdated = reading.changes > changes;
+      const isOutdated = reading.changes > changes || value.sources.some((each) => changedSources.has(each));
       if (!isOutdated || count === maxRequests || this.#isClosed) return { value, isOutdated };
       value[Symbol.dispose]();
     }

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { systemEntropy } from "../base/entropy.ts";
 import { followChanges, type SecretChange } from "./cache-watch.ts";
+import { sourcesWith } from "./environment-sources.ts";
 import type { Resolver } from "./resolver.ts";
 import type { SecretSource } from "./secret-cache.ts";
 
@@ -68,12 +69,12 @@ export async function untilStable<Result>(
   return undefined;
 }
 
-/** Whether the resolver has read the secret, or has tried to. */
+/** Whether the resolver has read the secret or an environment with it, or has tried to. */
 export function dependsOn(
-  { secretIds }: Pick<Resolver, "secretIds">,
+  { secretIds, sources }: Pick<Resolver, "secretIds" | "sources">,
   { name = "", arn = "" }: SecretChange,
 ): boolean {
-  return [name, arn, arn.slice(0, -"-AbCdEf".length)].some((id) => secretIds.has(id));
+  return [name, arn, arn.slice(0, -"-AbCdEf".length)].some((id) => secretIds.has(id)) || sourcesWith(name).some((each) => sources.has(each));
 }
 
 async function wait(ms: number, signal: AbortSignal): Promise<void> {

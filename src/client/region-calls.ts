@@ -38,10 +38,11 @@ const elsewhere: ReadonlySet<CallErrorCode> = new Set([
   "lease_unavailable",
   ...down,
 ]);
-/** A fallback region has no replica, or does not know the caller. */
+/** A fallback region has no replica of the secret or of a source, or does not know the caller. */
 const notThere: ReadonlySet<CallErrorCode> = new Set([
   ...elsewhere,
   "access_denied",
+  "environment_unresolved",
   "secret_not_found",
   "unrecognized_client",
 ]);

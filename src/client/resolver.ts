@@ -18,6 +18,7 @@ import { sensitivityOf } from "../contract/sensitive.ts";
 import { partsOf } from "../contract/value-parts.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
 import { HoldfastError } from "./call-errors.ts";
+import { sourcesAfter } from "./environment-sources.ts";
 import { lastLoginNotice, loginExpiry } from "./leased-login.ts";
 import type { SecretSource } from "./secret-cache.ts";
 
@@ -29,6 +30,8 @@ export class Resolver {
   readonly revealed = new Set<string>();
   /** The IDs that were requested and the names that they belong to. */
   readonly secretIds = new Set<string>();
+  /** Those of the environments among them: see environment-sources.ts. */
+  readonly sources = new Set<string>();
   /** For each leased login that was read, a sentence that says when it expires. */
   readonly expiryNotices = new Set<string>();
   readonly evaluator: Evaluator;
@@ -94,20 +97,23 @@ export class Resolver {
       return version;
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
+      for (const each of sourcesAfter(error, reference.secretId)) this.sources.add(each);
       const { message } = new UnresolvedError(chain, error.message);
       throw new HoldfastError(message, error, { cause: error });
     }
   }
 
   #noted(stored: GetSecretValueResponse): Version {
-    const { name = "", plain: mark, secretString = "", secretBinary } = stored;
+    const { name = "", plain: mark, secretString = "", secretBinary, environment } = stored;
     this.secretIds.add(name);
+    for (const each of environment?.sources ?? []) this.sources.add(each);
     const expiry = loginExpiry(stored);
     if (expiry !== Infinity) {
       const notice = `The login from ${name} expires at ${new Date(expiry).toJSON()}.`;
       this.expiryNotices.add(lastLoginNotice(stored) ?? notice);
     }
-    const version = { name, mark, value: secretBinary ? contentOf(secretBinary) : secretString };
+    const value = secretBinary ? contentOf(secretBinary) : secretString;
+    const version = { name, mark, value, isResolved: environment !== undefined };
     this.#versions.set(stored, version);
     return version;
   }

@@ -5,6 +5,7 @@ import { inspect } from "node:util";
 import { backoffMs } from "../base/backoff.ts";
 import { systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy, type Entropy } from "../base/entropy.ts";
+import { definedFolder } from "../contract/environment/definition.ts";
 import type {
   GetSecretValueRequest,
   GetSecretValueResponse,
@@ -290,8 +291,8 @@ export class SecretCache implements Disposable {
     }
   }
 
-  #dropSecret(arn: string): void {
-    for (const [key] of this.#store.under(arn)) this.#store.drop(key);
+  #dropSecret(secretId: string): void {
+    for (const [key] of this.#store.under(secretId)) this.#store.drop(key);
   }
 
   /** Only a recent failure counts as evidence that the region is still down. */
@@ -348,7 +349,10 @@ export class SecretCache implements Disposable {
       wait,
       onChange: (change: SecretChange) => {
         this.#emit({ kind: "changed", name: change.name ?? "" });
-        if (deletions.includes(change.kind ?? "")) this.#dropSecret(change.arn ?? "");
+        if (deletions.includes(change.kind ?? "")) {
+          this.#dropSecret(change.arn ?? "");
+          this.#dropSecret(definedFolder(change.name ?? "") ?? "");
+        }
         this.#outdate(change, "at_once");
       },
       onUnauthenticated: () => {
@@ -367,7 +371,8 @@ export class SecretCache implements Disposable {
   #outdate(change: SecretChange, when: "at_once" | "next_time"): void {
     this.#readings.outdate(({ secretId }) => mayMean(secretId, change));
     const { name = "", arn = "" } = change;
-    const found = new Map([...this.#store.under(name), ...this.#store.under(arn)]);
+    this.#readings.noteChange(name);
+    const found = new Map([...this.#store.under(name), ...this.#store.under(arn), ...this.#store.dependingOn(name)]);
     for (const [key, entry] of found) {
       this.#expire(key, entry);
       // Refresh eagerly only an entry that a caller requested within the last TTL.

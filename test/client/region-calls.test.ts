@@ -158,8 +158,10 @@ describe("a region that is known to be down", () => {
   it("is still tried for what no other region can do, and its error is reported", async () => {
     const { near, other, calls } = outage("unreachable");
     await calls.call(read);
-    other.refusal = "secret_not_found";
-    await assert.rejects(calls.call(read), isRefused("unreachable"));
+    for (const code of ["environment_unresolved", "secret_not_found"] as const) {
+      other.refusal = code;
+      await assert.rejects(calls.call(read), isRefused("unreachable"));
+    }
 
     near.refusal = "replica_read_only";
     await assert.rejects(calls.call(write()), isRefused("replica_read_only"));

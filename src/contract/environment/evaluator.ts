@@ -26,7 +26,10 @@ const jsonString = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
 type Chain = readonly string[];
 
 /** Without `value`, a reference to it is not followed, and stands for the empty string. */
-export type Stored = Pick<FolderSecret, "name" | "value" | "mark">;
+export interface Stored extends Pick<FolderSecret, "name" | "value" | "mark"> {
+  /** The server has resolved the value, so whatever looks like a reference in it is text. */
+  readonly isResolved?: boolean;
+}
 
 export interface Need {
   readonly reference: Reference;
@@ -167,7 +170,7 @@ export class Evaluator {
     if (typeof text !== "string") return text;
     const isVariable = key === undefined && (isRelative ?? this.#naming !== "keys");
     const own = ((isVariable ? wrappedValue(name, text) : undefined) ?? text).toWellFormed();
-    const value = mayRefer(own) ? yield* this.#expand(own, name, chain) : own;
+    const value = stored.isResolved !== true && mayRefer(own) ? yield* this.#expand(own, name, chain) : own;
     this.#observer.onResolved?.(stored, key, value);
     return value;
   }

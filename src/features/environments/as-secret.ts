@@ -15,6 +15,7 @@ import { enforce } from "../../core/services/requirements.ts";
 import { toSeeDefinition } from "./definitions.ts";
 import { resolveAll, withSnapshot } from "./resolution.ts";
 import type { Snapshot } from "./snapshot.ts";
+import { isDescribable } from "./sources.ts";
 
 export const readAsSecret: Environments["readAsSecret"] = (call, { name, arn }, choice) => {
   enforce(call, [toSeeDefinition(call, name)]);
@@ -34,9 +35,14 @@ export const readAsSecret: Environments["readAsSecret"] = (call, { name, arn }, 
     const secretString = jsonObject(
       Array.from(values, ([variable, value]) => [variable.name, JSON.stringify(value)]),
     );
-    return { arn, name, versionId, versionStages: [label], createdDate: changedAt, secretString };
+    return { arn, name, versionId, versionStages: [label], createdDate: changedAt, secretString, environment: { sources: sourcesOf(call, snapshot) } };
   });
 };
+
+function sourcesOf(call: OperationCall, { folders, used }: Snapshot): readonly string[] {
+  const shown = [...used].filter(([, secret]) => secret && isDescribable(call, secret));
+  return [...folders.map(({ prefix }) => prefix), ...shown.map(([name]) => name)];
+}
 
 export const describeAsSecret: Environments["describeAsSecret"] = (call, { name, arn }) => {
   enforce(call, [toSeeDefinition(call, name)]);
