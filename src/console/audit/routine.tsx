@@ -6,7 +6,7 @@ import type { AuditRecord } from "../../generated/public-contract.ts";
 import type { RequestOf } from "../api.ts";
 
 const routine =
-  /^(?:Status|WhoAmI|Watch|Check(?:Permissions|Health)|SearchAudit|LintPolicy|GetSecretHistory|GetUsage|(?:List|Describe)\w+)$/;
+  /^(?:Status|WhoAmI|Watch|Check(?:Permissions|Health)|SearchAudit|LintPolicy|GetSecretHistory|GetUsage|GetEnvironment|(?:List|Describe)\w+)$/;
 
 function isRoutine({ eventName = "", outcome, json = "{}" }: AuditRecord): boolean {
   if (outcome !== "success" || !routine.test(eventName)) return false;

@@ -1,22 +1,15 @@
 // What the grid needs before it reads a value: its folders, their secrets and the user's rights.
 import { isUsualEnvironment } from "../../contract/environment/stages.ts";
-import {
-  folderSecret,
-  maxSecretsInFolder,
-  type Folder,
-  type FolderSecret,
-} from "../../contract/environment/variables.ts";
-import { pagesOf } from "../../contract/pages.ts";
-import { listingOf } from "../activity/batches.ts";
-import { read } from "../ui/calls.ts";
+import { foldersIn, type LoadedFolder } from "../../contract/environment/load.ts";
+import { codeOf, read } from "../ui/calls.ts";
 import { allowedAmong } from "../ui/can.ts";
 import { inOrder, insideOf, lastPart, maxColumns } from "./inside.ts";
 
-export interface Column extends Folder {
-  /** The user may not see all of its secrets. */
-  readonly isPartial: boolean;
-  /** The folder on which they may then request access. */
-  readonly requestable: string | undefined;
+export interface Column extends LoadedFolder {
+  /** The folders that its definition includes. */
+  readonly included: readonly LoadedFolder[];
+  /** Whether the region can check a change against the environments that it reaches. */
+  readonly isUpgraded: boolean;
   /** Set if all of its secrets are replicas. A variable added here would never get there. */
   readonly primaryRegion: string | undefined;
   /** For a secret that no policy singles out. */
@@ -26,41 +19,32 @@ export interface Column extends Folder {
 }
 
 /** Undefined if it has more secrets than an environment can. */
-async function secretsIn(prefix: string): Promise<FolderSecret[] | undefined> {
-  const request = { ...listingOf(prefix), sortBy: "name", maxResults: 100 };
-  const secrets: FolderSecret[] = [];
-  for await (const page of pagesOf((nextToken) => read("ListSecrets", { ...request, nextToken }))) {
-    // A filter takes a leading `!` for a negation.
-    secrets.push(
-      ...page.secretList.map(folderSecret).filter(({ name }) => name.startsWith(prefix)),
-    );
-    const live = secrets.filter(({ isDeleted }) => isDeleted !== true);
-    if (live.length > maxSecretsInFolder || secrets.length > 3 * maxSecretsInFolder) {
-      return undefined;
-    }
-  }
-  return secrets;
-}
-
 async function columnOf(prefix: string, region: string): Promise<Column | undefined> {
   // Not from the cache of `can`, so that an approval or an expiry shows.
   const checks = ["GetSecretValue", "PutSecretValue", "DeleteSecret", "TagResource"].map(
     (action) => ({ action: `holdfast:${action}`, resource: `${prefix}NEW_VARIABLE` }),
   );
-  const [secrets, { isPartial = false, requestablePrefix }, { allowed }] = await Promise.all([
-    secretsIn(prefix),
-    read("ListFolder", { prefix, maxResults: 0 }),
+  const loading = read("GetEnvironment", { name: prefix, folders: [prefix], view: "secrets" });
+  const [environment, { allowed }] = await Promise.all([
+    loading.catch((error: unknown) => {
+      // The folder is too large, or has a name that no environment can have.
+      const codes = ["folders_not_listed", "environment_unresolved", "validation_failed"];
+      if (!codes.includes(codeOf(error) ?? "")) throw error;
+    }),
     read("CheckPermissions", { checks }),
   ]);
   const [mayRead = false, ...changes] = allowed;
-  if (secrets === undefined) return undefined;
+  const included = environment ? [...foldersIn(environment)] : [];
+  const folder = included.pop();
+  if (folder === undefined) return undefined;
+  const { secrets, isPartial } = folder;
   const isCopy = secrets.every(({ primaryRegion = region }) => primaryRegion !== region);
   const primaryRegion = isCopy ? secrets[0]?.primaryRegion : undefined;
   const [write = false, remove = false, tag = false] = primaryRegion === undefined ? changes : [];
   const may = { read: mayRead, write, delete: remove, tag };
   const some = isPartial && !write && !isCopy ? secrets.map(({ name }) => name) : [];
   const own = await allowedAmong("PutSecretValue", some);
-  return { prefix, secrets, own, isPartial, requestable: requestablePrefix, primaryRegion, may };
+  return { ...folder, included, own, primaryRegion, may, isUpgraded: environment?.isUpgraded === true };
 }
 
 export type Layout =

@@ -41,7 +41,7 @@ function planOf(side: Side, presences: ReadonlyMap<string, Presence | undefined>
     return [name, mayChange ? edit : { ...edit, reason: lost }];
   });
   const wanted = new Map(all.filter(([, { reason }]) => reason === undefined));
-  const { steps, changes } = changesFor([side], wanted, { marksSettings: may.tag });
+  const { steps, changes } = changesFor([...side.included, side], wanted, { marksSettings: may.tag });
   const refused = all.flatMap(([name, { reason }]): Step[] =>
     reason === undefined ? [] : [{ name, action: "cannot", notes: [reason] }],
   );
@@ -83,6 +83,7 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
   const steps = plans.flatMap((plan) => plan.steps);
   const count = steps.filter(({ action }) => action !== "cannot").length;
   const changes = plans.flatMap((plan) => plan.changes);
+  const checkEnvironments = sides.every((side) => side.isUpgraded) || undefined;
   const save = useChange("ChangeSecrets", {
     errors: "inline",
     onSuccess: (response) => {
@@ -102,7 +103,7 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
       size="large"
       disabled={!isReady || changes.length === 0}
       change={save}
-      onConfirm={() => void save.run({ changes })}
+      onConfirm={() => void save.run({ changes, checkEnvironments })}
       onDismiss={onDismiss}
     >
       {reads === 0 && !save.isPending && warnings}

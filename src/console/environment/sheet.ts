@@ -260,7 +260,7 @@ export class Sheet {
         ...folder,
         variables: variablesOf([folder]),
         edits,
-        broken: brokenReferences([folder]),
+        broken: brokenReferences([...column.included, folder]),
       };
     });
     this.#set({ sides, problems });

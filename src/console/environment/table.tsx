@@ -91,7 +91,7 @@ export function Table({ sheet, sides, folder, rows, selected, onSelect }: Props)
 }
 
 function Heading({ side, folder }: { readonly side: Side; readonly folder: string }): ReactNode {
-  const { prefix, isPartial, primaryRegion, requestable, may } = side;
+  const { prefix, isPartial, primaryRegion, requestablePrefix: requestable, may } = side;
   const name = prefix.slice(folder.length, -1);
   const note = Object.entries({
     "No access": isLocked(side) && requestable === undefined,

@@ -38,7 +38,10 @@ export function read<Op extends Operation>(
   request: RequestOf<Op>,
   signal?: AbortSignal,
 ): Promise<ResponseOf<Op>> {
-  if (isRevealing(operation)) throw new Error(`The response of ${operation} must not be cached.`);
+  const isListing = operation === "GetEnvironment" && Reflect.get(request, "view") === "secrets";
+  if (isRevealing(operation) && !isListing) {
+    throw new Error(`The response of ${operation} must not be cached.`);
+  }
   const background = performance.now() - lastInputMs > 3000;
   return call(operation, request, { background, signal });
 }

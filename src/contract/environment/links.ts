@@ -21,7 +21,7 @@ import {
   type Need,
   type Stored,
 } from "./evaluator.ts";
-import { isLive, originOf, variablesOf, type Content, type Folder } from "./variables.ts";
+import { hasVariables, isLive, isNamedByValue, originOf, variablesOf, type Content, type Folder } from "./variables.ts";
 
 /** Throws `ResolveError`. In a JSON object, references are inside its strings. */
 function parsedReferences(text: string): Reference[] {
@@ -68,11 +68,15 @@ function outcomesOf(
 ): readonly (readonly [string, Content | ResolveError])[] {
   const all = folders.flatMap(({ secrets }) => secrets.filter(isLive));
   const secrets = new Map(all.map((secret) => [secret.name, secret]));
+  const hasUnread = folders.some(({ prefix, secrets: own }) =>
+    own.some((each) => hasVariables(each) && each.value === undefined && isNamedByValue(prefix, each)),
+  );
   const supply = ({ reference, chain }: Need): Stored => {
     const { secretId, versionId = reference.versionStage } = reference;
     const secret = secrets.get(secretId);
     if (secret?.value !== undefined && versionId === undefined) return secret;
-    if (secret !== undefined || !isInside(secretId)) return unknown(secretId);
+    const mayBeKey = reference.isRelative === true && evaluator.binding !== undefined && hasUnread;
+    if (secret !== undefined || mayBeKey || !isInside(secretId)) return unknown(secretId);
     throw missingError(chain, "there is no such secret");
   };
   const [variables, evaluator] = [variablesOf(folders), new Evaluator("environment")];

@@ -48,6 +48,8 @@ const exceptions: Partial<Record<CallName, Row>> = {
   RedeemConsoleLink: ["holdfast:RedeemConsoleLink", "anybody"],
   GetSecretHistory: ["secretsmanager:DescribeSecret", "secret"],
   ListDeletedSecrets: ["secretsmanager:ListSecrets", "nothing"],
+  GetEnvironment: ["secretsmanager:ListSecrets", "nothing"],
+  ListEnvironments: ["secretsmanager:ListSecrets", "nothing"],
   ListFolder: ["secretsmanager:ListSecrets", "nothing"],
   ListPurgedSecrets: ["secretsmanager:ListSecrets", "nothing"],
   ListUnusedSecrets: ["secretsmanager:ListSecrets", "nothing"],

@@ -38,6 +38,7 @@ const written: Partial<Drafts> = {
   PutKeyPolicy: { ...key, policy },
   TagKey: { ...key, tags: [] },
   UpdateKeyDescription: { ...key, description: "" },
+  GetEnvironment: { folders: ["none/"] },
   InviteMember: { nodeId: "n1" },
   RevokeJoinToken: { tokenId: "0".repeat(16) },
   RecreateSecret: {
