@@ -44,7 +44,14 @@ async function columnOf(prefix: string, region: string): Promise<Column | undefi
   const may = { read: mayRead, write, delete: remove, tag };
   const some = isPartial && !write && !isCopy ? secrets.map(({ name }) => name) : [];
   const own = await allowedAmong("PutSecretValue", some);
-  return { ...folder, included, own, primaryRegion, may, isUpgraded: environment?.isUpgraded === true };
+  return {
+    ...folder,
+    included,
+    own,
+    primaryRegion,
+    may,
+    isUpgraded: environment?.isUpgraded === true,
+  };
 }
 
 export type Layout =

@@ -41,7 +41,9 @@ function planOf(side: Side, presences: ReadonlyMap<string, Presence | undefined>
     return [name, mayChange ? edit : { ...edit, reason: lost }];
   });
   const wanted = new Map(all.filter(([, { reason }]) => reason === undefined));
-  const { steps, changes } = changesFor([...side.included, side], wanted, { marksSettings: may.tag });
+  const { steps, changes } = changesFor([...side.included, side], wanted, {
+    marksSettings: may.tag,
+  });
   const refused = all.flatMap(([name, { reason }]): Step[] =>
     reason === undefined ? [] : [{ name, action: "cannot", notes: [reason] }],
   );

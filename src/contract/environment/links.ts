@@ -21,7 +21,15 @@ import {
   type Need,
   type Stored,
 } from "./evaluator.ts";
-import { hasVariables, isLive, isNamedByValue, originOf, variablesOf, type Content, type Folder } from "./variables.ts";
+import {
+  hasVariables,
+  isLive,
+  isNamedByValue,
+  originOf,
+  variablesOf,
+  type Content,
+  type Folder,
+} from "./variables.ts";
 
 /** Throws `ResolveError`. In a JSON object, references are inside its strings. */
 function parsedReferences(text: string): Reference[] {
@@ -69,7 +77,9 @@ function outcomesOf(
   const all = folders.flatMap(({ secrets }) => secrets.filter(isLive));
   const secrets = new Map(all.map((secret) => [secret.name, secret]));
   const hasUnread = folders.some(({ prefix, secrets: own }) =>
-    own.some((each) => hasVariables(each) && each.value === undefined && isNamedByValue(prefix, each)),
+    own.some(
+      (each) => hasVariables(each) && each.value === undefined && isNamedByValue(prefix, each),
+    ),
   );
   const supply = ({ reference, chain }: Need): Stored => {
     const { secretId, versionId = reference.versionStage } = reference;

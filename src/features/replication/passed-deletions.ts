@@ -11,6 +11,7 @@ import { recordsOf } from "../../core/services/all-records.ts";
 import { propose, type ProposingCall } from "../../core/services/operation-call.ts";
 import { counterOf, type Fields } from "../../core/storage/codecs/internal-codec.ts";
 import { textOr } from "../../core/storage/codecs/message-fields.ts";
+import { isLive } from "./purged-records.ts";
 
 export type Deletion = Fields<"DeletedSecret">;
 
@@ -27,16 +28,24 @@ export function deletionDigest({
   return digestOf(`${name} ${arnSuffix(arn)} ${placement?.family}`).slice(0, 22);
 }
 
-/** The replicated secrets that were deleted permanently, or only those of one name and suffix. */
+interface Selection {
+  /** One name and suffix. */
+  readonly only?: Fields<"OfferedSecret">;
+  /** Leaves out the deletions that an earlier failover has undone. */
+  readonly inEffect?: boolean;
+}
+
+/** The replicated secrets that were deleted permanently. */
 export async function knownDeletions(
   view: QueryView,
-  only?: Fields<"OfferedSecret">,
+  { only, inEffect = false }: Selection = {},
 ): Promise<Deletion[]> {
   const deletions: Deletion[] = [];
   for await (const record of recordsOf(view, purgedTable, only ? `${only.name} ` : "")) {
     const { name, family, deletedAt: atMs, by, ...purged } = decodePurged(record);
     const arn = storedSecretArn(purged.arn);
     if (family === undefined || (only && only.suffix !== arnSuffix(arn))) continue;
+    if (inEffect && isLive(view, name, arn)) continue;
     const digest = deletionDigest({ name, arn, placement: { family } });
     if (deletions.push({ digest, atMs, by }) === maxDeletions) break;
   }

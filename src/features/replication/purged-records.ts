@@ -73,7 +73,7 @@ export async function unknownPurged(
 }
 
 /** Replication of the secret itself decides whether the deletion holds. */
-function isLive(view: QueryView, name: string, arn: string): boolean {
+export function isLive(view: QueryView, name: string, arn: string): boolean {
   const secret = view.secret(name, "once");
   return secret !== undefined && !isEmptied(secret) && arnSuffix(secret.arn) === suffixOf(arn);
 }

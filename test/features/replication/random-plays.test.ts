@@ -33,9 +33,12 @@ describe("regions that write, rotate, revoke, split, take over and are restored"
 });
 
 describe("a region and its standbys, whose clients go on creating and deleting", () => {
-  /** Namesakes in three regions; a secret in only one standby; a switchover beside a failover. */
+  /**
+   * Namesakes in three regions; a secret in only one standby; a switchover beside a failover; a
+   * deletion that one failover undoes and the next one repeats.
+   */
   const standbySeeds =
-    SEED === undefined ? [2, 3, 4, 6, 13, 15, 28, 29, 37, 49, 55, 88, 350, 602] : seeds;
+    SEED === undefined ? [2, 3, 4, 6, 13, 15, 28, 29, 37, 49, 55, 88, 350, 602, 1505] : seeds;
 
   it("leave nothing behind, and end with one primary and equal replicas", async () => {
     for (const seed of standbySeeds) {

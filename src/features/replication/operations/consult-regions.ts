@@ -209,7 +209,7 @@ export class Consultation {
     for (const [name, { suffix }] of wanted) {
       const own = view.secret(name, "once");
       const known = own ? { ...offerOf(own), kmsKeyId: own.kmsKeyId } : { name };
-      const deleted = (await knownDeletions(view, { name, suffix })).at(-1);
+      const deleted = (await knownDeletions(view, { only: { name, suffix } })).at(-1);
       secrets.push({ known, historyAfter: historyCursor(view, own), deleted });
     }
     const { sequence, previous } = cursorOf(service, region);

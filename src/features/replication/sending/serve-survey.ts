@@ -57,7 +57,9 @@ export async function serveSurvey(
   return {
     ...page,
     next,
-    deleted: (await knownDeletions(view)).map((each) => (home ? each : { ...each, by: "" })),
+    deleted: (await knownDeletions(view, { inEffect: true })).map((each) =>
+      home ? each : { ...each, by: "" },
+    ),
     identityHome: home && recordTables.identityHome.encode({ ...home, replaced: [] }),
   };
 }
