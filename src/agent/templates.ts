@@ -101,7 +101,10 @@ export class Templates {
     const contents = new Map<string, Buffer>();
     const readers = this.#files.map((file) => ({ ...file, resolver: new Resolver(source) }));
     failures.clear();
-    this.#resolvers = readers.map(({ resolver: { secretIds, sources } }) => ({ secretIds, sources }));
+    this.#resolvers = readers.map(({ resolver: { secretIds, sources } }) => ({
+      secretIds,
+      sources,
+    }));
     for (const { resolver, template } of readers) resolver.prefetch(template);
     let bytes = 0;
     for (let next = readers.shift(); next !== undefined; next = readers.shift()) {

@@ -68,7 +68,14 @@ export class Readings {
   begin(key: string, request: ValueRequest, cause: ReadCause): Reading {
     const underWay = this.#underWay.get(key);
     if (underWay !== undefined) return underWay;
-    const reading: Reading = { key, asked: request, cause, waiters: [], changes: 0, changedSources: new Set() };
+    const reading: Reading = {
+      key,
+      asked: request,
+      cause,
+      waiters: [],
+      changes: 0,
+      changedSources: new Set(),
+    };
     this.#underWay.set(key, reading);
     void this.#carryOut(reading);
     return reading;
@@ -120,7 +127,8 @@ export class Readings {
       changedSources.clear();
       const requestedAt = clock.monotonicMs();
       const value = new KeptValue(await ask(reading.asked), requestedAt);
-      const isOutdated = reading.changes > changes || value.sources.some((each) => changedSources.has(each));
+      const isOutdated =
+        reading.changes > changes || value.sources.some((each) => changedSources.has(each));
       if (!isOutdated || count === maxRequests || this.#isClosed) return { value, isOutdated };
       value[Symbol.dispose]();
     }

@@ -74,7 +74,10 @@ export function dependsOn(
   { secretIds, sources }: Pick<Resolver, "secretIds" | "sources">,
   { name = "", arn = "" }: SecretChange,
 ): boolean {
-  return [name, arn, arn.slice(0, -"-AbCdEf".length)].some((id) => secretIds.has(id)) || sourcesWith(name).some((each) => sources.has(each));
+  return (
+    [name, arn, arn.slice(0, -"-AbCdEf".length)].some((id) => secretIds.has(id)) ||
+    sourcesWith(name).some((each) => sources.has(each))
+  );
 }
 
 async function wait(ms: number, signal: AbortSignal): Promise<void> {

@@ -372,7 +372,11 @@ export class SecretCache implements Disposable {
     this.#readings.outdate(({ secretId }) => mayMean(secretId, change));
     const { name = "", arn = "" } = change;
     this.#readings.noteChange(name);
-    const found = new Map([...this.#store.under(name), ...this.#store.under(arn), ...this.#store.dependingOn(name)]);
+    const found = new Map([
+      ...this.#store.under(name),
+      ...this.#store.under(arn),
+      ...this.#store.dependingOn(name),
+    ]);
     for (const [key, entry] of found) {
       this.#expire(key, entry);
       // Refresh eagerly only an entry that a caller requested within the last TTL.

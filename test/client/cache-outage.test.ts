@@ -8,7 +8,13 @@ const minuteMs = 60_000;
 
 describe("SecretCache, in bad times", () => {
   describe("when no node answers", () => {
-    const outages: CallErrorCode[] = ["unreachable", "timed_out", "no_leader", "overloaded", "index_rebuilding"];
+    const outages: CallErrorCode[] = [
+      "unreachable",
+      "timed_out",
+      "no_leader",
+      "overloaded",
+      "index_rebuilding",
+    ];
     for (const code of outages) {
       it(`hands out the last good value with its age on ${code}`, async () => {
         using bench = openCache();

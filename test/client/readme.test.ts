@@ -8,6 +8,8 @@ import { promisify } from "node:util";
 import { after, before, describe, it } from "mocha";
 import ts from "typescript";
 import { packageFolder } from "../../src/base/package-folder.ts";
+import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
+import { storeAll } from "../support/defined-environment.ts";
 import { TestRegion } from "../system/test-region.ts";
 import { hangMs } from "../support/waiting.ts";
 
@@ -30,6 +32,12 @@ describe("the client's page of the manual", () => {
     mkdirSync(folder, { recursive: true });
     for (const [at, file] of files.entries()) writeFileSync(file, examples[at]?.program ?? "");
     region = await TestRegion.shared();
+    using administrator = new HoldfastClient(optionsFromEnvironment(region.environment));
+    await storeAll(administrator, {
+      "blog/shared/DB_URL": "postgres://{{holdfast:./DB_HOST}}/blog",
+      "blog/prod/DB_HOST": "db.internal",
+      "blog/prod/.environment": { include: ["blog/shared/"] },
+    });
   });
 
   after(async () => {
@@ -47,6 +55,7 @@ describe("the client's page of the manual", () => {
         "Pagination",
         "Errors and retries",
         "Cache",
+        "Read an environment",
         "Refresh after a rotation",
         "Watch",
       ],

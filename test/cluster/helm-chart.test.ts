@@ -29,6 +29,7 @@ import {
 } from "../support/kube-apiserver.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { passes, PodProcesses, type Pod, type Workload } from "./pod-processes.ts";
+import { storeAll } from "../support/defined-environment.ts";
 import { eventually } from "../support/waiting.ts";
 
 const run = promisify(execFile);
@@ -248,7 +249,11 @@ describe("the Helm chart", function () {
       await run(programs.holdfast, line.split(" "), { cwd: folder.path, env });
     }
     using holdfast = client();
-    await holdfast.createSecret({ name: "shop/database", secretString: "shop" });
+    await storeAll(holdfast, {
+      "shop/shared/PORT": "3000",
+      "shop/prod/.environment": { include: ["shop/shared/"] },
+    });
+    const [, key = ""] = /extract: \{ key: (\S+)/.exec(page) ?? [];
     // By the Service's name, as the operator calls it.
     const ca = readFileSync(admin["AWS_CA_BUNDLE"] ?? "");
     const requestHandler = { httpsAgent: { ca, servername: `holdfast.${namespace}.svc` } };
@@ -266,9 +271,9 @@ describe("the Helm chart", function () {
       return new SecretsManager({ ...config, credentials }).getSecretValue({ SecretId });
     };
 
-    assert.equal((await readAs("secrets", "shop/database")).SecretString, "shop");
+    assert.equal((await readAs("secrets", key)).SecretString, '{"PORT":"3000"}');
     await assert.rejects(readAs("secrets", "app"), { name: "AccessDeniedException" });
-    await assert.rejects(readAs("other", "shop/database"), { name: "AccessDenied" });
+    await assert.rejects(readAs("other", key), { name: "AccessDenied" });
   });
 
   it("keeps its Secret in an upgrade, and serves during the rolling restart", async () => {

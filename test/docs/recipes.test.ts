@@ -53,7 +53,9 @@ describe("the recipe", () => {
     const { HOLDFAST_ENDPOINT, HOLDFAST_CA_FILE } = node.environment;
     const PATH = `${node.folder}/bin:${process.env["PATH"]}`;
     env = { PATH, HOME: node.folder, HOLDFAST_ENDPOINT, HOLDFAST_CA_FILE };
-    await node.holdfast("set -e shop/prod/ PORT=3000 API_KEY=key-of-production");
+    await node.holdfast("set -e shop/prod/ PORT=3000");
+    await node.holdfast("set -e shop/shared/ API_KEY=key-of-production");
+    await node.holdfast("env create shop/prod/ --include shop/shared/");
     await node.holdfast("set -e shop/dev/ PORT=3001");
   });
 

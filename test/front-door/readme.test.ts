@@ -65,7 +65,7 @@ describe("a fresh clone", () => {
     const [source, ...steps] = stepsIn(block);
     assert.match(source?.command ?? "", /^source /);
     assert.ok(
-      steps.some(({ shown }) => shown === "correct horse"),
+      steps.some(({ shown }) => shown.includes("correct horse")),
       "a command reads the secret",
     );
     for (const { command, shown } of steps) {

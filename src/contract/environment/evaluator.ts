@@ -170,7 +170,8 @@ export class Evaluator {
     if (typeof text !== "string") return text;
     const isVariable = key === undefined && (isRelative ?? this.#naming !== "keys");
     const own = ((isVariable ? wrappedValue(name, text) : undefined) ?? text).toWellFormed();
-    const value = stored.isResolved !== true && mayRefer(own) ? yield* this.#expand(own, name, chain) : own;
+    const value =
+      stored.isResolved !== true && mayRefer(own) ? yield* this.#expand(own, name, chain) : own;
     this.#observer.onResolved?.(stored, key, value);
     return value;
   }

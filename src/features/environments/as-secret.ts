@@ -35,7 +35,15 @@ export const readAsSecret: Environments["readAsSecret"] = (call, { name, arn }, 
     const secretString = jsonObject(
       Array.from(values, ([variable, value]) => [variable.name, JSON.stringify(value)]),
     );
-    return { arn, name, versionId, versionStages: [label], createdDate: changedAt, secretString, environment: { sources: sourcesOf(call, snapshot) } };
+    return {
+      arn,
+      name,
+      versionId,
+      versionStages: [label],
+      createdDate: changedAt,
+      secretString,
+      environment: { sources: sourcesOf(call, snapshot) },
+    };
   });
 };
 
