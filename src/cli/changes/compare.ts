@@ -28,6 +28,11 @@ import { isSameValue, labelsOf, type Value } from "../../contract/undo/values.ts
 import { warnOfEmpty } from "../guesses/names.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import {
+  definitionTag,
+  isMarkedAsDefinition,
+  sourcesIn,
+} from "../../contract/environment/definition.ts";
 
 export interface DiffOptions {
   readonly showValues?: true;
@@ -316,11 +321,25 @@ function sourceReference(
   { secretString = "" }: Value,
 ): string | undefined {
   if (!from.isPrefix || from.name === to.name) return undefined;
+  const source = sourcesIn(name, secretString)?.find((each) => each.startsWith(from.name));
+  if (source !== undefined) {
+    return `${name} refers to ${source}, as its source does. Change it if it should refer to the copy.`;
+  }
   const [id] = referencesInto(secretString, from.name);
   return (
     id &&
     `${name} refers to ${id}, as its source does. Edit it if it should refer to the copy, as it would after ${quotedCommand("promote")}.`
   );
+}
+
+/** A definition counts only with its tag. */
+function copiedTags(
+  source: ListedSecret,
+  { withTags }: CopyOptions,
+): ListedSecret["tags"] | undefined {
+  if (withTags === true) return userTags(source.tags);
+  if (!isMarkedAsDefinition(source)) return undefined;
+  return userTags(source.tags).filter(({ key }) => key === definitionTag);
 }
 
 function creation(
@@ -338,7 +357,7 @@ function creation(
     action: "create",
     description: source.description,
     kmsKeyId: options.kmsKey ?? source.kmsKeyId,
-    tags: options.withTags && userTags(source.tags),
+    tags: copiedTags(source, options),
     versions: currentOf(source) === undefined ? [] : [value],
   };
   const keys = fields === undefined ? "" : `: ${[...fields.keys()].join(", ")}`;
@@ -365,7 +384,7 @@ function overwriting(
       name,
       action: "update",
       expectedVersionId: currentOf(target) ?? "",
-      tags: options.withTags && userTags(source.tags),
+      tags: copiedTags(source, options),
       versions: [value],
     },
   };

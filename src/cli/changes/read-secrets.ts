@@ -13,7 +13,7 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type ListedSecret = SecretListEntry & { readonly name: string };
 
-/** By name, including those scheduled for deletion. Throws `UsageError` for an invalid prefix. */
+/** By name, with definitions and deleted secrets. Throws `UsageError` for an invalid prefix. */
 export async function secretsUnder(
   client: HoldfastClient,
   prefix: string,
@@ -24,8 +24,9 @@ export async function secretsUnder(
     );
   }
   const filters = prefix === "" ? undefined : [{ key: "name", values: [prefix] }];
+  const request = { filters, includePlannedDeletion: true, includeDefinitions: true };
   const { secretList } = await allPages("secretList", (nextToken) =>
-    client.listSecrets({ filters, includePlannedDeletion: true, maxResults: 100, nextToken }),
+    client.listSecrets({ ...request, maxResults: 100, nextToken }),
   );
   return secretList
     .filter((secret): secret is ListedSecret => secret.name?.startsWith(prefix) === true)

@@ -12,6 +12,7 @@ import { warnIfMistyped } from "../guesses/names.ts";
 import { print, printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
+import { isCallError, UsageError } from "../core/errors.ts";
 
 type Level = RequestOf<"PutGrant">["level"];
 
@@ -48,7 +49,10 @@ function until(date: number | undefined): string {
   return date === undefined ? "" : ` until ${new Date(date).toISOString().slice(0, 19)}Z`;
 }
 
-type GrantArguments = [string, Level, string, { readonly for?: number }, Command];
+interface GrantOptions {
+  readonly for?: number;
+  readonly withSources?: true;
+}
 
 interface RuleOptions {
   readonly level: Level;
@@ -83,19 +87,8 @@ export const grantCommands = [
     .addArgument(levelArgument())
     .argument(...targetArgument)
     .option("--for <duration>", "such as 12h or 7d; by default until it is revoked", duration)
-    .call(async (client, ...[holder, level, prefix, options, self]: GrantArguments) => {
-      const message = await client.putGrant({
-        holder,
-        level,
-        prefix,
-        durationSeconds: options.for,
-      });
-      for (const warning of message.warnings) printWarning(warning, self);
-      const { grant } = message;
-      await warnIfMistyped(client, grant?.prefix ?? prefix, self);
-      const text = `${grant?.holder} may ${level} ${grant?.prefix}${until(grant?.expiresDate)}.`;
-      return reply("PutGrantResponse", message, text);
-    }),
+    .option("--with-sources", "also grant read on what the folder's environments include and use")
+    .call(grantAccess),
 
   command("access revoke", "revoke a holder's grants on a folder", "group/developers shop/dev/")
     .details(
@@ -298,6 +291,55 @@ export const grantCommands = [
       return { text: JSON.stringify(credentials) };
     }),
 ];
+
+async function grantAccess(
+  client: HoldfastClient,
+  ...[holder, level, prefix, options, self]: [string, Level, string, GrantOptions, Command]
+): Promise<Output> {
+  const lines: string[] = [];
+  const put = async (target: { readonly level: Level; readonly prefix: string }) => {
+    const response = await client.putGrant({ holder, durationSeconds: options.for, ...target });
+    const { grant, warnings } = response;
+    for (const warning of warnings) printWarning(warning, self);
+    lines.push(
+      `${grant?.holder} may ${target.level} ${grant?.prefix}${until(grant?.expiresDate)}.`,
+    );
+    return response;
+  };
+  const message = await put({ level, prefix });
+  await warnIfMistyped(client, message.grant?.prefix ?? prefix, self);
+  const missing = new Set(message.missingSources);
+  for (const source of options.withSources ? message.missingSources : []) {
+    try {
+      await put({ level: "read", prefix: await grantTarget(client, source) });
+      missing.delete(source);
+    } catch (error) {
+      if (!isCallError(error) && !(error instanceof UsageError)) throw error;
+      printWarning(`Cannot grant ${source}: ${error.message}`, self);
+    }
+  }
+  const missingSources = [...missing];
+  if (missing.size > 0 && !options.withSources) {
+    printWarning(
+      `To read the environments in ${prefix}, ${holder} also needs ${missingSources.join(", ")}. Add --with-sources to grant read on them.`,
+      self,
+    );
+  }
+  const output = reply("PutGrantResponse", { ...message, missingSources }, lines.join("\n"));
+  return { ...output, isFailure: missing.size > 0 && options.withSources === true };
+}
+
+/** What to grant so that the holder gets the source and no more. Throws `UsageError`. */
+async function grantTarget(client: HoldfastClient, source: string): Promise<string> {
+  // A name could also mean a folder, and an ARN cannot.
+  if (!source.endsWith("/")) return (await client.describeSecret({ secretId: source })).arn ?? "";
+  const { environments } = await client.listEnvironments({ prefix: source });
+  const inner = environments.find(({ prefix }) => prefix !== source);
+  if (inner === undefined) return source;
+  throw new UsageError(
+    `it contains the environment ${inner.prefix}. Grant it separately if the holder may read that too.`,
+  );
+}
 
 type Request = AccessRequestDescription | undefined;
 

@@ -293,7 +293,7 @@ async function exportSecrets(
   );
   const { readRegion } = await import("../transfer/region.ts");
   const { end: Source, id } = await regionEnd(client, access);
-  const contents = await readRegion(client, options);
+  const contents = await readRegion(client, options, own?.format);
   const isPartial =
     options.from === undefined && (await warnIfPartial(client, options.prefix, self));
   const ended = (output: Output): Output => (isPartial ? { ...output, isFailure: true } : output);

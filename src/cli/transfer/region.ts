@@ -7,6 +7,7 @@ import type { HoldfastClient, ReplyFrom } from "../../client/client.ts";
 import { leasedFailure, secretsUnder, userTags } from "../changes/read-secrets.ts";
 import { applyChanges, splitIntoBatches, type Change, creationsIn } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";
+import type { FileFormat } from "./files.ts";
 import { forEach } from "./pacer.ts";
 import {
   Contents,
@@ -28,6 +29,11 @@ import { judgePolicy, type Verdict } from "./policies.ts";
 import { byName } from "../../base/objects.ts";
 import { parseLeaseVersion } from "../../contract/leases.ts";
 import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
+import {
+  definitionTag,
+  isMarkedAsDefinition,
+  sourcesIn,
+} from "../../contract/environment/definition.ts";
 
 type Stored = ReplyFrom<"GetSecretValue">;
 type Metadata = Pick<
@@ -52,7 +58,7 @@ export class RegionDestination implements Destination {
   }
 
   async fit(whole: Secret): Promise<Fitted> {
-    const { secret, notes } = withFittingTags(whole, maxTags, isValidTag);
+    const { secret, notes } = withDefinitionTag(withFittingTags(whole, maxTags, isValidTag));
     const { policy } = secret;
     if (policy === undefined) return { secret, notes };
     const verdict = this.#verdicts.get(policy) ?? judgePolicy(this.#client, policy);
@@ -200,6 +206,17 @@ export class RegionDestination implements Destination {
   }
 }
 
+/** A file has no tags, and without its tag an exported definition would become variables. */
+function withDefinitionTag({ secret, notes }: Fitted): Fitted {
+  const sources = sourcesIn(secret.name, currentOf(secret)?.value);
+  if (sources === undefined) return { secret, notes };
+  const reads = sources.length === 0 ? "" : ` that reads ${sources.join(", ")}`;
+  return {
+    secret: { ...secret, tags: { [definitionTag]: "", ...secret.tags } },
+    notes: [...notes, `it defines an environment${reads}`],
+  };
+}
+
 function storedState(
   current: Stored | undefined,
 ): Pick<Comparison & { state: "present" }, "version" | "value" | "writtenAt" | "mark"> {
@@ -263,11 +280,16 @@ function tagsOf(metadata: Metadata): Secret["tags"] {
 export async function readRegion(
   client: HoldfastClient,
   { from, prefix = "" }: { readonly from?: string; readonly prefix?: string | undefined },
+  format?: FileFormat,
 ): Promise<Contents> {
+  // A program would take a definition in these formats for a variable.
+  const isForProgram = format === "env" || format === "kubernetes";
   const contents = new Contents();
   const listed: readonly Metadata[] =
     from === undefined
-      ? (await secretsUnder(client, prefix)).filter((each) => each.deletedDate === undefined)
+      ? (await secretsUnder(client, prefix)).filter(
+          (each) => each.deletedDate === undefined && !(isForProgram && isMarkedAsDefinition(each)),
+        )
       : [await metadataOf(client, from, contents)];
   if (from !== undefined && isLeased(listed[0])) throw leasedFailure(from);
   using progress = showProgress("Reading", listed.length);

@@ -53,6 +53,7 @@ export function useActivity(folder: string): Activity {
     "ListSecrets",
     {
       ...listingOf(folder),
+      includeDefinitions: true,
       sortBy: "last-changed-date",
       sortOrder: "desc",
       maxResults: maxSecrets,

@@ -52,7 +52,12 @@ const source: UndoSource = {
 
 /** For a batch, only the secrets that have changed since, which come first. */
 async function secretsOf({ folder, batch, at }: Undo): Promise<SecretListEntry[]> {
-  const request = { ...listingOf(folder), sortBy: "last-changed-date", sortOrder: "desc" };
+  const request = {
+    ...listingOf(folder),
+    includeDefinitions: true,
+    sortBy: "last-changed-date",
+    sortOrder: "desc",
+  };
   const shown = new Set(batch?.changes.map(({ history }) => history.name));
   const isCandidate = ({ name, lastChangedDate = 0 }: SecretListEntry): boolean =>
     batch === undefined || lastChangedDate > at || shown.has(name);

@@ -39,7 +39,8 @@ export function Regions(): ReactNode {
   const linked = useCall("ListRegions", {}, { enabled: useCan("ListRegions") === true });
   const { typed, settled, setTyped } = useTypedParameter("prefix");
   const filters = settled === "" ? [] : [{ key: "name", values: [settled] }];
-  const paged = usePaged("ListSecrets", { filters, sortBy: "name", maxResults: 25 }, (page) =>
+  const request = { filters, includeDefinitions: true, sortBy: "name", maxResults: 25 };
+  const paged = usePaged("ListSecrets", request, (page) =>
     page.secretList.map(({ name = "" }) => name),
   );
   const mayDescribe = useChecks(paged.items.map((name) => ["DescribeSecret", name]));

@@ -4,15 +4,16 @@ type Word = string | number;
 
 export interface CommandTable {
   "setup": [[Word?], never, "force"];
-  "import": [[Word?], "into" | "prefix" | "plain" | "kmsKey" | "environment" | "format" | "dialect" | "existing" | "rate", "currentOnly" | "noPolicies" | "skipInvalid" | "dryRun" | "yes"];
+  "import": [[Word?], "into" | "prefix" | "plain" | "kmsKey" | "environment" | "format" | "dialect" | "existing" | "rate", "currentOnly" | "noPolicies" | "force" | "skipInvalid" | "dryRun" | "yes"];
   "run": [[...Word[]], "environment" | "project" | "from" | "fromPrefix" | "env" | "envFile" | "fromFile" | "set" | "overrides" | "overridesIfExists" | "dialect" | "pollInterval" | "stopTimeout", "noProject" | "upcase" | "noMask" | "watch"];
   "list": [[], "environment", never];
   "get": [[Word?], "environment", never];
-  "set": [[...Word[]], "environment", "plain" | "dryRun" | "yes"];
-  "unset": [[...Word[]], "environment", "dryRun" | "yes"];
-  "edit": [[], "environment", "yes"];
+  "set": [[...Word[]], "environment", "plain" | "force" | "dryRun" | "yes"];
+  "unset": [[...Word[]], "environment", "force" | "dryRun" | "yes"];
+  "edit": [[], "environment", "force" | "yes"];
+  "history": [[Word?], "environment", never];
   "diff": [[Word?, Word?], never, "showValues" | "exitCode"];
-  "promote": [[Word?, Word?, ...Word[]], never, "dryRun" | "yes"];
+  "promote": [[Word?, Word?, ...Word[]], never, "force" | "dryRun" | "yes"];
   "env list": [[Word?], never, never];
   "env show": [[Word?], never, never];
   "env create": [[Word?], "include" | "use" | "allow", "force" | "dryRun" | "yes"];
@@ -71,7 +72,7 @@ export interface CommandTable {
   "profile use": [[Word?], never, never];
   "profile delete": [[Word?], never, never];
   "completion": [[Word?], never, never];
-  "access grant": [[Word?, Word?, Word?], "for", never];
+  "access grant": [[Word?, Word?, Word?], "for", "withSources"];
   "access revoke": [[Word?, Word?], never, never];
   "access grants": [[Word?], "prefix", never];
   "access approval set": [[Word?], "level" | "approvers" | "required" | "max" | "requesters" | "breakGlass", never];

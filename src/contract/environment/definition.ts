@@ -16,6 +16,24 @@ export function definedFolder(name: string): string | undefined {
   return name.endsWith(`/${lastPart}`) ? name.slice(0, -lastPart.length) : undefined;
 }
 
+interface Tagged {
+  readonly name?: string | undefined;
+  readonly tags?: readonly { readonly key?: string | undefined }[] | undefined;
+}
+
+/** Whether a secret has the name and the tag of a definition. */
+export function isMarkedAsDefinition({ name = "", tags = [] }: Tagged): boolean {
+  return definedFolder(name) !== undefined && tags.some(({ key }) => key === definitionTag);
+}
+
+/** What a secret of this name and value includes and uses. Undefined if it can define nothing. */
+export function sourcesIn(name: string, value: unknown): readonly string[] | undefined {
+  const folder = definedFolder(name);
+  if (folder === undefined || typeof value !== "string") return undefined;
+  const parsed = parseDefinition(folder, value);
+  return typeof parsed === "string" ? undefined : [...parsed.include, ...parsed.uses];
+}
+
 /** Whether a secret of this name could be a definition, or hide an environment. */
 export function concernsDefinition(name: string): boolean {
   return name.endsWith("/") || definedFolder(name) !== undefined;

@@ -83,6 +83,11 @@ export const regionErrors = {
     ({ selection, region }) =>
       `Nothing was moved: ${selection} matches no secret${region === undefined ? "" : ` that ${region} has a replica of`}.`,
   ),
+  region_too_old: error<{ region: string }>(
+    invalidState,
+    ({ region }) =>
+      `Cannot move environments to ${region}, because its release cannot serve them. Upgrade every node there, and run the command again.`,
+  ),
   region_ambiguous: error<{ regions: readonly string[] }>(invalidParameter, ({ regions }) =>
     regions.length === 0
       ? "This region is not peered with any other region."

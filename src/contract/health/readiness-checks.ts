@@ -62,7 +62,8 @@ export const readiness = {
   },
   release_too_old: {
     names: ["ListSecrets", "ListPrincipals", "ListIdentityProviders"],
-    summary: "Grants, leased secrets and sign-ins that the release of TO cannot serve",
+    summary:
+      "Grants, environments, leased secrets and sign-ins that the release of TO cannot serve",
     fixes: [["to", "upgrade every node"]],
   },
   identities_not_shared: {
@@ -109,6 +110,12 @@ export const readiness = {
     summary: "Secrets with no replica in TO",
     fixes: [["from", commandLine("region protect", { to: "TO" })]],
     takeoverFixes: [["from", commandLine("secret replicate", "SECRET", "TO")]],
+  },
+  environment_source_missing: {
+    names: secrets,
+    summary: "Secrets that a replicated environment needs, and that have no replica in TO",
+    fixes: [["from", commandLine("region protect", { to: "TO", prefix: "SOURCE" })]],
+    takeoverFixes: [["from", commandLine("secret replicate", "SOURCE", "TO")]],
   },
   failed_replica: {
     names: secrets,

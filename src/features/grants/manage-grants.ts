@@ -36,6 +36,7 @@ import { manageGrantOf } from "./requirements.ts";
 import { revokedPrefix, targetOf } from "./targets.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { displayName, holderName, needHolder } from "../../core/services/access/holder-names.ts";
+import { missingSources } from "./missing-sources.ts";
 
 export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const { level, durationSeconds } = request;
@@ -93,6 +94,7 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
   const revoked = { holder: name, prefix, grants: lowered, keeps: level };
   return {
     grant: view,
+    missingSources: await missingSources(call, holder, grant),
     warnings: [
       ...(await unmatchedHolders(call, [name])),
       ...notes,

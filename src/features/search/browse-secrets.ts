@@ -23,6 +23,7 @@ import { contentsOf } from "../../core/services/all-records.ts";
 import { requestableFolder, rulesId } from "../../core/services/authorization/grant-holders.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { overlaps } from "../../core/access/grant-scope.ts";
+import { isDefinition } from "../../core/secrets/commands/accept-definition.ts";
 
 /** Small, because the rest of a read is wasted when its first entry is in a folder. */
 const stride = 32;
@@ -158,6 +159,7 @@ export const listFolder: Handler<"ListFolder"> = async (call, request) => {
       folders.push(folder);
       return { skipTo: folder + pastNames };
     }
+    if (isDefinition(secret)) return {};
     const entry = listed(call.deps.accessNotes.shown(secret));
     if (!room.takes({ secretList: [entry] })) return "full";
     secretList.push(entry);

@@ -162,4 +162,16 @@ export const standbyDrills: readonly Drill<SimulatedSite>[] = [
     prints: /clocks: The clock of eu-west-1-n1 is 30 s ahead.* Correct it/,
     remedy: ({ europe }) => (europe.machine.member = {}),
   },
+  {
+    check: "readiness/environment_source_missing",
+    when: "an included folder without replicas",
+    cause: async ({ regions }) => {
+      await regions.create("shared/HOST");
+      const tags = [{ key: "holdfast:environment", value: "" }];
+      await regions.create("dev/.environment", { secretString: '{"include":["shared/"]}', tags });
+      await regions.protect({ prefix: "dev/" });
+    },
+    prints: /^ {2}dev\/: shared\/HOST$/m,
+    remedy: (_site, follow) => follow("region protect", { SOURCE: "shared/" }),
+  },
 ];

@@ -13,6 +13,7 @@ import { decryptingMaterial } from "../keys/key-material-of.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { isMet, required } from "../requirements.ts";
 import { secretRequirements } from "../secrets/requirements.ts";
+import { isMarkedAsDefinition, sourcesIn } from "../../../contract/environment/definition.ts";
 
 export interface StoredPart extends Part {
   readonly bytes: Uint8Array;
@@ -30,6 +31,8 @@ export function partsIn({ name, tags }: Named, content: Uint8Array): StoredPart[
   // A final newline is an accident of how the value was stored.
   const whole = content.subarray(0, content.findLastIndex((at) => at !== 0x0a && at !== 0x0d) + 1);
   const text = textOf(whole);
+  // A definition holds only names.
+  if (isMarkedAsDefinition({ name, tags }) && sourcesIn(name, text) !== undefined) return [];
   const variable = name.slice(name.lastIndexOf("/") + 1);
   // An empty variable is stored as JSON, and gives away no more than a setting.
   const isEmpty = text === JSON.stringify({ [variable]: "" });

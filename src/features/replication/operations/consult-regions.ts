@@ -42,6 +42,7 @@ import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { maxFetched } from "../sending/serve-survey.ts";
 import { historyCursor } from "../shared-history.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { featureLevel } from "../../../core/machine/feature-level.ts";
 
 export interface ConsultDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -213,7 +214,8 @@ export class Consultation {
       secrets.push({ known, historyAfter: historyCursor(view, own), deleted });
     }
     const { sequence, previous } = cursorOf(service, region);
-    const request = { survey: this.#question(call), secrets, sequence: sequence + 1, previous };
+    const state = { sequence: sequence + 1, previous, featureLevel: featureLevel(view) };
+    const request = { survey: this.#question(call), secrets, ...state };
     const { parcel, left } = await this.#ask(peer, "fetch", request);
     const answers = await takeBatch(service, parcel ?? {}, peer.known, "fetched").catch(
       ifOvertaken,

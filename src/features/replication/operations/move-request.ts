@@ -15,6 +15,9 @@ import { requireKnown } from "../known-regions.ts";
 import { isInScope, type MoveOptions } from "../move-primaries.ts";
 import { requireNotRebuilt } from "../peer-gaps.ts";
 import { probe, reached, type RegionWire } from "../region-wire.ts";
+import { since } from "../../../contract/feature-levels.ts";
+import { failedReplicas } from "../sending/failed-replicas.ts";
+import { isTooNewFor } from "../sending/packed-item.ts";
 
 export function optionsOf({ deps }: OperationCall, request: RequestOf<"FailBack">): MoveOptions {
   const { prefix = "", dryRun } = request;
@@ -62,20 +65,35 @@ export function isForStandby(
   return !isEmptied(secret) && isMatched(standbyRules(rulesFor(deps.group.view, region)), secret);
 }
 
+/** A move would wait for such a secret forever, and leave its applications without it. */
+async function requireStorable(
+  { deps: { group } }: OperationCall,
+  options: MoveOptions,
+  { region, featureLevel }: { readonly region: string; readonly featureLevel: number },
+): Promise<void> {
+  if (featureLevel >= since.environments) return;
+  for (const name of await failedReplicas(group.view, region)) {
+    const secret = isInScope(options, name) ? group.view.secret(name, "once") : undefined;
+    if (secret && isTooNewFor(secret, featureLevel)) throw refuseCall("region_too_old", { region });
+  }
+}
+
 /**
  * Returns a function that probes each destination once and resolves with whether it shares
  * identities. Call it before a handover: a secret handed to a dead region has no primary. It throws
- * `region_unreachable`, `region_unknown` and `region_rebuilt`.
+ * `region_unreachable`, `region_unknown`, `region_too_old` and `region_rebuilt`.
  */
 export function probing(
   call: OperationCall,
   wire: RegionWire,
+  options: MoveOptions,
 ): (region: string) => Promise<boolean> {
   const probes = new Map<string, Promise<boolean>>();
   const probeOnce = async (region: string): Promise<boolean> => {
     const known = requireKnown(call, region);
     requireNotRebuilt(call, region);
-    const { identities } = await reached(() => probe(wire, known));
+    const { identities, featureLevel } = await reached(() => probe(wire, known));
+    await requireStorable(call, options, { region, featureLevel: featureLevel ?? 0 });
     return Boolean(identities);
   };
   return (region) => {

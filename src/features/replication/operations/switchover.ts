@@ -18,7 +18,8 @@ import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts
 export function switchOver(wire: RegionWire): Handler<"SwitchOver"> {
   return async (call, { to, ...scope }) => {
     requireKnown(call, to);
-    const isFollower = probing(call, wire);
+    const options = optionsOf(call, scope);
+    const isFollower = probing(call, wire, options);
     const handover: Handover = {
       kind: "switchover",
       destination: (secret) =>
@@ -27,7 +28,6 @@ export function switchOver(wire: RegionWire): Handler<"SwitchOver"> {
       requireResponse: isFollower,
     };
     await handover.requireResponse(to);
-    const options = optionsOf(call, scope);
     await requireSelection(call, options, to);
     const { secrets, waiting, isComplete } = await handOverPrimaries(call, handover, options);
     const isConfirmed = !movesAll(options) || (await handOverIdentities(call, to, isFollower));

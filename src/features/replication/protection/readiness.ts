@@ -1,5 +1,5 @@
-// Assesses what would break if this region were lost now and another had to take over. It takes one
-// pass over the secrets, one over the policies, and one call to the other region.
+// Assesses what would break if this region were lost now and another had to take over. It takes up
+// to two passes over the secrets, one over the policies, and one call to the other region.
 import { arnIn } from "../../../base/arn.ts";
 import type { RegionPair } from "../../../contract/health/readiness-checks.ts";
 import type {
@@ -44,6 +44,8 @@ import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
 import type { ProducedKind } from "../../../contract/secret-kinds.ts";
 import { producedKindOf } from "../../../core/secrets/owning-service.ts";
+import { since } from "../../../contract/feature-levels.ts";
+import { EnvironmentSources } from "./environment-sources.ts";
 
 export interface Readiness {
   /** Secrets whose primary region this is. */
@@ -83,10 +85,12 @@ export async function assessReadiness(
   }
   let replicas = 0;
   for await (const secret of sharedSecrets(view, () => true, call.caller)) {
+    survey.sources.visit(secret);
     if (isLivePrimary(secret)) survey.visit(secret);
     else if (isReplica(secret)) replicas += 1;
     if (isLeftIn(to.region, secret, call)) findings.add("primary_inactive", secret.name);
   }
+  await survey.sources.addMissing(findings);
   for await (const policy of regionalPolicies(view, survey.regions)) survey.addPolicy(policy);
   for await (const [each] of contentsOf(view, recordTables.identityProvider)) {
     survey.addProvider(each);
@@ -130,8 +134,9 @@ export async function reportFindings(
 /** A failover misses a secret that had not arrived, and clients here cannot change it later. */
 function isLeftIn(region: string, secret: SecretRecord, { deps }: OperationCall): boolean {
   const { view } = deps.group;
-  if (secret.placement?.home !== region || activeRegion(view) !== deps.identity.region)
+  if (secret.placement?.home !== region || activeRegion(view) !== deps.identity.region) {
     return false;
+  }
   return isTakeoverOpen(view, region) && isMatched(standbyRulesWith(view, region), secret);
 }
 
@@ -148,6 +153,7 @@ type ReplicaState = "in_sync" | "failed" | "pending";
 
 class Survey {
   readonly regions: RegionPair;
+  readonly sources: EnvironmentSources;
   readonly #call: OperationCall;
   readonly #rules: readonly StoredRule[];
   /** A replica that has been pending since this time or earlier counts as lagging. */
@@ -170,6 +176,7 @@ class Survey {
   constructor(call: OperationCall, to: string, maxLagSeconds: number) {
     const { identity, group, clock } = call.deps;
     this.#call = call;
+    this.sources = new EnvironmentSources(call, to);
     this.regions = { from: identity.region, to };
     this.#rules = rulesFor(group.view, to);
     this.#lateBefore = clock.now() - maxLagSeconds * 1_000;
@@ -261,6 +268,9 @@ class Survey {
   #addGapsOf({ featureLevel, linked }: TargetStatus): void {
     for (const [name, kind] of this.#produced) {
       if (featureLevel < kind.since) this.findings.add("release_too_old", `${kind.title} ${name}`);
+    }
+    for (const folder of featureLevel < since.environments ? this.sources.environments : []) {
+      this.findings.add("release_too_old", `environment ${folder}`);
     }
     for (const region of linked.length > 0 ? this.#holders : []) {
       if (region !== this.regions.to && !linked.includes(region)) {

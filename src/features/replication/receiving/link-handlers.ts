@@ -36,6 +36,7 @@ import { serveFetch, serveSurvey } from "../sending/serve-survey.ts";
 import { replicationTables } from "../tables.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { takePurged } from "../purged-records.ts";
+import { featureLevel } from "../../../core/machine/feature-level.ts";
 
 /** Serves one call. `from`: the region that the caller's certificate names. */
 export type LinkHandler<Call extends LinkCall> = (
@@ -80,6 +81,7 @@ export const linkHandlers: {
       hasOrphans: (await view.records({ ...anyOrphan, limit: 1 })).length > 0,
       protectionDigest: copyDigest(view, from.region),
       isRebuilt: isRebuilt(view, from.region),
+      featureLevel: featureLevel(view),
     };
   },
 

@@ -1,5 +1,6 @@
 // Converts a received document into this region's replica: under its own ARN, encrypted with its
 // own keys, from the versions that it had and those that arrived.
+import { isDeepStrictEqual } from "node:util";
 import { inRegion } from "../../../base/arn.ts";
 import { hasSameBytes } from "../../../base/bytes.ts";
 import type { EpochMs } from "../../../base/ids.ts";
@@ -33,7 +34,9 @@ import {
   type Fields,
 } from "../../../core/storage/codecs/internal-codec.ts";
 import { decodeSecret } from "../../../core/storage/codecs/row-codec.ts";
-import { isParticipant } from "../peer-gaps.ts";
+import { isParticipant, isSharedWith } from "../peer-gaps.ts";
+import { refuseCall } from "../../../contract/errors/errors.ts";
+import { definesEnvironment } from "../../../core/secrets/commands/accept-definition.ts";
 
 /** A document as received, with its values in plaintext. */
 export interface IncomingDocument {
@@ -88,13 +91,14 @@ export function bringsKnownValue(
 
 /**
  * Undefined if a labelled version is missing and must be sent. Throws `kms_key_not_found`,
- * `kms_key_elsewhere` and `encryption_failed`.
+ * `kms_key_elsewhere`, `definition_invalid` and `encryption_failed`.
  */
 export function takeDocument(
   receiver: Receiver,
   local: SecretRecord | undefined,
   { secret, placement, message }: IncomingDocument,
 ): TakenDocument | undefined {
+  requireChecked(receiver, local, { secret, message });
   const { region, keyring, keys } = receiver;
   const kmsKeyId = message.kmsKeyId ?? undefined;
   const arn = inRegion(secret.arn, region);
@@ -124,6 +128,22 @@ export function takeDocument(
       policy: message.policy ?? undefined,
     },
   };
+}
+
+/**
+ * The sender checked a definition against its own policies, which say nothing about this region's
+ * secrets unless the two share identities. One that is already in effect here may stay.
+ */
+function requireChecked(
+  { view, from, region }: Receiver,
+  local: SecretRecord | undefined,
+  { secret, message }: Pick<IncomingDocument, "secret" | "message">,
+): void {
+  if (!definesEnvironment(secret) || isSharedWith(view, from)) return;
+  const known = local && definesEnvironment(local) ? local.definition : undefined;
+  if (isDeepStrictEqual(known, secret.definition) && !message.values?.length) return;
+  const reason = `${from} and ${region} do not share identities, so each must define its own environments`;
+  throw refuseCall("definition_invalid", { reason });
 }
 
 function namedHere(

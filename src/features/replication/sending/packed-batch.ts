@@ -8,7 +8,12 @@ import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { isTakeoverOpen } from "../../../core/services/regions/new-secrets.ts";
 import { packHistory } from "../shared-history.ts";
 import type { BatchGroup } from "./batch-groups.ts";
-import { packedItem, type PackedItem, type PendingSecret } from "./packed-item.ts";
+import {
+  packedItem,
+  type PackedItem,
+  type PackingDeps,
+  type PendingSecret,
+} from "./packed-item.ts";
 import type { PendingBatch } from "../torn-batches.ts";
 
 /** Soft limits: a batch that has reached either accepts no further group. */
@@ -42,6 +47,7 @@ export interface PackedBatch extends Disposable {
 }
 
 type Call = Pick<OperationCall, "deps" | "caller">;
+type Receiver = Required<Pick<PackingDeps, "to" | "featureLevel">>;
 
 /** Tracks the size of a batch while it is packed. */
 class Fill {
@@ -80,7 +86,7 @@ class Fill {
  */
 export async function packBatch(
   call: Call,
-  to: string,
+  receiver: Receiver,
   { secrets, wanted, after }: OfferedSecrets & { readonly after: number },
 ): Promise<PackedBatch> {
   const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
@@ -94,7 +100,7 @@ export async function packBatch(
     for (const [at, secret] of secrets.slice(after).entries()) {
       if (!fill.admits(secret.group)) break;
       if (slices.isOver()) await slices.rest();
-      const item = await packOne(call, to, { ...secret, ...wanted[after + at] }, fill.room);
+      const item = await packOne(call, receiver, { ...secret, ...wanted[after + at] }, fill.room);
       packed.push(item);
       const kept = fill.add(item);
       if (kept === packed.length) continue;
@@ -120,7 +126,7 @@ export async function packBatch(
 
 async function packOne(
   { deps: services }: Call,
-  to: string,
+  receiver: Receiver,
   {
     secret,
     policy,
@@ -132,8 +138,8 @@ async function packOne(
 ): Promise<PackedItem | undefined> {
   const { view } = services.group;
   const history = await packHistory(view, { secret, read }, historyAfter);
-  const isTakenOver = isTakeoverOpen(view, to);
-  const packing = { services, keyring: requireKeyring(services.keys), to, isTakenOver };
+  const isTakenOver = isTakeoverOpen(view, receiver.to);
+  const packing = { services, keyring: requireKeyring(services.keys), ...receiver, isTakenOver };
   const pending = { secret, policy, wanted: versionIds ?? [], history: history.update };
   const item = packedItem(packing, pending, room);
   const parts = 1 + (item?.item?.document?.values?.length ?? 0);

@@ -30,6 +30,9 @@ import { internal, type Fields } from "../../../core/storage/codecs/internal-cod
 import { markTo } from "../../../core/storage/codecs/placement-row.ts";
 import { encodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isFromBackup, touchedAt } from "../deleted-secrets.ts";
+import { without } from "../../../base/objects.ts";
+import { since } from "../../../contract/feature-levels.ts";
+import { isDefinition } from "../../../core/secrets/commands/accept-definition.ts";
 
 export interface PackedItem extends Disposable {
   readonly secret: SecretRecord;
@@ -38,6 +41,8 @@ export interface PackedItem extends Disposable {
   readonly mark: DocumentMark;
   /** Undefined if a labelled value cannot be decrypted, in which case nothing is sent. */
   readonly item: Fields<"ParcelItem"> | undefined;
+  /** Whether `item` is undefined because the region cannot store the secret until its upgrade. */
+  readonly awaitsUpgrade?: boolean;
   /** Complete except for unlabelled values that cannot be decrypted. */
   readonly lacksUnreadable: boolean;
   /** Sent without values, only to learn whether its secret was deleted after the backup. */
@@ -50,6 +55,8 @@ export interface PackingDeps {
   readonly keyring: Keyring;
   /** The destination region. */
   readonly to: string;
+  /** The destination's, if it is known. */
+  readonly featureLevel?: number;
   /** Whether this region has taken over from the destination, and has not failed back. */
   readonly isTakenOver?: boolean;
 }
@@ -89,11 +96,14 @@ export function packedItem(
     const { versions } = offerOf(secret);
     return { ...packed, ...nothing, item: { ...about, removed: true, lineage, versions } };
   }
+  if (isTooNewFor(secret, deps.featureLevel)) {
+    return { ...packed, ...nothing, item: undefined, awaitsUpgrade: true };
+  }
   const fromBackup = isFromBackup(deps.services.group.view, secret);
   const values = orInquiry(packedValues(deps, { secret, wanted }, maxBytes), { fromBackup });
   if (values === "changed") return undefined;
   if (values === "unreadable") return { ...packed, ...nothing, item: undefined };
-  const row = encodeSecret({ ...secret, placement: sentPlacement(secret, placement, deps.to) });
+  const row = sentRow(secret, sentPlacement(secret, placement, deps.to));
   return {
     item: {
       document: {
@@ -118,6 +128,17 @@ export function packedItem(
     },
     ...packed,
   };
+}
+
+/** An older node would drop `definition`, and serve the secret as one of the folder's variables. */
+export function isTooNewFor(secret: SecretRecord, featureLevel = 0): boolean {
+  return featureLevel < since.environments && isDefinition(secret);
+}
+
+/** A former definition is an ordinary secret, which a region of any level must be able to store. */
+function sentRow(secret: SecretRecord, placement: Placement): Uint8Array {
+  const sent = isDefinition(secret) ? secret : without(secret, "definition");
+  return encodeSecret({ ...sent, placement });
 }
 
 /** Lists this region and all other holders, so that the receiver knows them if it takes over. */

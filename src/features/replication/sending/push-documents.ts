@@ -58,11 +58,18 @@ export interface PushRound {
   readonly awaitsRebuild: boolean;
   /** How many batches the other region had applied when the round began. */
   readonly appliedBatches: number;
+  /** The other region's; 0 if its release does not report it. */
+  readonly featureLevel: number;
 }
 
 type RemoteState = Pick<
   PushRound,
-  "addresses" | "hasOrphans" | "sharesIdentities" | "awaitsRebuild" | "appliedBatches"
+  | "addresses"
+  | "hasOrphans"
+  | "sharesIdentities"
+  | "awaitsRebuild"
+  | "appliedBatches"
+  | "featureLevel"
 >;
 
 /** The maximum number of secrets in one offer, which may take several batches to deliver. */
@@ -169,6 +176,7 @@ async function offerSecrets(
       sharesIdentities: Boolean(offer.identities),
       awaitsRebuild: offer.isRebuilt === true,
       appliedBatches: counterOf(offer.sequence, "a sequence"),
+      featureLevel: offer.featureLevel ?? 0,
     },
     identities: offer.identities,
     protectionDigest: offer.protectionDigest,
@@ -189,7 +197,8 @@ async function deliverSecrets(
 ): Promise<PushRound> {
   const { clock } = deps.call.deps;
   const endsMs = clock.monotonicMs() + roundMs;
-  const pack = (after: number) => packBatch(deps.call, to.region, { secrets, wanted, after });
+  const receiver = { to: to.region, featureLevel: remote.featureLevel };
+  const pack = (after: number) => packBatch(deps.call, receiver, { secrets, wanted, after });
   const sent: SentBatch[] = [];
   let through = 0;
   for (let batch: PackedBatch | undefined = await pack(0); batch !== undefined;) {

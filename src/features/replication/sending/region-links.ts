@@ -38,7 +38,7 @@ export interface LinkState {
   readonly trouble: string | undefined;
   /** What the region reported in the last successful round. */
   readonly remote:
-    | Pick<PushRound, "hasOrphans" | "sharesIdentities" | "appliedBatches">
+    | Pick<PushRound, "hasOrphans" | "sharesIdentities" | "appliedBatches" | "featureLevel">
     | undefined;
 }
 
@@ -200,6 +200,8 @@ export class RegionLinks {
     link.resumeAfter = round.resumeAfter;
     // The region has lost what it acknowledged, as when an older copy of its disk was put back.
     if (round.appliedBatches < (link.remote?.appliedBatches ?? 0)) link.comparison.makeDue();
+    // An upgraded region can store the replicas that were too new for it.
+    if (round.featureLevel > (link.remote?.featureLevel ?? Infinity)) link.comparison.makeDue();
     if (round.hasFailed) link.retry ??= this.#retryAfter(retry.firstMs);
     await this.#retryIfDue(call, region, link);
     await this.#noteAddresses(call, known, round.addresses);

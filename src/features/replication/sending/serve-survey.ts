@@ -123,7 +123,8 @@ export async function serveFetch(
     const versionIds = lackedBy(from.region, secret, known ?? {});
     return [{ offered: offeredAlone(view, secret), wanted: { versionIds, historyAfter } }];
   });
-  using batch = await packBatch(call, from.region, {
+  const receiver = { to: from.region, featureLevel: request.featureLevel ?? 0 };
+  using batch = await packBatch(call, receiver, {
     secrets: found.map(({ offered }) => offered),
     wanted: found.map(({ wanted }) => wanted),
     after: 0,

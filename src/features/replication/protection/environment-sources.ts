@@ -1,0 +1,60 @@
+// Finds the secrets that a replicated environment would lack in another region. It would fail
+// there, or silently have fewer variables or an inherited value in place of its own.
+import { definitionName } from "../../../contract/environment/definition.ts";
+import { folderOf } from "../../../contract/references.ts";
+import { definesEnvironment } from "../../../core/secrets/commands/accept-definition.ts";
+import type { SecretRecord } from "../../../core/secrets/secret.ts";
+import type { OperationCall } from "../../../core/services/operation-call.ts";
+import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
+import type { Findings } from "./findings.ts";
+
+export class EnvironmentSources {
+  readonly #call: OperationCall;
+  readonly #to: string;
+  /** For each folder or secret, one environment that needs it. */
+  readonly #neededBy = new Map<string, string>();
+  #isAnyAbsent = false;
+  /** The folders of the environments that the other region is to hold. */
+  readonly environments: string[] = [];
+
+  constructor(call: OperationCall, to: string) {
+    this.#call = call;
+    this.#to = to;
+  }
+
+  /** Call it for every secret, also for replicas, since a source may have any primary region. */
+  visit(secret: SecretRecord): void {
+    if (this.#isAbsent(secret)) this.#isAnyAbsent = true;
+    else if (definesEnvironment(secret)) {
+      const folder = folderOf(secret.name);
+      this.environments.push(folder);
+      for (const each of [folder, ...(secret.definition?.sources ?? [])]) {
+        this.#neededBy.set(each, folder);
+      }
+    }
+  }
+
+  async addMissing(findings: Findings): Promise<void> {
+    if (!this.#isAnyAbsent || this.environments.length === 0) return;
+    const { deps, caller } = this.#call;
+    const absent = sharedSecrets(deps.group.view, (each) => this.#isAbsent(each), caller);
+    for await (const { name } of absent) {
+      const environment = this.#neededBy.get(name) ?? this.#includerOf(folderOf(name));
+      if (environment === undefined) continue;
+      findings.add("environment_source_missing", `${environment}: ${name}`);
+    }
+  }
+
+  #includerOf(folder: string): string | undefined {
+    if (folder === "" || this.#neededBy.has(folder)) return this.#neededBy.get(folder);
+    // A folder with its own definition is no part of the folder around it.
+    const own = this.#call.deps.group.view.secret(definitionName(folder));
+    if (own !== undefined && definesEnvironment(own)) return undefined;
+    return this.#includerOf(folderOf(folder.slice(0, -1)));
+  }
+
+  #isAbsent({ placement, deletion }: SecretRecord): boolean {
+    if (deletion !== undefined || placement?.home === this.#to) return false;
+    return !placement?.copies.some(({ region, task }) => region === this.#to && task === "copy");
+  }
+}

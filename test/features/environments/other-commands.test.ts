@@ -1,0 +1,192 @@
+// What the commands that work on any secrets do with an environment, on a whole node.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { Agent } from "node:https";
+import { join } from "node:path";
+import { SecretsManager } from "@aws-sdk/client-secrets-manager";
+import { after, before, describe, it } from "mocha";
+import type { HoldfastClient } from "../../../src/client/client.ts";
+import { startDevNode, type DevNode } from "../../cli/dev-node.ts";
+import { Workspace } from "../../cli/environment/workspace.ts";
+
+const variables = { KEY: "used-7f3a9c1e", OWN: "own-5b2d8e4f", TOKEN: "shared-9c4e1a7b" };
+const tags = [{ key: "holdfast:environment", value: "" }];
+
+/** APP/dev/ includes APP/base/, which uses APP/keys/KEY. */
+async function application(node: DevNode): Promise<Workspace> {
+  const space = new Workspace(node);
+  await space.store({
+    "keys/KEY": variables.KEY,
+    "base/KEY": "{{holdfast:APP/keys/KEY}}",
+    "base/TOKEN": variables.TOKEN,
+    "base/OWN": "hidden-2e6f0d3c",
+    "dev/OWN": variables.OWN,
+  });
+  const definitions = { base: '{"uses":["APP/keys/KEY"]}', dev: '{"include":["APP/base/"]}' };
+  for (const [folder, text] of Object.entries(definitions)) {
+    const name = `${space.app}/${folder}/.environment`;
+    await node.client.createSecret({ name, secretString: space.named(text), tags });
+  }
+  return space;
+}
+
+async function assertWorks(client: HoldfastClient, secretId: string): Promise<void> {
+  const { secretString = "" } = await client.getSecretValue({ secretId });
+  assert.deepEqual(JSON.parse(secretString), variables);
+}
+
+type Read = (grpc: HoldfastClient, aws: SecretsManager, name: string) => Promise<unknown>;
+
+const reads: Record<string, Read> = {
+  GetEnvironment: (grpc, _aws, name) => grpc.getEnvironment({ name }),
+  GetSecretValue: (grpc, _aws, secretId) => grpc.getSecretValue({ secretId }),
+  BatchGetSecretValue: (grpc, _aws, name) => grpc.batchGetSecretValue({ secretIdList: [name] }),
+  AwsGetSecretValue: (_grpc, aws, SecretId) => aws.getSecretValue({ SecretId }),
+  AwsBatchGetSecretValue: (_grpc, aws, name) => aws.batchGetSecretValue({ SecretIdList: [name] }),
+};
+
+async function reader(node: DevNode, name: string): Promise<[HoldfastClient, SecretsManager]> {
+  const [grpc, principal] = [await node.user(name), `user/${name}`];
+  await node.client.putGrant({ holder: principal, level: "read", prefix: "*" });
+  const key = await node.client.createAccessKey({ principal });
+  const ca = readFileSync(node.environment["HOLDFAST_CA_FILE"] ?? "");
+  const aws = new SecretsManager({
+    endpoint: node.environment["AWS_ENDPOINT_URL_STS"] ?? assert.fail(),
+    region: "us-east-1",
+    credentials: { accessKeyId: key.accessKeyId ?? "", secretAccessKey: key.secretAccessKey ?? "" },
+    requestHandler: { httpsAgent: new Agent({ ca }) },
+    maxAttempts: 1,
+  });
+  return [grpc, aws];
+}
+
+describe("an environment", () => {
+  let node: DevNode;
+  before(async () => {
+    node = await startDevNode();
+  });
+  after(() => node[Symbol.asyncDispose]());
+
+  for (const [way, read] of Object.entries(reads)) {
+    it(`shows offboarding the sources that were read by ${way}`, async () => {
+      const space = await application(node);
+      const [grpc, aws] = await reader(node, way);
+      await read(grpc, aws, `${space.app}/dev/`);
+      await grpc.getSecretValue({ secretId: `${space.app}/dev/.environment` });
+      const report = await space.ok(`access offboard user/${way} --dry-run -o json`);
+      const names = [...new Set(report.match(/APP\/[\w/.]*/g))].sort();
+      assert.deepEqual(names, ["APP/base/TOKEN", "APP/dev/OWN", "APP/keys/KEY"]);
+    });
+  }
+
+  it("has no definition for programs that read its prefix, or for a scan", async () => {
+    const space = await application(node);
+    const prefix = `${space.app}/dev/`;
+    const { secretList } = await node.client.listFolder({ prefix });
+    const filters = [{ key: "name", values: [prefix] }];
+    const { secretValues } = await node.client.batchGetSecretValue({ filters });
+    assert.deepEqual([secretList.length, secretValues.length], [1, 1]);
+    const file = await space.ok("export - --format env --dialect dotenv --prefix APP/dev/");
+    assert.equal(file, `OWN=${variables.OWN}\n`);
+    space.write("main.tf", '{"include":["APP/base/"]}');
+    await space.ok("scan main.tf --prefix APP/");
+  });
+
+  it("is copied and compared with its definition", async () => {
+    const space = await application(node);
+    await space.ok("copy APP/dev/ APP/copy/ --yes");
+    await assertWorks(node.client, `${space.app}/copy/`);
+    await space.store({ "copy/.environment": "{}" });
+    assert.match(await space.ok("diff APP/dev/ APP/copy/"), /\.environment/);
+    const { stdout, stderr } = await space.type("copy APP/ other/ --dry-run");
+    assert.match(stdout + stderr, /other\/dev\/.environment refers to APP\/base\//);
+  });
+
+  it("returns from an exported file", async () => {
+    const space = await application(node);
+    await space.ok("export dev.json --prefix APP/dev/");
+    await space.ok("import dev.json --prefix APP/back/ --yes");
+    await assertWorks(node.client, `${space.app}/back/`);
+  });
+
+  it("returns with the restore of its prefix", async () => {
+    const space = await application(node);
+    const secretId = `${space.app}/dev/.environment`;
+    const { lastChangedDate = 0 } = await node.client.describeSecret({ secretId });
+    await space.ok("secret delete APP/dev/.environment");
+    await space.store({ "base/.environment": "{}" });
+    await space.ok(`restore --prefix APP/ --at ${new Date(lastChangedDate).toISOString()} --yes`);
+    await assertWorks(node.client, `${space.app}/dev/`);
+  });
+
+  it("returns from a backup, and its definition is not exposed", async () => {
+    const space = await application(node);
+    const [file, unsealFile] = [join(node.folder, "backup"), join(node.folder, "node/unseal.key")];
+    await node.holdfast(`backup create ${file}`);
+    const secretId = `${space.app}/dev/.environment`;
+    await node.client.deleteSecret({ secretId, forceDeleteWithoutRecovery: true });
+    await node.holdfast(
+      `backup restore-secret ${file} ${secretId} --unseal-file ${unsealFile} --yes`,
+    );
+    await assertWorks(node.client, `${space.app}/dev/`);
+
+    await using restored = await startDevNode({ restore: { file, unsealFile, newKeys: true } });
+    await restored.holdfast("cluster resume --yes");
+    await assertWorks(restored.client, `${space.app}/dev/`);
+    const { environments } = await restored.client.listEnvironments({ prefix: space.app });
+    assert.equal(environments.length, 2);
+    const exposed = await restored.holdfast("cluster exposed --include-plain");
+    assert.match(exposed, /base\/TOKEN/);
+    assert.doesNotMatch(exposed, /\.environment/);
+  });
+
+  it("is granted with the sources that the grantee lacks", async () => {
+    const space = await application(node);
+    const user = await node.user("grantee");
+    const grant = "access grant user/grantee write APP/dev/";
+    assert.match((await space.type(grant)).stderr, /APP\/base\/, APP\/keys\/KEY.*--with-sources/);
+    await assert.rejects(assertWorks(user, `${space.app}/dev/`), { code: "access_denied" });
+
+    const manager = await space.as("manager", "manage APP/dev/");
+    await manager.fails(`${grant} --with-sources`, /Cannot grant APP\/base\//);
+    assert.doesNotMatch((await manager.type(grant)).stderr, /keys/);
+
+    const holder = "user/grantee";
+    await node.client.putGrant({ holder, level: "write", prefix: `${space.app}/base/` });
+    await space.ok(`${grant} --with-sources --for 1h`);
+    await assertWorks(user, `${space.app}/dev/`);
+    const { grants } = await node.client.listGrants({ holder });
+    assert.deepEqual(
+      grants
+        .filter(({ level }) => level === "read")
+        .map((each) => [each.prefix, Boolean(each.expiresDate)]),
+      [[`${space.app}/keys/KEY`, true]],
+    );
+  });
+
+  it("is granted in its application, but not with a source that has other environments", async () => {
+    const space = await application(node);
+    const secretString = space.named('{"include":["APP/","APP/keys/"]}');
+    await node.client.createSecret({ name: "wide/dev/.environment", secretString, tags });
+    const holder = "group/team";
+    await node.client.createGroup({ group: holder });
+    await space.fails(`access grant ${holder} read wide/ --with-sources`, /contains .* APP\/base/);
+    const { grants } = await node.client.listGrants({ holder });
+    assert.deepEqual(grants.map(({ prefix }) => prefix).sort(), [`${space.app}/keys/`, "wide/"]);
+  });
+
+  it("counts each source toward the rate limit", async () => {
+    const settings = { limits: { requestsPerSecond: { getSecretValue: 2 } } };
+    await using limited = await startDevNode({ settings });
+    const space = await application(limited);
+    // The reader's debt then takes minutes to repay.
+    const many = Array.from({ length: 300 }, (_, at) => [`dev/V${at}`, "1"] as const);
+    await space.store(Object.fromEntries(many));
+    for (const [way, read] of Object.entries(reads)) {
+      const [grpc, aws] = await reader(limited, way);
+      await read(grpc, aws, `${space.app}/dev/`);
+      const next = aws.getSecretValue({ SecretId: `${space.app}/dev/OWN` });
+      await assert.rejects(next, { name: "ThrottlingException" }, way);
+    }
+  });
+});
