@@ -46,6 +46,14 @@ describe("an environment in two regions", () => {
     assert.equal(await type(primary, "get S -e shared/", alone), "0 2");
     assert.match(await type(standby, "set -e new/ N=1", alone), /^0 [^]*new\/ is new in eu-west-1/);
 
+    await type(primary, `region protect --to ${standby} --prefix empty/`);
+    assert.match(await type(primary, "env create empty/ --yes"), /^0 /);
+    await until("the definition is replicated", async () =>
+      (await type(standby, "list -e empty/", alone)).startsWith("0"),
+    );
+    assert.match(await type(standby, "set -e empty/ E=1"), /^0 create/);
+    assert.equal(await type(primary, "get E -e empty/", alone), "0 1");
+
     await arrives("B");
     await fleet.stop({ kind: "region", region: primary }, "at_once");
     assert.match(await type(primary, "get B"), /^0 2Warning: The nearest region does not serve/);

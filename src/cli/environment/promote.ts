@@ -43,8 +43,9 @@ export async function promote(
   const chosen = names.length > 0 ? names : missing.filter((name) => !source.inherits(name));
   const { wanted, refused } = await copiesOf(source, chosen);
   for (const name of names.length > 0 ? wanted.keys() : missing) {
-    for (const warning of warningsOn(source.require(name), source, target))
+    for (const warning of warningsOn(source.require(name), source, target)) {
       printWarning(warning, self);
+    }
   }
   if (names.length > 0) {
     requirePossible(target, refused);

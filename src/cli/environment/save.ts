@@ -232,7 +232,7 @@ export async function checkFor(
 /** The limit of `plain_environments`. */
 const maxLists = 100;
 
-/** This environment if it has no definition, and those of a version 2 project that share its folder. */
+/** The plain lists of folders that share this folder: its own, and those of the project. */
 async function listsAround({ definition, folders, home }: Session): Promise<string[][]> {
   // A command that names its folder does not depend on a valid project file.
   const found = await findProject().catch((error: unknown) => {
@@ -278,8 +278,9 @@ export function requirePossible(session: Session, steps: readonly Step[]): void 
 
 function remedyFor(session: Session, { name, obstacle, source }: Step): string {
   if (obstacle === "missing") return session.adviceFor(name);
-  if (obstacle === "reference")
+  if (obstacle === "reference") {
     return "Set what it refers to, or change it in the same command. --force saves it anyway.";
+  }
   if (source === undefined) return "Correct it, or leave it out.";
   if (obstacle === "shared") {
     return `To remove it for every environment, run ${quotedCommand("unset", name, { environment: source.prefix })}.`;
