@@ -58,6 +58,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   get: use("PORT -e shop/dev/"),
   set: use("LEVEL=debug -e shop/dev/ --yes", { unmatched: { "--environment": future } }),
   unset: use("LEVEL -e shop/dev/ --yes"),
+  history: use("PORT -e shop/dev/"),
   edit: use("-e shop/dev/", {
     cannotSucceed: "it needs an editor",
     unmatched: { "--environment": future },
