@@ -3,9 +3,10 @@
 import { Command, CommanderError, Help, Option } from "commander";
 import { packageVersion } from "../base/package-folder.ts";
 import { hasColour, printEscaped, styled } from "../base/terminal.ts";
+import { quotedCommand } from "../contract/commands/remedy.ts";
 import { group, isListed, subcommand, type CliCommand } from "./core/command.ts";
 import { exitCodes, mayBeMistyped, reportFailure, reportUsage } from "./core/errors.ts";
-import { formatOf, formats } from "./core/output.ts";
+import { formatOf, formats, printWarning } from "./core/output.ts";
 
 type Loader = () => Promise<{ readonly commands: readonly CliCommand[] }>;
 
@@ -123,16 +124,18 @@ export async function runProgram(args: readonly string[]): Promise<number> {
     return exitCodes.success;
   }
   const program = await buildProgram((name) => args.includes(name));
+  const words = normalized(program, args);
   let current = program;
   const onCommand = (command: Command): void => {
     current = command;
   };
   program.hook("preAction", (_program, command) => {
     onCommand(command);
+    warnOfSecondEnvironment(command, words);
   });
   reportErrorsTo(program, onCommand);
   try {
-    await program.parseAsync(normalized(program, args), { from: "user" });
+    await program.parseAsync(words, { from: "user" });
     return exitCodes.success;
   } catch (error) {
     if (error instanceof CommanderError) return reportMistake(error, current, args);
@@ -140,6 +143,22 @@ export async function runProgram(args: readonly string[]): Promise<number> {
     const { nearMatches } = await import("./guesses/names.ts");
     return reportFailure(error, current, await nearMatches(current));
   }
+}
+
+function warnOfSecondEnvironment(command: Command, words: readonly string[]): void {
+  const own = words.slice(0, words.includes("--") ? words.indexOf("--") : undefined);
+  const named = own.flatMap((word, at) => {
+    if (takesValue(command, own[at - 1])) return [];
+    if (["-e", "--environment"].includes(word)) return own[at + 1] ?? [];
+    return /^(?:-e|--environment=)(.+)/.exec(word)?.[1] ?? [];
+  });
+  // As in "docker run -e NAME=VALUE", what follows an equals sign may be a secret.
+  const ignored = named.filter((each) => each !== named.at(-1)).map((each) => each.split("=")[0]);
+  if (ignored.length === 0 || !takesValue(command, "-e")) return;
+  printWarning(
+    `Only the last -e counts, so this ignores ${ignored.join(", ")}. To combine environments, run ${quotedCommand("env create", "NAME", { include: "OTHER" })}.`,
+    command,
+  );
 }
 
 /** Commander also throws after --help and --version. */

@@ -18,7 +18,7 @@ const guesses: Readonly<Record<string, string>> = {
   open: '"holdfast console"',
   "list --config dev": "Use --environment",
   "list secrets": '"holdfast secret list"',
-  environments: "are in holdfast.yaml",
+  environments: '"holdfast env list"',
   "export --format=json": 'For example: "holdfast export - --format json',
   "mv OLD NEW": 'change its name in "holdfast edit"',
   "generate SESSION_KEY": '"holdfast random-password"',

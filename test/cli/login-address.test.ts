@@ -1,7 +1,14 @@
 // `holdfast login URL` against a real node, whose CA is private.
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { closedPort } from "../support/private-server.ts";
@@ -38,6 +45,52 @@ describe("holdfast login with an address", () => {
     assert.ok(first.stdout.startsWith(`Logged in to ${setting("HOLDFAST_ENDPOINT")} `));
     assert.deepEqual([second.exitCode, second.stderr], [0, ""]);
     assert.equal((await type("secret list")).exitCode, 0);
+  });
+
+  it("takes a colleague from the project file to a running program", async () => {
+    await type(`login ${url()}`, `yes\n${token()}`);
+    await type("setup shop");
+    await type("set PORT=3000");
+    const colleague = { XDG_CONFIG_HOME: join(home, "colleague") };
+
+    assert.match(
+      (await type("run true", "", colleague)).stderr,
+      /not logged in: run "holdfast login"/,
+    );
+    const { stderr } = await type("login", `yes\nyes\n${token()}`, colleague);
+
+    assert.ok(stderr.startsWith(`The project file names ${url()}.`), stderr);
+    assert.equal((await type("run printenv PORT", "", colleague)).stdout, "3000\n");
+  });
+
+  it("lets a project file select a login, but not direct a token or replace a login", async () => {
+    const other = {
+      endpoint: `localhost:${closedPort}`,
+      server: "https://localhost:1",
+      token: "t",
+    };
+    const file = join(home, "holdfast/profiles.json");
+    mkdirSync(join(home, "holdfast"));
+    writeFileSync(
+      file,
+      JSON.stringify({ version: 1, current: "default", profiles: { default: other } }),
+      { mode: 0o600 },
+    );
+    writeFileSync(join(home, "holdfast.yaml"), `version: 3\napplication: a/\nserver: ${url()}\n`);
+
+    assert.match((await type("login", "", { HOLDFAST_TOKEN: token() })).stderr, /is not sent/);
+    assert.match((await type("login --token-stdin", token())).stderr, /address was not accepted/);
+    await type("login", `yes\nyes\n${token()}`);
+    const { exitCode, stderr } = await type("secret list");
+    await type("logout");
+
+    assert.match(stderr, /Using the profile .* because the project file names/);
+    assert.equal(exitCode, 0);
+    const stored = JSON.parse(readFileSync(file, "utf8")) as {
+      current: string;
+      profiles: Record<string, object>;
+    };
+    assert.deepEqual(stored.profiles[stored.current], other);
   });
 
   it("stores nothing unless the CA is accepted", async () => {

@@ -226,7 +226,7 @@ describe("a project file", () => {
     ["environments: {}", /line 1 is empty/],
     ["hunter2: x", /line 1 has an unknown key/],
     [`${dev("")}endpoint: hunter2`, /line 5 has an unknown key/],
-    [`${dev("")}version: 3`, /line 5 must be 1 or 2/],
+    [`${dev("")}version: 4`, /line 5 must be 1, 2 or 3/],
     [`${dev("")}default: hunter2`, /line 5 must be one of the environments/],
     ["environments:\n  dev: {}", /line 2 names no secret/],
     ['environments:\n  "hunter2\\e": { from: a }', /line 2 must have up to 64/],

@@ -4,15 +4,19 @@ import type { Command } from "commander";
 import { command } from "../core/command.ts";
 import { breakOption, environmentOption, planOptions, yesOption } from "../core/input.ts";
 import type { EnvironmentOptions } from "../environment/session.ts";
+import type { SetupOptions } from "../environment/setup.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export const commands = [
-  command("setup", "write holdfast.yaml, with an environment for each folder", "shop")
+  command("setup", "define an application's environments, and write holdfast.yaml", "shop")
     .argument("<application>", "the folder that holds the environments' folders")
     .option("--force", "replace an existing file")
-    .details("A new application gets dev, staging and prod.")
-    .call(async (client, application: string, options: { force?: true }) =>
-      (await import("../environment/setup.ts")).setup(client, application, options),
+    .addOptions(planOptions)
+    .details(
+      "A new application gets dev, staging and prod.\nA file of version 2 is converted, after a plan that names each value which changes.",
+    )
+    .call(async (client, application: string, options: SetupOptions, self: Command) =>
+      (await import("../environment/setup.ts")).setup(client, application, options, self),
     ),
 
   command("list", "list the variables, their origins and the values of settings", "", "-e prod")

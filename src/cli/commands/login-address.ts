@@ -20,6 +20,8 @@ import { profilesPath, readProfiles, regionCasPath, type Profile } from "../core
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface Found {
+  /** The origin as it was given, which may lack the port. */
+  readonly server: string;
   readonly origin: string;
   readonly endpoint: string;
   /** Undefined if the system's CAs verify the endpoint. */
@@ -97,6 +99,7 @@ export async function findRegion(address: string, given: Given): Promise<Found> 
   const [grpc, handshake] = await firstServer(candidates, "h2");
   const endpoint = given.endpoint ?? `${grpc.url.hostname}:${grpc.url.port || 443}`;
   return {
+    server: typed.origin,
     origin: web.url.origin,
     endpoint,
     caFile: (await trusted.verify(grpc, handshake, [endpoint]))?.file,

@@ -13,6 +13,7 @@ import {
   connect,
   givenSettings,
   optionsOfProfile,
+  projectLogin,
   settingsOf,
   type Settings,
 } from "../core/connection.ts";
@@ -21,11 +22,13 @@ import { printWarning, type Output } from "../core/output.ts";
 import {
   changeProfiles,
   namedProfile,
+  profileAt,
   profilesPath,
   readProfiles,
   requireProfile,
   type Profile,
 } from "../core/profiles.ts";
+import { projectServer } from "../run/found-file.ts";
 import { consoleOriginOf, isRemoteShell, tokenBySingleSignOn } from "./login-sso.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -38,7 +41,10 @@ export const commands = [
     "https://secrets.example.com",
     "--profile staging --endpoint 10.0.0.11:7400 --token-file token",
   )
-    .argument("[url]", "the console's address; default: that of the current profile")
+    .argument(
+      "[url]",
+      "the console's address; default: that of the project, or of the current profile",
+    )
     .details(
       "The token comes from --token-file or HOLDFAST_TOKEN, or else from single sign-on or a prompt.",
     )
@@ -140,26 +146,74 @@ interface LoginOptions {
   readonly browser: boolean;
 }
 
+interface Destination {
+  readonly url: string;
+  /** Present if the project file gave the address: the profile to make or renew. */
+  readonly forProject?: { readonly name: string; readonly endpoint: string | undefined };
+}
+
+/** Undefined if the login has an endpoint, or renews the named or the current profile. */
+function destinationOf(
+  url: string | undefined,
+  { sso }: LoginOptions,
+  given: Settings,
+  self: Command,
+): Destination | undefined {
+  if (url !== undefined) return { url };
+  if (given["HOLDFAST_ENDPOINT"] !== undefined) return undefined;
+  // --sso takes the address that follows it.
+  if (typeof sso === "string") return readProfiles().byName.size === 0 ? { url: sso } : undefined;
+  const destination = projectDestination(self);
+  if (destination === undefined || given["HOLDFAST_TOKEN"] === undefined) return destination;
+  throw new UsageError(
+    `A token is not sent to an address that only the project file names: if it is for that server, run ${quotedCommand("login", destination.url)}`,
+  );
+}
+
+/** It never replaces a login to another server. */
+function projectDestination(self: Command): Destination | undefined {
+  const [url, named, profiles] = [projectServer(self), namedProfile(self), readProfiles()];
+  const { current, byName } = profiles;
+  if (url === undefined || byName.has(named ?? "")) return undefined;
+  const stem =
+    byName.size === 0
+      ? "default"
+      : new URL(url).hostname.replace(/^\W+|[^\w.-]/g, "").slice(0, 56) || "project";
+  let unused = stem;
+  for (let count = 2; byName.has(unused); count++) unused = `${stem}-${count}`;
+  const name = named ?? profileAt(profiles, url) ?? unused;
+  if (name === current) return undefined;
+  return { url, forProject: { name, endpoint: byName.get(name)?.endpoint } };
+}
+
 /** Finds the region at `url`, and reads a token from the prompt unless it has single sign-on. */
 async function located(
-  url: string,
+  { url, forProject }: Destination,
   options: LoginOptions,
   given: Settings,
   self: Command,
-): Promise<{ readonly given: Settings; readonly options: LoginOptions }> {
+): Promise<{ readonly given: Settings; readonly options: LoginOptions; readonly server: string }> {
   const { findRegion } = await import("./login-address.ts");
-  // One reader for both questions, or the first would take all of a pipe.
+  // One reader for all questions, or the first would take all of a pipe.
   using prompt = new HiddenPrompt();
-  const { endpoint } = self.optsWithGlobals<{ endpoint?: string }>();
+  const question = `The project file names ${url}. If that is your server, type yes to sign in there: `;
+  if (forProject !== undefined && !(await prompt.confirm(question))) {
+    throw new UsageError('The address was not accepted: type "yes", or name your own');
+  }
+  const { endpoint = forProject?.endpoint } = self.optsWithGlobals<{ endpoint?: string }>();
   const found = await findRegion(url, { endpoint, caFile: given["HOLDFAST_CA_FILE"], prompt });
   const place = { ...given, HOLDFAST_ENDPOINT: found.endpoint, HOLDFAST_CA_FILE: found.caFile };
   const token = options.tokenStdin ? undefined : given["HOLDFAST_TOKEN"];
   const isSso = found.hasSso && (token ?? options.tokenStdin) === undefined;
   if (isSso || options.sso !== undefined) {
-    return { given: place, options: { ...options, sso: found.origin } };
+    return { server: found.server, given: place, options: { ...options, sso: found.origin } };
   }
   const HOLDFAST_TOKEN = token ?? (await promptForToken(prompt));
-  return { given: { ...place, HOLDFAST_TOKEN }, options: { browser: options.browser } };
+  return {
+    server: found.server,
+    given: { ...place, HOLDFAST_TOKEN },
+    options: { browser: options.browser },
+  };
 }
 
 /** A person who signed in through the console last time does so again. */
@@ -188,15 +242,13 @@ async function withToken(
 }
 
 async function login(url: string | undefined, typed: LoginOptions, self: Command): Promise<Output> {
-  const named = namedProfile(self);
   const settings = givenSettings(self);
-  // --sso takes the address that follows it.
-  const isBare = settings["HOLDFAST_ENDPOINT"] === undefined && readProfiles().byName.size === 0;
-  const address = url ?? (isBare && typeof typed.sso === "string" ? typed.sso : undefined);
-  const { given, options } =
-    address === undefined
+  const destination = destinationOf(url, typed, settings, self);
+  const named = destination?.forProject?.name ?? namedProfile(self);
+  const { given, options, ...address } =
+    destination === undefined
       ? { given: settings, options: typed }
-      : await located(address, typed, settings, self);
+      : await located(destination, typed, settings, self);
   const { current, byName } = readProfiles();
   // Without an endpoint this renews a login; with one it must not replace a named profile.
   const isRenewal = given["HOLDFAST_ENDPOINT"] === undefined;
@@ -205,7 +257,7 @@ async function login(url: string | undefined, typed: LoginOptions, self: Command
 
   using client = await connect(optionsOfProfile(profile));
   const { arn: principal } = await client.whoAmI();
-  const stored = { ...profile, principal };
+  const stored = { ...profile, ...address, principal };
   const nowCurrent = await changeProfiles((profiles) => {
     profiles.byName.set(name, stored);
     if (named === undefined || profiles.current === undefined) profiles.current = name;
@@ -221,7 +273,7 @@ async function login(url: string | undefined, typed: LoginOptions, self: Command
     `Logged in to ${profile.endpoint} as ${principal ?? "an unknown principal"}.`,
     `Saved as the profile "${name}" in ${profilesPath()}.`,
   ];
-  if (nowCurrent !== name) {
+  if (nowCurrent !== name && projectLogin(self)?.name !== name) {
     lines.push(`To use it, add --profile ${name} or run ${quotedCommand("profile use", name)}.`);
   }
   return { json: viewOf(name, stored, nowCurrent), text: lines.join("\n") };
@@ -246,6 +298,7 @@ function profileFrom(given: Settings, before: Profile | undefined): Profile {
     region: settings["HOLDFAST_REGION"],
     otherRegions: others?.split(":").filter(Boolean).map(lastingPath).join(":"),
     console: kept?.console,
+    server: kept?.server,
   };
 }
 
@@ -262,7 +315,7 @@ async function promptForToken(prompt: HiddenPrompt): Promise<string> {
 
 async function logout({ all }: { all?: true }, self: Command): Promise<Output> {
   const stored = readProfiles();
-  const name = namedProfile(self) ?? stored.current;
+  const name = namedProfile(self) ?? projectLogin(self)?.name ?? stored.current;
   if (all === undefined && name !== undefined) requireProfile(stored, name);
   const names = [...stored.byName]
     .filter(([each, { token }]) => token !== undefined && (all === true || each === name))

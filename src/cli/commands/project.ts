@@ -7,6 +7,7 @@ import { writeWholeFile } from "../../base/whole-file.ts";
 import { command } from "../core/command.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
+import type { ListingProject } from "../run/project-file.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface InitOptions {
@@ -36,12 +37,12 @@ async function init(
   { upcase, force }: InitOptions,
   self: Command,
 ): Promise<Output> {
-  const { projectFileName } = await import("../run/project.ts");
+  const { projectFileName } = await import("../run/found-file.ts");
   const { parseProject, projectText } = await import("../run/project-file.ts");
   const file = resolve(projectFileName);
   try {
     const text = projectText(sources, upcase);
-    const { default: Default, environments } = parseProject(text);
+    const { default: Default, environments } = parseProject(text) as ListingProject;
     if (force === true) writeWholeFile(file, text, "everybody");
     else writeFileSync(file, text, { flag: "wx" });
     for (const source of sources.filter((each) => !/[/*]$|=/.test(each))) {

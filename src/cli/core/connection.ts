@@ -6,11 +6,14 @@ import { maxFileBytes } from "../../base/text-file.ts";
 import type { AnswerNote, ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment, readSetting, SettingsError } from "../../client/environment.ts";
 import { withRegionCas } from "../../client/region-cas.ts";
+import { projectServer } from "../run/found-file.ts";
+import { serverIn } from "../run/plain-project.ts";
 import { isSettingsError } from "./errors.ts";
 import { holdNotices, printWarning, showProgress } from "./output.ts";
 import {
   namedProfile,
   noProfile,
+  profileAt,
   readProfiles,
   regionCasPath,
   requireProfile,
@@ -103,7 +106,9 @@ export function profileOfChildren(
 ): { readonly HOLDFAST_PROFILE?: string } {
   const { endpoint, tokenFile } = command.optsWithGlobals<Partial<Record<string, string>>>();
   const isOverridden = (endpoint ?? tokenFile ?? environment["HOLDFAST_TOKEN"] ?? "") !== "";
-  const name = isOverridden ? noProfile : namedProfile(command, environment);
+  const name = isOverridden
+    ? noProfile
+    : (namedProfile(command, environment) ?? projectLogin(command, environment)?.name);
   return name === undefined ? {} : { HOLDFAST_PROFILE: name };
 }
 
@@ -124,6 +129,56 @@ export function tokenReader(command: Command, token: string): ClientOptions["rea
   };
 }
 
+function hasOwnAccess(command: Command, environment: NodeJS.ProcessEnv): boolean {
+  const { endpoint, tokenFile } = command.optsWithGlobals<Partial<Record<string, string>>>();
+  const { HOLDFAST_ENDPOINT, HOLDFAST_TOKEN } = environment;
+  return (
+    [endpoint, tokenFile, HOLDFAST_ENDPOINT, HOLDFAST_TOKEN].some(Boolean) ||
+    isWithoutProfile(command, environment)
+  );
+}
+
+/**
+ * The project's `server`, and the profile for it. The file only selects among whole profiles, so it
+ * has no say if a token or an endpoint comes from anywhere else.
+ */
+export function projectLogin(
+  command: Command,
+  environment: NodeJS.ProcessEnv = process.env,
+): { readonly server: string; readonly name: string | undefined } | undefined {
+  const server = hasOwnAccess(command, environment) ? undefined : projectServer(command);
+  return server === undefined ? undefined : { server, name: profileAt(readProfiles(), server) };
+}
+
+const warnedOfProject = new WeakSet<Command>();
+
+function defaultProfile(
+  command: Command,
+  environment: NodeJS.ProcessEnv,
+  current: string | undefined,
+): string | undefined {
+  const { server, name } = projectLogin(command, environment) ?? {};
+  if (server === undefined) return current;
+  if (name === undefined) {
+    throw new SettingsError(
+      `The project file names ${server}, where you are not logged in: run ${quotedCommand("login")}, or choose a login with --profile`,
+    );
+  }
+  if (name !== current && !warnedOfProject.has(command)) {
+    warnedOfProject.add(command);
+    printWarning(`Using the profile "${name}", because the project file names ${server}.`, command);
+  }
+  return name;
+}
+
+/** The address at which the command's profile logged in, if it uses one. */
+export function loginAddress(command: Command): string | undefined {
+  if (hasOwnAccess(command, process.env)) return undefined;
+  const { current = "", byName } = readProfiles();
+  const profile = byName.get(namedProfile(command) ?? projectLogin(command)?.name ?? current);
+  return serverIn(`server: ${profile?.server ?? profile?.console}`);
+}
+
 function fromProfile(
   command: Command,
   environment: NodeJS.ProcessEnv,
@@ -131,7 +186,7 @@ function fromProfile(
 ): ClientOptions {
   const endpoint = given["HOLDFAST_ENDPOINT"];
   const profiles = readProfiles();
-  const name = named ?? profiles.current;
+  const name = named ?? defaultProfile(command, environment, profiles.current);
   if (name === undefined) return explained(given, `or run ${quotedCommand("login")}`);
   const profile = requireProfile(profiles, name);
   if (endpoint === undefined || hasEndpoints(profile, endpoint)) {

@@ -84,6 +84,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   secret_exists: `Run ${quotedCommand("secret put")} to add a version to it.`,
   secret_deleted: `Run ${quotedCommand("secret restore")} to cancel the deletion.`,
   secret_has_orphans: `Run ${quotedCommand("region orphans list")} to see them.`,
+  environments_broken: "Correct that first, or add --force.",
   policy_malformed: validate,
   policy_too_broad: validate,
   rotation_not_configured: `Run ${quotedCommand("secret rotate", "SECRET", { function: "FUNCTION" })} to configure it.`,

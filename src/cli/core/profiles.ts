@@ -22,6 +22,8 @@ export interface Profile {
   readonly otherRegions?: string | undefined;
   /** The console through which `login --sso` last signed in. */
   readonly console?: string | undefined;
+  /** The origin that `login` was given, by which a project file selects the profile. */
+  readonly server?: string | undefined;
   /** The ARN that the token authenticated as at login. */
   readonly principal?: string | undefined;
 }
@@ -78,6 +80,21 @@ export function requireProfile({ byName }: Profiles, name: string): Profile {
   throw new SettingsError(
     `There is no profile "${name}": ${known}create it with ${quotedCommand("login", { profile: name })}`,
   );
+}
+
+/**
+ * The name of a login at this origin: the current one if it fits, and otherwise one with a token.
+ * A login that was made without an address fits by its endpoint's host.
+ */
+export function profileAt({ current, byName }: Profiles, origin: string): string | undefined {
+  const host = `${new URL(origin).hostname}:`;
+  const fitting = [...byName].filter(
+    ([, { server, console, endpoint }]) =>
+      [server, console].includes(origin) ||
+      (server === undefined && endpoint.split(",").some((each) => each.trim().startsWith(host))),
+  );
+  if (fitting.some(([name]) => name === current)) return current;
+  return (fitting.find(([, { token }]) => token !== undefined) ?? fitting[0])?.[0];
 }
 
 /** Empty if there is no file. Throws `SettingsError`. */

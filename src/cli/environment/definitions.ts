@@ -28,7 +28,7 @@ export async function definitionsOf(
   return found;
 }
 
-/** The names by which a project file knows those of the folders that are directly in `application`. */
+/** The environment names of the folders that are directly in `application`. */
 export function namesIn(application: string, folders: Iterable<string>): string[] {
   return Array.from(new Set(folders), (folder) => folder.slice(application.length, -1))
     .filter(isEnvironmentName)

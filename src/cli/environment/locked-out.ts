@@ -82,9 +82,8 @@ async function readersOf(client: HoldfastClient, secretId: string): Promise<Read
     const pages = pagesOf((nextToken) => client.listSecretAccess({ secretId, nextToken }));
     for await (const { entries, isPartial = false } of pages) {
       // A principal that assumes a role reads with the rights of that role, which is listed too.
-      for (const { principal = "", through } of entries) {
-        if (through.length === 0) readers.names.add(principal);
-      }
+      const direct = entries.filter(({ through }) => through.length === 0);
+      for (const { principal = "" } of direct) readers.names.add(principal);
       readers.isPartial ||= isPartial;
     }
     return readers;

@@ -1,53 +1,207 @@
-// `holdfast setup`: writes the project file from an application's folders.
+// `holdfast setup`: defines an application's environments, and writes its project file.
 import { lstatSync } from "node:fs";
 import { resolve } from "node:path";
+import type { Command } from "commander";
 import { readFailure, TextError } from "../../base/text-file.ts";
 import { writeWholeFile } from "../../base/whole-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { byStage, isDevelopment, usualEnvironments } from "../../contract/environment/stages.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
+import {
+  isDevelopment,
+  isUsualEnvironment,
+  usualEnvironments,
+} from "../../contract/environment/stages.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
 import { pagesOf } from "../../contract/pages.ts";
-import { CommandFailure, UsageError } from "../core/errors.ts";
+import { applyChanges } from "../core/batches.ts";
+import { loginAddress } from "../core/connection.ts";
+import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
+import { confirmPlan, type PlanOptions } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
-import { isEnvironmentName } from "../run/plain-project.ts";
-import { folderProjectText } from "../run/project-file.ts";
-import { findProject, projectFileName } from "../run/project.ts";
-import { quotedCommand } from "../../contract/commands/remedy.ts";
+import type { ApplicationProject, FolderProject } from "../run/plain-project.ts";
+import { applicationProjectText, folderProjectText } from "../run/project-file.ts";
+import { projectFileName } from "../run/found-file.ts";
+import { findProject } from "../run/project.ts";
+import { planConversion, planDefinitions, type Application } from "./conversion.ts";
+import { definitionsOf, emptyDefinition, namesIn } from "./definitions.ts";
+
+export interface SetupOptions extends PlanOptions {
+  readonly force?: true;
+}
+
+interface Setup extends Application, SetupOptions {
+  /** The environments that the caller can see or request, with or without a definition. */
+  readonly found: readonly string[];
+  readonly server: string | undefined;
+}
 
 export async function setup(
   client: HoldfastClient,
   application: string,
-  { force }: { readonly force?: true },
+  options: SetupOptions,
+  self: Command,
 ): Promise<Output> {
   const prefix = folderNamed(application);
   if (prefix === undefined) throw new UsageError("Expected an application's folder, such as shop");
-  const file = resolve(projectFileName);
-  const found = await environmentsIn(client, prefix);
-  if (force === undefined && lstatSync(file, { throwIfNoEntry: false }) !== undefined) {
-    return kept(file, prefix, found);
+  const defined = await definitionsOf(client, { prefix }).catch((error: unknown) => {
+    const isOlder =
+      isCallError(error) && ["unknown_operation", "operation_unimplemented"].includes(error.code);
+    if (!isOlder) throw error;
+    return undefined;
+  });
+  const found = await environmentsIn({ client, prefix, defined });
+  const task = { ...options, client, prefix, defined, found, server: loginAddress(self) };
+  if (options.force || !lstatSync(projectFileName, { throwIfNoEntry: false })) return fresh(task);
+  const { project } = (await findProject().catch(() => undefined)) ?? {};
+  if (project?.version === 3 && project.application === prefix) return completed(task, project);
+  if (project?.version === 2 && foldersOf(project).some((each) => each.startsWith(prefix))) {
+    return converted(task, project);
   }
-  const names = found.length > 0 ? found : usualEnvironments;
-  // Production must not become the default by accident.
-  const Default = names.find(isDevelopment);
-  try {
-    const text = folderProjectText(
-      names.map((name) => `${prefix}${name}/`),
-      Default,
+  const message = `Cannot write "${resolve(projectFileName)}": it exists`;
+  throw new CommandFailure("file_exists", message, "Edit it, or use --force.");
+}
+
+function foldersOf({ environments }: FolderProject): readonly string[] {
+  return Object.values(environments).flat();
+}
+
+async function environmentsIn({ client, prefix, defined }: Application): Promise<string[]> {
+  const [folders, known] = [[] as string[], [...(defined?.keys() ?? [])]];
+  let hasSecrets = known.includes(prefix);
+  for await (const page of pagesOf((nextToken) => client.listFolder({ prefix, nextToken }))) {
+    folders.push(...page.folders, ...page.requestableFolders);
+    hasSecrets ||= page.secretList.length > 0;
+  }
+  if (folders.length === 0 && hasSecrets && /\/./.test(prefix)) {
+    const parent = prefix.replace(/\/[^/]*\/$/, "");
+    throw new UsageError(
+      `${prefix} is an environment: name its application, ${quotedCommand("setup", parent)}`,
     );
-    writeWholeFile(file, text, "everybody");
-    const lines = [
-      `Wrote ${projectFileName} for ${found.length > 0 ? "" : "the new application "}${prefix}, with ${names.join(", ")}.`,
-      Default === undefined && names.length > 1
-        ? "It has no default, so name an environment with -e."
-        : `Commands use ${Default ?? names.join()} unless -e names another.`,
-      ...(found.length > 0
-        ? []
-        : [
-            `Next, run ${quotedCommand("import", ".env")} or ${quotedCommand("set", "NAME=VALUE")}.`,
-          ]),
-    ];
-    const Environments = names;
-    return { json: { File: file, Default, Environments }, text: lines.join("\n") };
+  }
+  // A folder such as shop/previews/ only holds other environments.
+  const plain = folders.filter((folder) => !known.some((each) => each.startsWith(folder)));
+  return namesIn(prefix, [...known, ...plain]);
+}
+
+interface Defined {
+  /** Empty if no environment has a definition now. */
+  readonly names: readonly string[];
+  readonly notes: readonly string[];
+}
+
+/** Once an application has definitions, a folder with an unusual name was left out on purpose. */
+async function defineMissing(task: Setup): Promise<Defined> {
+  const { client, prefix, defined, found, dryRun } = task;
+  const present = namesIn(prefix, defined?.keys() ?? []);
+  const names = (found.length > 0 ? found : usualEnvironments).filter(
+    (name) => present.length === 0 || present.includes(name) || isUsualEnvironment(name),
+  );
+  const missing = names.filter((name) => !present.includes(name));
+  if (missing.length === 0) return { names, notes: [] };
+  const wanted = new Map(missing.map((name) => [`${prefix}${name}/`, emptyDefinition]));
+  const changes = await planDefinitions(task, wanted);
+  if (typeof changes === "string") {
+    const notes = [`No definition was made for ${missing.join(", ")}. ${changes}`];
+    return { names: present.length > 0 ? names : [], notes };
+  }
+  if (!dryRun) await applyChanges(client, changes);
+  return {
+    names,
+    notes: [`${dryRun ? "Would define" : "Defined"} ${[...wanted.keys()].join(", ")}.`],
+  };
+}
+
+async function fresh(task: Setup): Promise<Output> {
+  const { prefix, found, server, dryRun } = task;
+  const defined = await defineMissing(task);
+  const isDefined = defined.names.length > 0;
+  const names = [defined.names, found].find(({ length }) => length > 0) ?? usualEnvironments;
+  // Production must not become the default by accident.
+  const development = names.find(isDevelopment);
+  const used = development ?? soleOf(names);
+  write(task, () =>
+    isDefined
+      ? applicationProjectText({
+          application: prefix,
+          default: used,
+          overrides: ".env.local",
+          server,
+        })
+      : folderProjectText(
+          names.map((name) => `${prefix}${name}/`),
+          development,
+        ),
+  );
+  const next = `Next, run ${quotedCommand("import", ".env")} or ${quotedCommand("set", "NAME=VALUE")}.`;
+  return result({ version: isDefined ? 3 : 2, default: development }, names, [
+    `${dryRun ? "Would write" : "Wrote"} ${projectFileName} for ${found.length > 0 ? "" : "the new application "}${prefix}, with ${names.join(", ")}.`,
+    ...defined.notes,
+    ...(isDefined ? [] : ["The file has version 2, which needs no definitions."]),
+    used === undefined
+      ? "It has no default, so name an environment with -e."
+      : `Commands use ${used} unless -e names another.`,
+    ...(found.length > 0 ? [] : [next]),
+  ]);
+}
+
+function soleOf(names: readonly string[]): string | undefined {
+  return names.length === 1 ? names[0] : undefined;
+}
+
+/** The file stays as it is, but this region may lack definitions. */
+async function completed(task: Setup, project: ApplicationProject): Promise<Output> {
+  const { names, notes } = await defineMissing(task);
+  return result(project, names, [alreadySetUp(names), ...notes]);
+}
+
+function alreadySetUp(names: readonly string[]): string {
+  return `${projectFileName} is already set up, with ${names.join(", ") || "no environment"}.`;
+}
+
+async function converted(task: Setup, project: FolderProject): Promise<Output> {
+  const { client, prefix, server, yes, dryRun } = task;
+  const names = Object.keys(project.environments);
+  // A script that repeats the command must neither wait at a prompt nor read any value.
+  if ((yes ?? dryRun) === undefined && !process.stdin.isTTY) {
+    const advice = `To see what version 3 would change, run ${quotedCommand("setup", prefix, { dryRun: true })}. With --yes, it converts the file.`;
+    return kept(task, project, advice);
+  }
+  const plan = await planConversion(task, project);
+  if (typeof plan === "string") {
+    const output = kept(task, project, `It cannot be converted to version 3. ${plan}`);
+    return { ...output, isFailure: (yes ?? dryRun) === true };
+  }
+  const lines = [...plan.lines, "Version 3 needs this release of Holdfast on every machine."];
+  const changed = { ChangedValues: plan.changedValues };
+  if (dryRun) return result(project, names, lines, changed);
+  await confirmPlan(lines.join("\n"), task);
+  await applyChanges(client, plan.changes);
+  const next = {
+    ...project,
+    application: prefix,
+    default: project.default ?? soleOf(names),
+    server,
+  };
+  write(task, () => applicationProjectText(next));
+  const done = `Converted ${projectFileName} to version 3, with ${names.join(", ")}. Commit it.`;
+  return result({ ...next, version: 3 }, names, [done], changed);
+}
+
+function kept({ prefix, found }: Setup, project: FolderProject, note: string): Output {
+  const names = Object.keys(project.environments);
+  const lacking = found
+    .map((name) => `${prefix}${name}/`)
+    .filter((each) => !foldersOf(project).includes(each));
+  const more =
+    lacking.length > 0 ? ` It lacks ${lacking.join(", ")}: edit it, or use --force.` : "";
+  return result(project, names, [alreadySetUp(names) + more, note]);
+}
+
+function write({ dryRun }: Setup, content: () => string): void {
+  const file = resolve(projectFileName);
+  try {
+    const text = content();
+    if (!dryRun) writeWholeFile(file, text, "everybody");
   } catch (error) {
     const message = `Cannot write "${file}": ${readFailure(error)}`;
     if (error instanceof TextError) throw new UsageError(message);
@@ -55,40 +209,12 @@ export async function setup(
   }
 }
 
-/** The folders that the caller can see or request. */
-async function environmentsIn(client: HoldfastClient, prefix: string): Promise<string[]> {
-  const [folders, secrets] = [new Set<string>(), [] as unknown[]];
-  for await (const page of pagesOf((nextToken) => client.listFolder({ prefix, nextToken }))) {
-    for (const folder of [...page.folders, ...page.requestableFolders]) folders.add(folder);
-    secrets.push(...page.secretList);
-  }
-  if (folders.size === 0 && secrets.length > 0 && /\/./.test(prefix)) {
-    const parent = prefix.replace(/\/[^/]*\/$/, "");
-    throw new UsageError(
-      `${prefix} is an environment: name its application, ${quotedCommand("setup", parent)}`,
-    );
-  }
-  return Array.from(folders, (folder) => folder.slice(prefix.length, -1))
-    .filter(isEnvironmentName)
-    .sort(byStage);
-}
-
-/** A file that is already set up for the application stays as it is. */
-async function kept(file: string, prefix: string, found: readonly string[]): Promise<Output> {
-  const { project } = (await findProject().catch(() => undefined)) ?? {};
-  const folders = project?.version === 2 ? Object.values(project.environments).flat() : [];
-  if (project?.version !== 2 || !folders.some((folder) => folder.startsWith(prefix))) {
-    const message = `Cannot write "${file}": it exists`;
-    throw new CommandFailure("file_exists", message, "Edit it, or use --force.");
-  }
-  const Environments = Object.keys(project.environments);
-  const lacking = found
-    .map((name) => `${prefix}${name}/`)
-    .filter((each) => !folders.includes(each));
-  const more =
-    lacking.length > 0 ? ` It lacks ${lacking.join(", ")}: edit it, or use --force.` : "";
-  return {
-    json: { File: file, Default: project.default, Environments },
-    text: `${projectFileName} is already set up, with ${Environments.join(", ")}.${more}`,
-  };
+function result(
+  project: Pick<FolderProject | ApplicationProject, "version" | "default">,
+  names: readonly string[],
+  lines: readonly string[],
+  more?: object,
+): Output {
+  const json = { File: resolve(projectFileName), Default: project.default, Environments: names };
+  return { json: { ...json, Version: project.version, ...more }, text: lines.join("\n") };
 }

@@ -202,9 +202,11 @@ export async function nearMatches(command: Command): Promise<string> {
     const options = { ...clientOptionsOf(command), onAnswer: () => undefined };
     using client = await connect({ ...options, otherRegions: [], deadlineMs: 2_000 });
     const hints = named.map(async ({ kind, value }) => {
-      const near = isEnvironmentKind(kind) && !value.includes("/") ? closestWord(value, (await projectEnvironments(client)).keys()) :
-        (await closestName(client, kind, value)) ??
-        (kind === "secret" ? await inProject(client, value) : undefined);
+      const near =
+        isEnvironmentKind(kind) && !value.includes("/")
+          ? closestWord(value, (await projectEnvironments(client)).keys())
+          : ((await closestName(client, kind, value)) ??
+            (kind === "secret" ? await inProject(client, value) : undefined));
       if (kind === "secret" && near?.endsWith("/") === true) {
         return `${near} is a folder: ${quotedCommand("secret list", near)} shows its secrets.`;
       }

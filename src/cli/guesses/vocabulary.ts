@@ -57,6 +57,8 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   promote:
     "secret copy, variable copy, environment copy, pipeline promote, sync, environment promote",
   export: "secret export, variable export, environment export, secret get path, batch get secret",
+  "env list": "environment",
+  "env create": "environment copy",
   copy: "move, secret move, secret copy",
   restore: "rollback, variable rollback, history rollback, environment rollback",
   scan: "leak, secret scan, git hook",
@@ -162,13 +164,9 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   rekey: "root key rotate",
 };
 
-const projectFile =
-  "The project and its environments are in holdfast.yaml. To add an environment, add a line there.";
-
 /** Phrases for what is no command here. */
 export const notes: Readonly<Record<string, string>> = {
-  "environment list, environment create, environment delete, configure, project show": projectFile,
-  "environment copy, environment": projectFile,
+  "configure, project show": `The project is in holdfast.yaml, and ${quotedCommand("env list")} shows its environments.`,
   "server start, server restart, node start, node restart": `To restart a node, run the command line that first started it. For a new one, run ${quotedCommand("server init")}, or ${quotedCommand("server dev")} for development.`,
   move: `To rename a variable, change its name in ${quotedCommand("edit")}.`,
   "environment disable, environment lock": `To protect an environment, grant only read on it, and let people request more: ${quotedCommand("access approval set")}.`,

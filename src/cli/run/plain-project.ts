@@ -47,6 +47,8 @@ const applicationLayout = new RegExp(
 
 /** Undefined for any other text, valid or not: `parseProject` decides that. */
 export function plainProject(text: string): FolderProject | ApplicationProject | undefined {
+  // Removing comments takes time in the square of a line's length.
+  if (text.split("\n").some(({ length }) => length > 300)) return undefined;
   const bare = text.replace(/(?:^| +)#[ -~]*$/gm, "").replace(/^\n/gm, "");
   const { application, ...rest } = applicationLayout.exec(bare)?.groups ?? {};
   if (application === undefined) return folderProject(bare);

@@ -8,7 +8,13 @@ import { isObject } from "../../base/json-object.ts";
 import { isReservedInProject } from "../../contract/environment/guarded-names.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
 import { soleReference } from "./environment.ts";
-import { isEnvironmentName, maxEntries, serverIn, type ApplicationProject, type FolderProject } from "./plain-project.ts";
+import {
+  isEnvironmentName,
+  maxEntries,
+  serverIn,
+  type ApplicationProject,
+  type FolderProject,
+} from "./plain-project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const tooMany = `must have at most ${maxEntries} entries`;
@@ -66,10 +72,7 @@ const environment = onlyKeys({
 );
 
 const oneFolder = z.string(aFolder).transform(folderNamed).pipe(z.string(aFolder));
-const folders = listOf(oneFolder).refine(
-  (list) => list.length > 0,
-  aFolder,
-);
+const folders = listOf(oneFolder).refine((list) => list.length > 0, aFolder);
 
 const olderProject = onlyKeys({
   version: z
@@ -97,7 +100,8 @@ const applicationProject = onlyKeys({
   server: z.string(aServer).optional(),
 });
 
-type ListingProject = z.infer<typeof olderProject> | FolderProject;
+/** The versions that list their environments. */
+export type ListingProject = z.infer<typeof olderProject> | FolderProject;
 export type Project = ListingProject | ApplicationProject;
 export type ProjectEnvironment = z.infer<typeof environment>;
 

@@ -1,18 +1,22 @@
 // Finds the project file, and the environment in it that a command uses.
-import { closeSync, constants, fstatSync, lstatSync, openSync, realpathSync } from "node:fs";
+import { lstatSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
-import { readFailure, readTextFile, TextError } from "../../base/text-file.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
 import type { GetEnvironmentRequest } from "../../generated/public-contract.ts";
 import { UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
+import {
+  nearestFile,
+  nearestText,
+  projectFileName,
+  projectInput as input,
+  readFound,
+} from "./found-file.ts";
 import { isEnvironmentName, plainProject, type ApplicationProject } from "./plain-project.ts";
 import { attempt } from "./processes.ts";
 import type { Project, ProjectEnvironment } from "./project-file.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
-export const projectFileName = "holdfast.yaml";
-const input = { what: "the project file", limitBytes: 64 * 1024 };
 const invalidName = "Invalid environment: expected a name such as dev, or a folder: shop/dev/";
 
 export interface FoundProject {
@@ -37,13 +41,6 @@ export interface Environment {
   readonly overrides?: { readonly root: string; readonly path: string } | undefined;
 }
 
-export function nearestFile(folder = attempt(() => process.cwd())): string | undefined {
-  if (folder === undefined) return undefined;
-  const file = join(folder, projectFileName);
-  if (attempt(() => lstatSync(file)) !== undefined) return file;
-  return dirname(folder) === folder ? undefined : nearestFile(dirname(folder));
-}
-
 /** The file that the user has named, or else the nearest. Throws `UsageError`. */
 export async function findProject(named?: string): Promise<FoundProject | undefined> {
   const file = named ?? nearestFile();
@@ -61,30 +58,9 @@ export async function findProject(named?: string): Promise<FoundProject | undefi
  * `version: 2` or 3 changes its meaning, or makes it fail.
  */
 export async function findFolderProject(): Promise<FoundProject | undefined> {
-  const file = nearestFile();
-  const text = file === undefined ? undefined : attempt(() => readFound(file, input, "--project"));
-  return /\bversion["']?\s*:\s*["']?[23]\b/.test(text ?? "") ? await findProject() : undefined;
-}
-
-/** Any user can put a file into a folder such as /tmp, and a repository can hold any link. */
-function readFound(file: string, { what, limitBytes }: Input, option: string): string {
-  let descriptor: number | undefined;
-  try {
-    // Without O_NONBLOCK, opening a named pipe would wait for a writer.
-    descriptor = openSync(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-    const found = fstatSync(descriptor);
-    if (!found.isFile()) throw new TextError("it is not a regular file");
-    if (![0, process.geteuid?.()].includes(found.uid)) {
-      throw new TextError(`it belongs to another user; if you trust it, name it with ${option}`);
-    }
-    return readTextFile(descriptor, limitBytes);
-  } catch (error) {
-    const link = `it is a symbolic link; if you trust it, name it with ${option}`;
-    const reason = readFailure(error).replace(/^ELOOP$/, link);
-    throw new UsageError(`Cannot use ${what}: ${reason} (in "${file}")`, { cause: error });
-  } finally {
-    if (descriptor !== undefined) closeSync(descriptor);
-  }
+  return /\bversion["']?\s*:\s*["']?[23]\b/.test(nearestText() ?? "")
+    ? await findProject()
+    : undefined;
 }
 
 /** Undefined if the file does not exist. Throws `UsageError`. */

@@ -18,7 +18,8 @@ import type { Output } from "../core/output.ts";
 import { definitionsOf } from "../environment/definitions.ts";
 import { soleReference } from "../run/environment.ts";
 import { attempt } from "../run/processes.ts";
-import { findProject, projectFileName } from "../run/project.ts";
+import { projectFileName } from "../run/found-file.ts";
+import { findProject } from "../run/project.ts";
 import { git } from "./git.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 

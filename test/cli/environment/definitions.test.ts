@@ -1,8 +1,16 @@
 // The `env` commands and version 3 of the project file, as real processes against a real node.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
+import { plainProject } from "../../../src/cli/run/plain-project.ts";
 import { startDevNode, type DevNode } from "../dev-node.ts";
 import { Workspace } from "./workspace.ts";
+
+function projectOf({ root }: Workspace): ReturnType<typeof plainProject> {
+  return plainProject(readFileSync(join(root, "holdfast.yaml"), "utf8"));
+}
 
 describe("a defined environment on the command line", () => {
   let node: DevNode;
@@ -42,5 +50,92 @@ describe("a defined environment on the command line", () => {
     assert.deepEqual((await node.client.searchAudit(denials)).records, []);
     await ci.fails("env update APP/previews/12/ --include APP/prod/", /denied/);
     await ci.fails("env update APP/previews/12/ --allow NODE_OPTIONS", /denied/);
+  });
+
+  it("is deleted without the environments inside it, and by force if one includes it", async () => {
+    const admin = await withStaging();
+    await admin.store({ "staging/eu/OWN": "1" });
+    await admin.ok("env create APP/staging/eu/ --include staging");
+
+    assert.match(await admin.ok("env show staging"), /IncludedBy\W+APP\/staging\/eu\//);
+    await admin.fails("env delete staging --yes", /In APP\/staging\/eu\/.*--force/);
+    await admin.fails("env delete staging --force", /Nothing was changed: type "yes"/);
+    await admin.ok("env delete staging --force", { stdin: "yes\n" });
+
+    assert.equal(await admin.stored("staging/eu/OWN"), "1");
+    await assert.rejects(admin.stored("staging/HOST"), { code: "secret_deleted" });
+    for (const name of ["HOST", ".environment"]) {
+      await node.client.restoreSecret({ secretId: `${admin.app}/staging/${name}` });
+    }
+    assert.deepEqual(await served(admin, "staging/"), { HOST: "staging", URL: "//staging" });
+  });
+
+  it("names the readers whom a new source locks out, before it adds one", async () => {
+    const admin = await withStaging();
+    await admin.store({ "mail/KEY": "hunter2" });
+    await admin.as("web", "read APP/staging/");
+    await admin.as("wide", "read APP/");
+
+    const { stderr, exitCode } = await admin.type("env update staging --include mail");
+    assert.deepEqual(stderr.match(/^\S+(?= is locked out)/gm), ["user/web-APP"]);
+    assert.equal(exitCode, 2);
+    await admin.ok("env update staging --include mail --remove-include shared --yes");
+
+    assert.deepEqual(await served(admin, "staging/"), { HOST: "staging", KEY: "hunter2" });
+  });
+
+  it("is known to completion, near matches and a second -e", async () => {
+    const admin = await withStaging();
+
+    assert.match(await admin.ok("__complete", { stdin: "holdfast list -e st" }), /^staging\t/m);
+    await admin.fails("set -e stagign A=1", /is not defined.*Did you mean staging\?/);
+    const { stderr } = await admin.type("run -e prod --env=staging true -e other");
+    assert.match(stderr, /Only the last -e counts, so this ignores prod\./);
+  });
+
+  it("has the hook look for the values that it inherits from another application", async () => {
+    const [admin, other] = [await withStaging(), new Workspace(node)];
+    await other.store({ KEY: "hunter2-Zk81mQp04xWv" });
+    await admin.ok(`env update staging --include ${other.app}/`);
+    admin.write("leak.txt", "hunter2-Zk81mQp04xWv");
+    execFileSync("sh", ["-c", "git init -q && git add leak.txt"], { cwd: admin.root });
+
+    await admin.fails("scan --hook holdfast.yaml", /leak\.txt:1: \w+\/KEY/);
+  });
+
+  it("is set up once, and a reader's setup then uses the definitions", async () => {
+    const admin = new Workspace(node);
+    const reader = await admin.as("rae", "read APP/");
+
+    await reader.ok("setup APP");
+    assert.equal(projectOf(admin)?.version, 2);
+    await admin.ok("setup APP --force");
+    assert.deepEqual(await served(admin, "prod/"), {});
+    assert.match(await admin.ok("setup APP"), /already set up, with dev, staging, prod\.\n$/);
+    await reader.ok("setup APP --force");
+    assert.equal(projectOf(admin)?.version, 3);
+  });
+
+  it("replaces version 2 only when confirmed, and the plan names what changes", async () => {
+    const admin = Workspace.project(node, "[APP/shared/, APP/prod/]");
+    const shared = { "shared/HOST": "shared", "shared/URL": "//{{holdfast:./HOST}}" };
+    await admin.store({ ...shared, "shared/SAME": "1", "prod/HOST": "hunter2" });
+
+    assert.match(await admin.ok("setup APP"), /already set up[^]*--dry-run/);
+    const plan = await admin.ok("setup APP --dry-run");
+    assert.deepEqual(plan.match(/(?<=^change +)\w+/gm), ["URL"]);
+    assert.doesNotMatch(plan, /hunter2/);
+    assert.equal((await admin.ok("get -e prod URL")).trim(), "//shared");
+    await assert.rejects(served(admin, "prod/"), { code: "secret_not_found" });
+    await admin.ok("setup APP --yes");
+
+    const kept = { default: "dev", overrides: ".env.local" };
+    assert.deepEqual(projectOf(admin), { version: 3, application: `${admin.app}/`, ...kept });
+    assert.deepEqual(await admin.variables("-e prod"), {
+      HOST: "hunter2",
+      SAME: "1",
+      URL: "//hunter2",
+    });
+    await Workspace.project(node, "APP/live/").fails("setup APP --yes", /have to be APP\/prod\//);
   });
 });

@@ -49,3 +49,28 @@ describe("a project file of version 2", () => {
     });
   }
 });
+
+describe("a project file of version 3", () => {
+  const head = "version: 3\napplication: shop/\n";
+
+  it("reads the same with and without the YAML parser", () => {
+    const lines = [
+      "# c",
+      "default: dev",
+      "overrides: .env.local",
+      "server: https://[::1]:7401 # c",
+    ];
+    for (const rest of fc.sample(fc.subarray(lines), { seed: 1, numRuns: 50 })) {
+      const text = `${head}${rest.join("\n")}\n`;
+      assert.deepEqual(plainProject(text), parseProject(text), text);
+    }
+  });
+
+  for (const server of ["http://localhost", "https://a@localhost", "https://localhost:99999"]) {
+    it(`cannot name the server ${server}`, () => {
+      const text = `${head}server: ${server}\n`;
+      assert.equal(plainProject(text), undefined);
+      assert.throws(() => parseProject(text), /line 3 must be a line such as server/);
+    });
+  }
+});

@@ -25,7 +25,7 @@ export class Workspace {
     };
   }
 
-  /** With the project file that `holdfast setup` writes for a new application. */
+  /** With a project file of version 2. */
   static project(node: DevNode, prod = "APP/prod/"): Workspace {
     const space = new Workspace(node);
     const environments = `  dev: APP/dev/\n  staging: APP/staging/\n  prod: ${prod}\n`;

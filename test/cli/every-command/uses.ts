@@ -73,6 +73,19 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
     "- --from shop/json --format json",
     "- --prefix shop/dev/ --format json",
   ]),
+  "env create": use("shop/preview/ --include shop/dev/ --use shop/json --allow NODE_OPTIONS", {
+    unmatched: { environment: "it is new", "--use": future, "--allow": future },
+  }),
+  "env list": use("shop/", { unmatched: { prefix: emptyList } }),
+  "env show": use("shop/preview/", { before: [secret("shop/preview/OWN")] }),
+  "env update": use(
+    [
+      "shop/preview/ --remove-include shop/dev/ --remove-use shop/json --remove-allow NODE_OPTIONS",
+      "shop/preview/ --include shop/stage/ --use shop/json --yes",
+    ],
+    { unmatched: { "--use": future, "--allow": future, "--remove-allow": "it is in no list" } },
+  ),
+  "env delete": use("shop/preview/ --yes"),
 
   "secret create": use(
     "shop/new --value-file FILES/value --kms-key alias/payments --replica eu-west-1",

@@ -1,0 +1,148 @@
+// What `holdfast setup` would define, and which values that changes for a project of version 2.
+import { isOutage } from "../../client/call-errors.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { oneLine } from "../../base/terminal.ts";
+import { definitionName, type Definition } from "../../contract/environment/definition.ts";
+import { variablesOf, type Variable } from "../../contract/environment/variables.ts";
+import { planLines } from "../changes/plan.ts";
+import { applyChanges, type Change } from "../core/batches.ts";
+import { isCallError } from "../core/errors.ts";
+import { resolveIn } from "../run/listed-variables.ts";
+import type { FolderProject } from "../run/plain-project.ts";
+import { firstDefinition } from "./define.ts";
+import { definitionsOf, emptyDefinition } from "./definitions.ts";
+import { Session } from "./session.ts";
+
+type Definitions = ReadonlyMap<string, Definition>;
+
+export interface Application {
+  readonly client: HoldfastClient;
+  readonly prefix: string;
+  /** By folder. Undefined if the region runs an earlier release. */
+  readonly defined: Definitions | undefined;
+}
+
+/** A batch that the server accepts, or else a message that says why there is none. */
+export async function planDefinitions(
+  { client, defined }: Application,
+  wanted: Definitions,
+): Promise<readonly Change[] | string> {
+  if (defined === undefined) return "The region runs an earlier release.";
+  try {
+    const changes: Change[] = [];
+    for (const [folder, definition] of wanted) {
+      // Checks first, because a denied call is audited and could raise an alarm.
+      const checks = ["CreateSecret", "TagResource", "DescribeSecret"].map((action) => ({
+        action: `secretsmanager:${action}`,
+        resource: definitionName(folder),
+      }));
+      const { allowed } = await client.checkPermissions({ checks });
+      if (allowed.includes(false)) return `You may not write ${folder}.`;
+      changes.push(await firstDefinition(client, folder, definition));
+    }
+    // During an upgrade, a leader of the earlier release would store them unchecked.
+    const folders = [...wanted.keys()].slice(0, 1);
+    const probe = folders.length > 0 && (await client.getEnvironment({ folders, view: "secrets" }));
+    if (probe && probe.isUpgraded !== true) return "The region is being upgraded.";
+    await applyChanges(client, changes, { dryRun: true });
+    return changes;
+  } catch (error) {
+    if (!isCallError(error) || isOutage(error.code)) throw error;
+    return error.message;
+  }
+}
+
+type ChangedValue = Readonly<Record<"Environment" | "Name" | "Detail", string>>;
+
+interface Conversion {
+  readonly changes: readonly Change[];
+  readonly changedValues: readonly ChangedValue[];
+  /** They never hold a value. */
+  readonly lines: readonly string[];
+}
+
+/** A definition that exists stays as it is. Returns a message if there can be no conversion. */
+export async function planConversion(
+  application: Application,
+  project: FolderProject,
+): Promise<Conversion | string> {
+  const { client, prefix, defined } = application;
+  const wanted = new Map<string, Definition>();
+  for (const [name, folders] of Object.entries(project.environments)) {
+    const home = `${prefix}${name}/`;
+    if (folders.at(-1) !== home) return `The last folder of ${name} would have to be ${home}.`;
+    const include = folders.filter((each, at) => folders.lastIndexOf(each) === at).slice(0, -1);
+    if (defined?.has(home) !== true) wanted.set(home, { ...emptyDefinition, include });
+  }
+  const changes = await planDefinitions(application, wanted);
+  if (typeof changes === "string") return changes;
+  const all = new Map([...(await definitionsOf(client, {})), ...wanted]);
+  const [changedValues, warnings] = [[] as ChangedValue[], new Set<string>()];
+  for (const [name, folders] of Object.entries(project.environments)) {
+    const before = await Session.open(client, { name, folders });
+    const changed = await changedBy(before, all, (warning) => warnings.add(oneLine(warning)));
+    if (typeof changed === "string") return `The values of ${name} cannot be compared. ${changed}`;
+    changedValues.push(...changed);
+  }
+  const rows = planLines([
+    ...Array.from(wanted, ([name, { include }]) => ({
+      action: "define",
+      name,
+      detail: include.length > 0 ? `includes ${include.join(", ")}` : "",
+    })),
+    ...changedValues.map(({ Environment, Name, Detail }) => ({
+      action: "change",
+      name: Name,
+      detail: `in ${Environment}: ${Detail}`,
+    })),
+  ]);
+  const summary = `Values that version 3 changes: ${changedValues.length || "none"}.`;
+  return { changes, changedValues, lines: [...rows, ...warnings, summary] };
+}
+
+/** Evaluates the environment as it is, and as it would be with the definitions. */
+async function changedBy(
+  before: Session,
+  definitions: Definitions,
+  warn: (warning: string) => void,
+): Promise<readonly ChangedValue[] | string> {
+  const { client, home, environment } = before;
+  const { include } = definitions.get(home) ?? emptyDefinition;
+  const after = await Session.open(client, { ...environment, folders: [...include, home] });
+  for (const session of [before, after]) {
+    await session.read();
+    const [gap] = [...session.partial.values(), ...session.unreadable.values()];
+    if (gap !== undefined) return gap;
+  }
+  const folders = after.folders.map(({ prefix, secrets }) => {
+    const inner = [...definitions.keys()].filter(
+      (each) => each !== prefix && each.startsWith(prefix),
+    );
+    const own = secrets.filter(({ name }) => !inner.some((each) => name.startsWith(each)));
+    return { prefix, definition: definitions.get(prefix), secrets: own };
+  });
+  const variables = variablesOf(folders);
+  resolveIn(folders, variables, { resolver: after.resolver, warn });
+  const changed: ChangedValue[] = [];
+  for (const Name of new Set([...before.variables.keys(), ...variables.keys()])) {
+    const Detail = await difference(
+      [before, before.variables.get(Name)],
+      [after, variables.get(Name)],
+    );
+    if (Detail !== undefined) changed.push({ Environment: environment.name, Name, Detail });
+  }
+  return changed;
+}
+
+type Side = readonly [Session, Variable | undefined];
+
+async function difference([before, was]: Side, [after, now]: Side): Promise<string | undefined> {
+  if (now === undefined) return "it is no longer set";
+  if (was === undefined) return `it is new, from ${now.secret.name}`;
+  const [old, next] = [await before.outcome(was), await after.outcome(now)];
+  if ("reason" in next) return `it does not resolve, so it could not be compared. ${next.reason}`;
+  if (!("reason" in old) && old.equals(next)) return undefined;
+  return was.secret.name === now.secret.name
+    ? "its references now lead to this environment's variables"
+    : `it now comes from ${now.secret.name}`;
+}

@@ -1,0 +1,56 @@
+// Finds and reads the project file without parsing it. Every command loads this module.
+import { closeSync, constants, fstatSync, lstatSync, openSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { Command } from "commander";
+import { textIfRegular } from "../../base/followed-file.ts";
+import { readFailure, readTextFile, TextError } from "../../base/text-file.ts";
+import { UsageError } from "../core/errors.ts";
+import type { Input } from "../core/input.ts";
+import { serverIn } from "./plain-project.ts";
+import { attempt } from "./processes.ts";
+
+export const projectFileName = "holdfast.yaml";
+export const projectInput = { what: "the project file", limitBytes: 64 * 1024 };
+
+export function nearestFile(folder = attempt(() => process.cwd())): string | undefined {
+  if (folder === undefined) return undefined;
+  const file = join(folder, projectFileName);
+  if (attempt(() => lstatSync(file)) !== undefined) return file;
+  return dirname(folder) === folder ? undefined : nearestFile(dirname(folder));
+}
+
+/** Any user can put a file into a folder such as /tmp, and a repository can hold any link. */
+export function readFound(file: string, { what, limitBytes }: Input, option: string): string {
+  let descriptor: number | undefined;
+  try {
+    // Without O_NONBLOCK, opening a named pipe would wait for a writer.
+    descriptor = openSync(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    const found = fstatSync(descriptor);
+    if (!found.isFile()) throw new TextError("it is not a regular file");
+    if (![0, process.geteuid?.()].includes(found.uid)) {
+      throw new TextError(`it belongs to another user; if you trust it, name it with ${option}`);
+    }
+    return readTextFile(descriptor, limitBytes);
+  } catch (error) {
+    const link = `it is a symbolic link; if you trust it, name it with ${option}`;
+    const reason = readFailure(error).replace(/^ELOOP$/, link);
+    throw new UsageError(`Cannot use ${what}: ${reason} (in "${file}")`, { cause: error });
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+}
+
+/** Undefined if there is no project file, or it cannot be used. */
+export function nearestText(): string | undefined {
+  const file = nearestFile();
+  return file && attempt(() => readFound(file, projectInput, "--project"));
+}
+
+/** The origin that the command's project file names as its `server`. It is untrusted. */
+export function projectServer(command: Command): string | undefined {
+  const { hook, project = hook } = command.opts<{ hook?: string; project?: string | false }>();
+  if (project === false) return undefined;
+  const text = project === undefined ? nearestText() : attempt(() => textIfRegular(project));
+  const server = serverIn(text ?? "");
+  return server && new URL(server).origin;
+}
