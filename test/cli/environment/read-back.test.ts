@@ -15,9 +15,13 @@ describe("an import that reads back wrong in part", () => {
         });
         const { secretId: name = "" } = request;
         const value = { name, versionId, secretString: isWritten ? values[name] : "old" };
-        return Promise.resolve(
-          { ListSecrets: { secretList }, GetSecretValue: value }[operation] ?? {},
-        );
+        const secrets = secretList.map((each) => ({ name: each.name, versionId }));
+        const responses = {
+          GetEnvironment: { folders: [{ prefix: "p/", secrets }] },
+          ListSecrets: { secretList },
+          GetSecretValue: value,
+        };
+        return Promise.resolve(new Map(Object.entries(responses)).get(operation) ?? {});
       });
 
       const line = `import - --format env --yes --existing overwrite ${destination}`;
