@@ -29,6 +29,8 @@ export class Scenario {
   readonly #changedAt = new Map<string, number>();
   #now: Snapshot = { store: new Map(), versions: new Map() };
   #step = 0;
+  /** An undo may also move AWSPREVIOUS of any secret that has changed since the first step. */
+  #undoneAt = 0;
 
   constructor(regions: Regions, seed: number) {
     this.#regions = regions;
@@ -135,6 +137,7 @@ export class Scenario {
   async #undo(): Promise<void> {
     const { at, store } = this.#random.pick(this.#past.slice(-3));
     this.#log.push("restore");
+    this.#undoneAt = this.#step;
     await this.#succeed(
       "restore",
       "--prefix",
@@ -223,7 +226,9 @@ export class Scenario {
       const folders = [...definitionOf(store, folder).include, folder];
       const reach = [...folders, ...folders.flatMap((each) => definitionOf(store, each).uses)];
       const hasReason = [...this.#changedAt].some(
-        ([name, step]) => step > last.step && reach.some((each) => name.startsWith(each)),
+        ([name, step]) =>
+          step > (this.#undoneAt > last.step ? 0 : last.step) &&
+          reach.some((each) => name.startsWith(each)),
       );
       assert.ok(hasReason, `the ID changed, and no source did. ${detail}`);
       assert.ok(!this.#seenIds.has(id), `the ID recurs. ${detail}`);
