@@ -67,7 +67,7 @@ const guesses: Readonly<Record<string, string>> = {
   // Ours, in another place or misspelled
   ls: '"holdfast list"',
   "offboard dana": '"holdfast access offboard PERSON"',
-  failover: '"holdfast region failover --to REGION"',
+  failover: '"holdfast region failover"',
   "server start --data-dir node": "run the command line that first started it",
   "user create dana": '"holdfast access create NAME"',
   "secret rm db": '"holdfast secret delete SECRET"',

@@ -77,7 +77,7 @@ export async function versionOf(
   call: OperationCall,
   snapshot: Snapshot,
 ): Promise<{ readonly versionId: string; readonly changedAt: EpochMs }> {
-  const { folders, used } = snapshot;
+  const { folders, used, inner } = snapshot;
   const secrets = [
     ...folders.flatMap((each) => [each.definedBy, ...each.members]),
     ...used.values(),
@@ -85,7 +85,7 @@ export async function versionOf(
     .filter((secret) => secret !== undefined)
     .filter(hasStoredValue);
   const purges = await Promise.all(folders.map(({ prefix }) => lastPurge(call, snapshot, prefix)));
-  const times = secrets.map((each) => each.deletion?.requestedAt ?? each.changedAt);
+  const times = [...secrets, ...inner].map((each) => each.deletion?.requestedAt ?? each.changedAt);
   const changedAt = epochMs(Math.max(...purges, ...times));
   const stamps = secrets.filter(({ deletion }) => deletion === undefined).map(stampOf);
   const digest = digestOf([changedAt, ...stamps].join("\n"));

@@ -1,7 +1,7 @@
 // The records of an environment's secrets, all from one state of the store. Listing is
 // asynchronous, so the records are captured afterwards in one turn of the event loop, and the
 // listing is repeated if it has missed a secret.
-import type { Definition } from "../../contract/environment/definition.ts";
+import { definitionName, type Definition } from "../../contract/environment/definition.ts";
 import { maxSecretsInFolder } from "../../contract/environment/variables.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
@@ -34,6 +34,8 @@ export interface Snapshot {
   readonly folders: readonly StoredFolder[];
   /** Each secret that one of the definitions uses; undefined if it does not exist. */
   readonly used: ReadonlyMap<string, SecretRecord | undefined>;
+  /** The definitions of folders inside these, deleted ones too. They decide what is a member. */
+  readonly inner: readonly SecretRecord[];
   /** Whether a secret of this name is a member, or would be. */
   readonly contains: (name: string) => boolean;
 }
@@ -102,6 +104,7 @@ class Listing {
     const uses = folders.flatMap(({ definition }) => definition?.uses ?? []);
     const used = new Map(uses.map((name) => [name, find(name)]));
     const contains = (name: string): boolean => prefixes.some((each) => this.#has(each, name));
+    const inner = [...this.#isSeparate.keys()].flatMap((each) => find(definitionName(each)) ?? []);
     const isOutdated = [...this.#isSeparate].some(
       ([folder, was]) => was !== (findDefinition(this.#call, folder) !== undefined),
     );
@@ -112,7 +115,7 @@ class Listing {
     if (isOutdated || created.some(({ name }) => contains(name) && !this.#names.has(name))) {
       throw refuseCall("records_changed", {});
     }
-    return { folders, used, contains };
+    return { folders, used, inner, contains };
   }
 
   #folder(prefix: string, secrets: readonly SecretRecord[]): StoredFolder {

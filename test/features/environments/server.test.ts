@@ -220,6 +220,16 @@ describe("an environment", () => {
     assert.ok(Number((await get()).createdDate) > createdDate);
   });
 
+  it("does not return to an earlier version when a folder in it gets a definition", async () => {
+    const get = () => region.call("GetSecretValue", { secretId: "dev/" });
+    const before = await get();
+    await store({ "dev/inner/A": "1" });
+    await store({ "dev/inner/.environment": {} });
+    const after = await get();
+    assert.equal(after.secretString, before.secretString);
+    assert.notEqual(after.versionId, before.versionId);
+  });
+
   it("shows names to a caller who may describe, and values to one who may only read", async () => {
     await store({ "dev/db": { password: "p" } });
     const lister = await regions.user("lister", allow("secretsmanager:DescribeSecret"));
