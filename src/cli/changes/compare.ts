@@ -9,6 +9,7 @@ import {
 } from "../../base/json-object.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { referencesInto } from "../../contract/environment/links.ts";
+import { folderOf } from "../../contract/references.ts";
 import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
@@ -233,7 +234,14 @@ export async function copy(
     left === undefined || left.deletedDate !== undefined ? [] : [{ left, ...rest }],
   );
   if (pairs.length === 0) throw nothingAt(texts[0]);
-  const stored = withoutLeased(pairs, self);
+  const stored = withoutLeased(pairs, self).filter(({ suffix, left }) => {
+    if (!from.isPrefix || from.name === to.name || !isMarkedAsDefinition(left)) return true;
+    // Otherwise a copy of staging to production would make production inherit what staging does.
+    const folder = folderOf(to.name + suffix);
+    if (!all.some(({ right }) => live(right)?.name.startsWith(folder))) return true;
+    printWarning(`${folder} exists, so what it inherits stays as it is.`, self);
+    return false;
+  });
   const chosen: readonly (Pair & { left: ListedSecret; fields?: Fields })[] =
     options.key === undefined
       ? stored

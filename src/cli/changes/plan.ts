@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { applyChanges, splitIntoBatches, type Change } from "../core/batches.ts";
-import { UsageError } from "../core/errors.ts";
+import { isCallError, UsageError } from "../core/errors.ts";
 import { confirm, type PlanOptions } from "../core/input.ts";
 import { printWarning, showProgress, type Output } from "../core/output.ts";
 
@@ -29,7 +29,7 @@ export async function applyPlan(
   self: Command,
 ): Promise<Output> {
   const changes = items.flatMap(({ change }) => change ?? []);
-  const batches = await check(client, changes, options);
+  const batches = await check(client, changes, options, self);
   const lines = planLines(items);
   const isDryRun = options.dryRun === true;
   const prompts = !isDryRun && options.yes !== true && batches > 0;
@@ -65,7 +65,8 @@ function warn(items: readonly PlanItem[], self: Command): void {
 async function check(
   client: HoldfastClient,
   changes: readonly Change[],
-  { atomic, dryRun, yes }: ApplyPlanOptions,
+  { atomic }: ApplyPlanOptions,
+  self: Command,
 ): Promise<number> {
   const { length } = splitIntoBatches(changes);
   if (length > 1 && atomic === true) {
@@ -73,10 +74,15 @@ async function check(
       `Nothing was changed: the changes need ${length} batches, and --atomic allows one`,
     );
   }
-  // One batch that is applied without a prompt is its own check.
-  if (length > 1 || dryRun === true || yes !== true) {
-    await applyChanges(client, changes, { dryRun: true });
-  }
+  // The server checks environments last, and only one batch shows it the final state.
+  const environments = length === 1 ? { lists: [], onHidden: () => undefined } : undefined;
+  await applyChanges(client, changes, { dryRun: true, check: environments }).catch(
+    (error: unknown) => {
+      if (!isCallError(error)) throw error;
+      if (error.code === "environments_broken") printWarning(error.message, self);
+      else if (error.code !== "index_rebuilding") throw error;
+    },
+  );
   return length;
 }
 

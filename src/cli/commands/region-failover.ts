@@ -226,7 +226,8 @@ async function move<Response extends Moved>(
 function movedText({ dryRun }: MoveFlags, response: Moved, to: string): string {
   const { secrets = 0, complete } = response;
   if (secrets === 0 && complete === true) {
-    return "Nothing to do: no secret is left to move.\n";
+    const hasProblems = "problems" in response && response.problems.length > 0;
+    return hasProblems ? "No secret was moved.\n" : "Nothing to do: no secret is left to move.\n";
   }
   if (dryRun === true) return `Secrets that would move to ${to}: ${secrets}\n`;
   const waiting = "waiting" in response ? response.waiting : [];

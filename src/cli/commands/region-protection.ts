@@ -31,7 +31,7 @@ const ruleOptions = [
 export const protectionCommands = [
   command(
     "region protect",
-    "replicate matching secrets, present and future, and their dependencies",
+    "replicate matching secrets, present and future, with their keys and functions",
     ruleExample,
   )
     .addOptions(ruleOptions)

@@ -61,7 +61,7 @@ interface Conversion {
   readonly lines: readonly string[];
 }
 
-/** A definition that exists stays as it is. Returns a message if there can be no conversion. */
+/** A definition with includes stays as it is. Returns a message if there can be no conversion. */
 export async function planConversion(
   application: Application,
   project: FolderProject,
@@ -72,7 +72,9 @@ export async function planConversion(
     const home = `${prefix}${name}/`;
     if (folders.at(-1) !== home) return `The last folder of ${name} would have to be ${home}.`;
     const include = folders.filter((each, at) => folders.lastIndexOf(each) === at).slice(0, -1);
-    if (defined?.has(home) !== true) wanted.set(home, { ...emptyDefinition, include });
+    const stored = defined?.get(home);
+    if (stored && (stored.include.length > 0 || include.length === 0)) continue;
+    wanted.set(home, { ...emptyDefinition, ...stored, include });
   }
   const changes = await planDefinitions(application, wanted);
   if (typeof changes === "string") return changes;

@@ -2,7 +2,6 @@
 import type { Command } from "commander";
 import { secretNameIn } from "../../base/arn.ts";
 import { oneLine } from "../../base/terminal.ts";
-import { codeOf } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { batchLimits } from "../../contract/batch-limits.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -16,7 +15,7 @@ import {
 import { labelsOf } from "../../contract/undo/values.ts";
 import { planLines } from "../changes/plan.ts";
 import type { Change } from "../core/batches.ts";
-import { CommandFailure, UsageError } from "../core/errors.ts";
+import { CommandFailure, unlessDenied, UsageError } from "../core/errors.ts";
 import { confirmPlan, type PlanOptions } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
@@ -24,6 +23,7 @@ import { definable, emptyDefinition, viewOf } from "./definitions.ts";
 import { lockedOutBy } from "./locked-out.ts";
 import { openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
+import { copiedIncludes, includesOf, lossesAround, unlessMissing } from "./side-effects.ts";
 
 type Flag = "include" | "use" | "allow";
 
@@ -37,10 +37,10 @@ export async function create(name: string, options: DefineOptions, self: Command
   using session = await openEnvironment(await definable(name, "optional"), "write", self);
   const { definition = emptyDefinition } = session;
   const added = await named(options.include, options.use, options.allow);
-  // A repeated command must not change which folder wins.
-  const include = added.include.filter((folder) => !definition.include.includes(folder));
-  const wanted = await extended(session, definition, { ...added, include });
-  return await define(session, wanted, options, self);
+  const wanted = await extended(session, definition, added);
+  // A repeated command that adds no folder must not change which one wins.
+  const { include } = wanted.include.length > definition.include.length ? wanted : definition;
+  return await define(session, { ...wanted, include }, options, self);
 }
 
 export async function update(name: string, options: DefineOptions, self: Command): Promise<Output> {
@@ -83,8 +83,7 @@ async function extended(
 ): Promise<Definition> {
   const include = new Set(before.include);
   for (const name of added.include) {
-    const source = await client.getEnvironment({ name, view: "secrets" }).catch(unlessMissing);
-    for (const folder of source?.folders.at(-1)?.definition?.include ?? []) {
+    for (const folder of await includesOf(client, name)) {
       if (folder !== home) include.add(folder);
     }
     include.delete(name);
@@ -96,11 +95,6 @@ async function extended(
     uses: [...new Set([...before.uses, ...added.uses])],
     allow: [...new Set([...before.allow, ...added.allow])],
   };
-}
-
-function unlessMissing(error: unknown): undefined {
-  if (!["secret_not_found", "unknown_operation"].includes(codeOf(error))) throw error;
-  return undefined;
 }
 
 /** For a folder without a definition. It replaces one that is deleted, or was never checked. */
@@ -143,11 +137,13 @@ async function define(
     ? { ...storedDefinition(session), action: "update", versions: [{ secretString }] }
     : await firstDefinition(client, home, wanted);
   const { readers, notes } = await lockedOutBy(session, wanted);
+  const losses = await lossesAround(session);
+  const remarks = [...notes, ...losses, ...(await copiedIncludes(session, wanted))];
   const plan: Plan = {
     changes: [change],
-    lines: [...differences(before ?? emptyDefinition, wanted), ...notes.map(oneLine)],
+    lines: [...differences(before ?? emptyDefinition, wanted), ...remarks.map(oneLine)],
     verbs: before ? ["Would update", "Updated"] : ["Would create", "Created"],
-    needsConsent: readers.length > 0,
+    needsConsent: readers.length + losses.length > 0,
   };
   const text = await apply(session, plan, options, self);
   return { json: { ...json, Changed: true, LockedOut: readers }, text };
@@ -194,11 +190,17 @@ export async function remove(name: string, options: DefineOptions, self: Command
   const plan: Plan = { changes, lines, verbs: ["Would delete", "Deleted"], needsConsent: true };
   const text = await apply(session, plan, options, self);
   const DryRun = options.dryRun === true;
-  const undo = ` For 30 days, ${quotedCommand("restore", { prefix: home, at: "TIME" })} brings it back.`;
   return {
     json: { Folder: home, Deleted: changes.map((each) => each.name), DryRun },
-    text: DryRun ? text : text + undo,
+    text: DryRun ? text : `${text} ${await undoAdvice(session)}`,
   };
+}
+
+async function undoAdvice({ client, home }: Session): Promise<string> {
+  const deleted = await unlessDenied(client.describeSecret({ secretId: definitionName(home) }));
+  const at =
+    deleted?.deletedDate === undefined ? "TIME" : new Date(deleted.deletedDate - 1).toJSON();
+  return `For 30 days, ${quotedCommand("restore", { prefix: home, at })} brings it back.`;
 }
 
 interface Plan {

@@ -17,7 +17,8 @@ import { confirm } from "../core/input.ts";
 import { isoDate, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
-import { checkFor, requirePossible } from "./save.ts";
+import { checkFor } from "./checked-batch.ts";
+import { requirePossible } from "./save.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 
 /** A function may wait 30 seconds for a database. */

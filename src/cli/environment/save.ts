@@ -20,13 +20,14 @@ import {
 import { originOf } from "../../contract/environment/variables.ts";
 import { absoluteId, folderOf } from "../../contract/references.ts";
 import { planLines } from "../changes/plan.ts";
-import { applyChanges, splitIntoBatches, type ApplyOptions } from "../core/batches.ts";
-import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
+import { splitIntoBatches } from "../core/batches.ts";
+import { CommandFailure, isCallError } from "../core/errors.ts";
 import { confirm } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
 import { attempt } from "../run/processes.ts";
-import { findProject, labelOf } from "../run/project.ts";
+import { labelOf } from "../run/project.ts";
+import { prepared } from "./checked-batch.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -139,11 +140,12 @@ export interface SaveOptions extends EnvironmentOptions {
 /** Throws if a step is `cannot`, and before the prompt if the server would reject the batch. */
 export async function save(
   session: Session,
-  { steps, changes }: Plan,
+  plan: Plan,
   options: SaveOptions,
   self: Command,
 ): Promise<Output> {
-  const { skipped = [], dryRun = false, yes = false, force = false } = options;
+  const { steps, changes } = plan;
+  const { skipped = [], dryRun = false, yes = false } = options;
   requirePossible(session, steps);
   if (session.isBareFolder && session.folders.at(-1)?.secrets.length === 0) {
     await (await import("../guesses/names.ts")).warnIfMistyped(session.client, session.home, self);
@@ -153,14 +155,18 @@ export async function save(
   const lines = planLines(rows.filter(({ action }) => action !== "unchanged"));
   const prompts = !dryRun && !yes && changes.length > 0;
   const Batches = splitIntoBatches(changes).length;
-  const apply = await checkedBatch(session, changes, options, self);
-  if (prompts || dryRun || force || Batches > 1) await apply({ dryRun: true });
+  const apply = await prepared(
+    session,
+    plan,
+    { force: options.force, isEarly: prompts || dryRun || Batches > 1 },
+    self,
+  );
   const summary = (verb: string): string => summaryOf(verb, session, made.length, steps.length);
   if (prompts) {
     printErr(`${[...lines, summary("Would change")].join("\n")}\n`);
     await confirm(options, "yes");
   }
-  if (!dryRun) await (force ? applyChanges(session.client, changes) : apply({}));
+  if (!dryRun) await apply();
   warnOfOverrides(session, made, self);
   const Plan = rows.map(({ name, action, detail }) => ({
     Name: name,
@@ -177,73 +183,6 @@ export async function save(
     },
     text: [...(prompts ? [] : lines), summary(dryRun ? "Would change" : "Changed")].join("\n"),
   };
-}
-
-/** Returns a function that sends the changes. With `force`, it only warns of a break. */
-async function checkedBatch(
-  session: Session,
-  changes: Plan["changes"],
-  { force }: SaveOptions,
-  self: Command,
-): Promise<(options: ApplyOptions) => Promise<unknown>> {
-  const check = await checkFor(session, changes, self);
-  return (options) =>
-    applyChanges(session.client, changes, { ...options, check }).catch((error: unknown) => {
-      if (!isCallError(error) || error.code !== "environments_broken") throw error;
-      if (force !== true) {
-        const hint = "Correct that first, or add --force to save it anyway.";
-        throw new CommandFailure(
-          "variable_rejected",
-          `Nothing was changed. ${error.message}`,
-          hint,
-        );
-      }
-      printWarning(error.message, self);
-    });
-}
-
-/** Undefined if the server cannot check these changes against the environments that they reach. */
-export async function checkFor(
-  session: Session,
-  changes: Plan["changes"],
-  self: Command,
-): Promise<ApplyOptions["check"]> {
-  if (!session.isUpgraded) return undefined;
-  // The server would take a reference to a variable of a later batch for a break.
-  if (splitIntoBatches(changes).length > 1) {
-    printWarning(
-      "These changes exceed one batch, so their effect on other environments is not checked.",
-      self,
-    );
-    return undefined;
-  }
-  let isReported = false;
-  const onHidden = (count: number): void => {
-    if (isReported) return;
-    isReported = true;
-    printWarning(
-      `The change is not checked against ${count} environment${count === 1 ? "" : "s"} that you may not describe.`,
-      self,
-    );
-  };
-  return { lists: await listsAround(session), onHidden };
-}
-
-/** The limit of `plain_environments`. */
-const maxLists = 100;
-
-/** The plain lists of folders that share this folder: its own, and those of the project. */
-async function listsAround({ definition, folders, home }: Session): Promise<string[][]> {
-  // A command that names its folder does not depend on a valid project file.
-  const found = await findProject().catch((error: unknown) => {
-    if (!(error instanceof UsageError)) throw error;
-    return undefined;
-  });
-  const lists = [
-    definition ? [] : folders.map(({ prefix }) => prefix),
-    ...(found?.project.version === 2 ? Object.values(found.project.environments) : []),
-  ].filter((list) => list.some((folder) => home.startsWith(folder) || folder.startsWith(home)));
-  return [...new Map(lists.map((list) => [list.join(), [...list]])).values()].slice(0, maxLists);
 }
 
 export function isConflict(error: unknown): boolean {

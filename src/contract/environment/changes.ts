@@ -5,7 +5,7 @@ import type { SecretChange } from "../../generated/public-contract.ts";
 import { folderOf, withAbsoluteReferences } from "../references.ts";
 import { autoMark, plainTag } from "../sensitive.ts";
 import { isSameValue, type Value } from "../undo/values.ts";
-import { definedFolder } from "./definition.ts";
+import { definedFolder, type Definition } from "./definition.ts";
 import { isGuardedInEnvironment, powerOf } from "./guarded-names.ts";
 import { brokenReferences, referencesIn, withVariablesLocated } from "./links.ts";
 import { looksLikeSetting } from "../obvious-settings.ts";
@@ -56,6 +56,8 @@ export interface Plan {
   readonly steps: readonly Step[];
   /** Each expects the version that was listed. Apply them only if no step is `cannot`. */
   readonly changes: readonly SecretChange[];
+  /** Present if one of the changes replaces the definition. */
+  readonly definition?: Definition;
 }
 
 export interface PlanChoices {

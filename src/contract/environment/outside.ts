@@ -53,11 +53,12 @@ export function withUses(
     return { ...step, action, notes: [...step.notes, note] };
   });
   if (uses.size === definition.uses.length) return plan;
+  const wanted = { ...definition, uses: [...uses] };
   const change = {
     name: definitionName(prefix),
     action: "update",
     expectedVersionId: definitionVersionId,
-    versions: [{ secretString: definitionText({ ...definition, uses: [...uses] }) }],
+    versions: [{ secretString: definitionText(wanted) }],
   } as const;
-  return { steps, changes: [change, ...plan.changes] };
+  return { steps, changes: [change, ...plan.changes], definition: wanted };
 }

@@ -21,7 +21,8 @@ export function promoted(variable: Variable, from: string): Wanted | { readonly 
   const notes = referencesInto(value, from).map(
     (name) => `its reference to ${name} becomes ./${name.slice(from.length)}`,
   );
-  if (relative.includes("holdfast:./") && addressIn(relative.replaceAll(/\{\{.*?\}\}/g, "x"))) {
+  const { host = "x" } = addressIn(relative.replaceAll(/\{\{.*?\}\}/g, "x")) ?? {};
+  if (relative.includes("holdfast:./") && !/^x(?::|$)/.test(host)) {
     notes.push(
       "it keeps the source's host and database, with the destination's values for its references",
     );

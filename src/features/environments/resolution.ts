@@ -124,7 +124,9 @@ export class Resolution {
       new ResolveError(`Cannot set ${name} from ${originOf(variable)}: ${reason}`);
     if (isGuardedInEnvironment(name) && definition?.allow.includes(name) !== true) {
       const remedy = quotedCommand("env update", prefix, { allow: name });
-      throw failure(`it controls ${powerOf(name)}. To allow that, run ${remedy}`);
+      throw failure(
+        `it controls ${powerOf(name)}. Someone who manages ${prefix} can allow that with ${remedy}`,
+      );
     }
     if (typeof value !== "string" || value.includes("\0")) throw failure("the value is binary");
     const { variable: maxOne, all } = maxEnvironmentBytes;

@@ -55,7 +55,7 @@ describe("a defined environment on the command line", () => {
   it("is deleted without the environments inside it, and by force if one includes it", async () => {
     const admin = await withStaging();
     await admin.store({ "staging/eu/OWN": "1" });
-    await admin.ok("env create APP/staging/eu/ --include staging");
+    await admin.ok("env create APP/staging/eu/ --include staging --yes");
 
     assert.match(await admin.ok("env show staging"), /IncludedBy\W+APP\/staging\/eu\//);
     await admin.fails("env delete staging --yes", /In APP\/staging\/eu\/.*--force/);
@@ -82,6 +82,81 @@ describe("a defined environment on the command line", () => {
     await admin.ok("env update staging --include mail --remove-include shared --yes");
 
     assert.deepEqual(await served(admin, "staging/"), { HOST: "staging", KEY: "hunter2" });
+  });
+
+  it("keeps what it inherits when another is copied over it", async () => {
+    const admin = await withStaging();
+    await admin.store({ "live/URL": "live" });
+    await admin.ok("env create prod --include live");
+
+    await admin.ok("copy APP/staging/ APP/prod/ --overwrite --yes");
+
+    assert.deepEqual(await served(admin, "prod/"), { HOST: "staging", URL: "live" });
+  });
+
+  it("names who lacks a secret that it begins to use, and one that it no longer needs", async () => {
+    const admin = await withStaging();
+    await admin.store({ "keys/K": "k" });
+    await admin.as("web", "read APP/staging/");
+
+    const { stderr } = await admin.type("set A={{holdfast:APP/keys/K}} B={{holdfast:APP/keys/K}}");
+
+    assert.match(stderr, /user\/web-APP is locked out/);
+    assert.equal((await admin.type("unset A")).stderr, "");
+    assert.match((await admin.type("unset B")).stderr, /--remove-use APP\/keys\/K/);
+  });
+
+  it("says what a change of its definition means for other environments", async () => {
+    const admin = await withStaging();
+    await admin.store({ "staging/db/USER": "u", "new/N": "n" });
+    await admin.ok("env create qa --include staging");
+
+    await admin.fails("env create APP/staging/db/", /db\/USER out of APP\/staging\/, APP\/qa\//);
+    assert.match(
+      await admin.ok("env update staging --include new --yes"),
+      /same change in APP\/qa/,
+    );
+    assert.match(
+      await admin.ok("env create qa --include staging --yes"),
+      /APP\/new\/, APP\/staging/,
+    );
+    const removal = "env update qa --remove-include staging --force";
+    assert.match(await admin.ok(removal), /still includes APP\/shared\//);
+  });
+
+  it("takes a confirmed guarded variable with a warning, but no break beside it", async () => {
+    const admin = await withStaging();
+    await admin.store({ "keys/K": "k", "x/K": "{{holdfast:APP/keys/K}}", "x/NODE_OPTIONS": "-v" });
+    const stdin = "NODE_OPTIONS=--no-warnings\n";
+
+    await admin.fails("promote APP/x/ staging --yes", /--use APP\/keys\/K/);
+    const { exitCode, stderr } = await admin.type("import - --yes", { stdin });
+
+    assert.equal(exitCode, 0, stderr);
+    assert.match(stderr, /--allow NODE_OPTIONS/);
+  });
+
+  it("gets the layers of version 2 even if it was defined without them", async () => {
+    const admin = Workspace.project(node, "[APP/shared/, APP/prod/]");
+    await admin.store({ "shared/A": "1" });
+    await admin.ok("env create APP/prod/");
+
+    await admin.ok("setup APP --yes");
+
+    assert.deepEqual(await served(admin, "prod/"), { A: "1" });
+  });
+
+  it("is missed by a late set, and returns as advised, with a warning if it is broken", async () => {
+    const admin = await withStaging();
+    await admin.ok("env create qa --include staging");
+    await admin.store({ "staging/OLD": "1", "qa/A": "{{holdfast:./OLD}}" });
+    const [, undo = ""] = /"holdfast (.*)"/.exec(await admin.ok("env delete qa --yes")) ?? [];
+    await admin.ok("unset OLD");
+
+    assert.match((await admin.type("set -e APP/qa/ OLD=2 --dry-run")).stderr, /has no definition/);
+    assert.match((await admin.type(`${undo} --yes`)).stderr, /no longer resolve. In APP\/qa\/: A/);
+    await admin.ok("set OLD=3");
+    assert.equal(await admin.ok("get -e qa A"), "3");
   });
 
   it("is known to completion, near matches and a second -e", async () => {
