@@ -329,9 +329,9 @@ function sourceReference(
   { secretString = "" }: Value,
 ): string | undefined {
   if (!from.isPrefix || from.name === to.name) return undefined;
-  const source = sourcesIn(name, secretString)?.find((each) => each.startsWith(from.name));
-  if (source !== undefined) {
-    return `${name} refers to ${source}, as its source does. Change it if it should refer to the copy.`;
+  const sources = sourcesIn(name, secretString) ?? [];
+  if (sources.length > 0) {
+    return `${name} refers to ${sources.join(", ")}, as its source does. Change that with "env update" if the copy should not.`;
   }
   const [id] = referencesInto(secretString, from.name);
   return (

@@ -47,7 +47,7 @@ export async function prepared(
   (await missingDefinition(session)).forEach(warn);
   return async () => {
     await (isForced ? applyChanges(client, changes) : send(changes, "apply", rejectBreak));
-    if (!isForced) (await unusedSources(session, plan)).forEach(warn);
+    (await unusedSources(session, plan)).forEach(warn);
   };
 }
 

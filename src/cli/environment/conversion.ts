@@ -3,6 +3,8 @@ import { isOutage } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { definitionName, type Definition } from "../../contract/environment/definition.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
 import { variablesOf, type Variable } from "../../contract/environment/variables.ts";
 import { planLines } from "../changes/plan.ts";
 import { applyChanges, type Change } from "../core/batches.ts";
@@ -109,7 +111,7 @@ async function changedBy(
   warn: (warning: string) => void,
 ): Promise<readonly ChangedValue[] | string> {
   const { client, home, environment } = before;
-  const { include } = definitions.get(home) ?? emptyDefinition;
+  const { include, allow } = definitions.get(home) ?? emptyDefinition;
   const after = await Session.open(client, { ...environment, folders: [...include, home] });
   for (const session of [before, after]) {
     await session.read();
@@ -125,6 +127,13 @@ async function changedBy(
   });
   const variables = variablesOf(folders);
   resolveIn(folders, variables, { resolver: after.resolver, warn });
+  for (const name of [...variables.keys()].filter(
+    (each) => isGuardedInEnvironment(each) && !allow.includes(each),
+  )) {
+    warn(
+      `Other clients can read ${home} only after ${quotedCommand("env update", home, { allow: name })}.`,
+    );
+  }
   const changed: ChangedValue[] = [];
   for (const Name of new Set([...before.variables.keys(), ...variables.keys()])) {
     const Detail = await difference(

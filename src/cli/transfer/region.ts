@@ -89,6 +89,13 @@ export class RegionDestination implements Destination {
     const current = await storedVersion(this.#client, secret.name, undefined);
     const wanted = currentOf(secret);
     const checks = { value: wanted === undefined || hasValue(current, wanted) };
+    // The file may be staging's, and the destination production.
+    if (!checks.value && sourcesIn(secret.name, current?.secretString) !== undefined) {
+      return {
+        state: "invalid",
+        reason: 'it would change what an environment inherits; see "env update"',
+      };
+    }
     const differences = failing({
       ...checks,
       ...(await this.#versionChecks(secret, current)),

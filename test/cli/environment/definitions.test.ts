@@ -84,12 +84,14 @@ describe("a defined environment on the command line", () => {
     assert.deepEqual(await served(admin, "staging/"), { HOST: "staging", KEY: "hunter2" });
   });
 
-  it("keeps what it inherits when another is copied over it", async () => {
+  it("keeps what it inherits when another is copied or imported over it", async () => {
     const admin = await withStaging();
     await admin.store({ "live/URL": "live" });
     await admin.ok("env create prod --include live");
 
     await admin.ok("copy APP/staging/ APP/prod/ --overwrite --yes");
+    await admin.ok("export s.json --prefix APP/staging/");
+    await admin.fails("import s.json --prefix APP/prod/ --existing overwrite --yes", /inherits/);
 
     assert.deepEqual(await served(admin, "prod/"), { HOST: "staging", URL: "live" });
   });
