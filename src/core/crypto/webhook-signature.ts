@@ -19,7 +19,7 @@ export function isSigningKey(text: string): boolean {
 /** Lets two regions compare a webhook's keys. It is never stored or shown, and signs nothing. */
 export function signingKeyDigest(signingKey: string, webhook: string): string {
   using key = Plaintext.take(utf8(signingKey));
-  return hex(hmacSha256(key.reveal(), [utf8(`holdfast webhook key ${webhook}`)]));
+  return hex(hmacSha256(key.reveal(), [utf8(`signing-key-digest ${webhook}`)]));
 }
 
 /** `sentAt`, in epoch milliseconds, is the time of this attempt, not of the event. */

@@ -64,7 +64,7 @@ describe("RateLimits", () => {
   it("has a row of AWS for every operation of Secrets Manager", () => {
     const ours = Object.entries(rows).filter(
       ([, row]) =>
-        !("service" in row && row.service === "Changes") &&
+        !("service" in row && ["Changes", "Environments"].includes(row.service)) &&
         !["cluster", "access", "watch", "status"].includes(row.rate),
     );
 

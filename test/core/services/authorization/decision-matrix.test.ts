@@ -322,7 +322,9 @@ describe("the decision on every operation", () => {
     const asking = await userWith(node, { ...statementOn("*"), Resource: "arn:aws:*:*:*:*" });
     for (const operation of operations) {
       const needsAllow = askedActions[operation][1] !== "unless denied";
-      const wanted = rows[operation].on === "*" && needsAllow ? "access_denied" : "allowed";
+      // That row describes the request for a definition. This one is for a list of folders.
+      const isOnAll = rows[operation].on === "*" || operation === "GetEnvironment";
+      const wanted = isOnAll && needsAllow ? "access_denied" : "allowed";
       assert.equal(
         await decisionOn(node, operation, asking),
         withoutRule(operation, wanted),

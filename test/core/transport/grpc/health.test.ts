@@ -10,6 +10,7 @@ const services = [
   "",
   "holdfast.v1.SecretsManager",
   "holdfast.v1.Access",
+  "holdfast.v1.Environments",
   "holdfast.v1.Grants",
   "holdfast.v1.Incidents",
   "holdfast.v1.Keys",
