@@ -5,9 +5,6 @@ import { collect, command } from "../core/command.ts";
 import { planOptions } from "../core/input.ts";
 import type { DefineOptions } from "../environment/define.ts";
 
-const define = () => import("../environment/define.ts");
-const definitions = () => import("../environment/definitions.ts");
-
 const environmentArgument = [
   "<environment>",
   "an environment of holdfast.yaml, or a folder such as shop/dev/",
@@ -28,13 +25,13 @@ export const commands = [
   command("env list", "list the environments, and what each inherits", "", "shop/previews/")
     .argument("[prefix]", "only below this folder; default: the project's application")
     .call(async (client, prefix: string | undefined, _options: object, self: Command) =>
-      (await definitions()).list(client, prefix, self),
+      (await import("../environment/definitions.ts")).list(client, prefix, self),
     ),
 
   command("env show", "show a definition, and the environments that include it", "staging")
     .argument(...environmentArgument)
     .run(async (name: string, _options: object, self: Command) =>
-      (await definitions()).show(name, self),
+      (await import("../environment/definitions.ts")).show(name, self),
     ),
 
   command("env create", "define an environment", "qa", "shop/previews/12/ --include shop/staging/")
@@ -42,7 +39,7 @@ export const commands = [
     .addOptions([...additions, ...batchOptions])
     .details("If the environment exists, it only gets what its definition lacks.")
     .run(async (name: string, options: DefineOptions, self: Command) =>
-      (await define()).create(name, options, self),
+      (await import("../environment/define.ts")).create(name, options, self),
     ),
 
   command("env update", "change the definition of an environment", "prod --include shared/")
@@ -54,7 +51,7 @@ export const commands = [
     .addOptions(batchOptions)
     .details("Including an environment also includes the folders that it includes at that time.")
     .run(async (name: string, options: DefineOptions, self: Command) =>
-      (await define()).update(name, options, self),
+      (await import("../environment/define.ts")).update(name, options, self),
     ),
 
   command("env delete", "delete an environment with its own variables", "shop/previews/12/ --yes")
@@ -62,6 +59,6 @@ export const commands = [
     .addOptions(batchOptions)
     .details("It can be restored for 30 days. Environments inside its folder stay.")
     .run(async (name: string, options: DefineOptions, self: Command) =>
-      (await define()).remove(name, options, self),
+      (await import("../environment/define.ts")).remove(name, options, self),
     ),
 ];

@@ -28,7 +28,7 @@ import {
   requireProfile,
   type Profile,
 } from "../core/profiles.ts";
-import { projectServer } from "../run/found-file.ts";
+import { projectServer } from "../core/found-file.ts";
 import { consoleOriginOf, isRemoteShell, tokenBySingleSignOn } from "./login-sso.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 

@@ -37,7 +37,7 @@ async function init(
   { upcase, force }: InitOptions,
   self: Command,
 ): Promise<Output> {
-  const { projectFileName } = await import("../run/found-file.ts");
+  const { projectFileName } = await import("../core/found-file.ts");
   const { parseProject, projectText } = await import("../run/project-file.ts");
   const file = resolve(projectFileName);
   try {

@@ -6,8 +6,8 @@ import { maxFileBytes } from "../../base/text-file.ts";
 import type { AnswerNote, ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment, readSetting, SettingsError } from "../../client/environment.ts";
 import { withRegionCas } from "../../client/region-cas.ts";
-import { projectServer } from "../run/found-file.ts";
-import { serverIn } from "../run/plain-project.ts";
+import { projectServer } from "./found-file.ts";
+import { serverIn } from "./plain-project.ts";
 import { isSettingsError } from "./errors.ts";
 import { holdNotices, printWarning, showProgress } from "./output.ts";
 import {

@@ -10,9 +10,9 @@ import { planLines } from "../changes/plan.ts";
 import { applyChanges, type Change } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";
 import { resolveIn } from "../run/listed-variables.ts";
-import type { FolderProject } from "../run/plain-project.ts";
+import type { FolderProject } from "../core/plain-project.ts";
 import { firstDefinition } from "./define.ts";
-import { definitionsOf, emptyDefinition } from "./definitions.ts";
+import { definitionsOf, emptyDefinition } from "../core/list-definitions.ts";
 import { Session } from "./session.ts";
 
 type Definitions = ReadonlyMap<string, Definition>;

@@ -3,37 +3,11 @@ import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Definition } from "../../contract/environment/definition.ts";
-import { byStage } from "../../contract/environment/stages.ts";
-import { pagesOf } from "../../contract/pages.ts";
 import { unlessDenied, UsageError } from "../core/errors.ts";
+import { definitionsOf, emptyDefinition } from "../core/list-definitions.ts";
 import type { Output } from "../core/output.ts";
-import { isEnvironmentName } from "../run/plain-project.ts";
 import { environmentOf, findFolderProject, type Environment } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
-
-export const emptyDefinition: Definition = { include: [], uses: [], allow: [] };
-
-/** Those that the caller may describe, by folder. */
-export async function definitionsOf(
-  client: HoldfastClient,
-  filter: { readonly prefix?: string | undefined; readonly source?: string },
-): Promise<Map<string, Definition>> {
-  const found = new Map<string, Definition>();
-  const pages = pagesOf((nextToken) => client.listEnvironments({ ...filter, nextToken }));
-  for await (const { environments } of pages) {
-    for (const { prefix = "", definition = emptyDefinition } of environments) {
-      found.set(prefix, definition);
-    }
-  }
-  return found;
-}
-
-/** The environment names of the folders that are directly in `application`. */
-export function namesIn(application: string, folders: Iterable<string>): string[] {
-  return Array.from(new Set(folders), (folder) => folder.slice(application.length, -1))
-    .filter(isEnvironmentName)
-    .sort(byStage);
-}
 
 /** For a command that works on the definition, and so reads no value. Throws `UsageError`. */
 export async function definable(

@@ -25,7 +25,7 @@ import { CommandFailure, isCallError } from "../core/errors.ts";
 import { confirm } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
-import { attempt } from "../run/processes.ts";
+import { attempt } from "../core/attempt.ts";
 import { labelOf } from "../run/project.ts";
 import { prepared } from "./checked-batch.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";

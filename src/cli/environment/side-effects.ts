@@ -11,7 +11,7 @@ import {
 import { hasVariables } from "../../contract/environment/variables.ts";
 import { folderOf } from "../../contract/references.ts";
 import { isCallError, unlessDenied } from "../core/errors.ts";
-import { definitionsOf } from "./definitions.ts";
+import { definitionsOf } from "../core/list-definitions.ts";
 import type { Session } from "./session.ts";
 
 /** Each costs a dry run. */

@@ -9,6 +9,7 @@ import { knownHolders, namesOfKind } from "../core/bare-names.ts";
 import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, isSettingsError } from "../core/errors.ts";
 import { environmentOf, findFolderProject } from "../run/project.ts";
+import { definitionsOf, namesIn } from "../core/list-definitions.ts";
 import { printWarning } from "../core/output.ts";
 import { holderKinds, parametersOf } from "../core/parameters.ts";
 
@@ -135,7 +136,6 @@ export async function projectEnvironments(client: HoldfastClient): Promise<Map<s
     const entries = project?.version === 2 ? Object.entries(project.environments) : [];
     return new Map(entries.map(([name, folders]) => [name, folders.at(-1) ?? ""]));
   }
-  const { definitionsOf, namesIn } = await import("../environment/definitions.ts");
   const { application: prefix } = project;
   const defined = await definitionsOf(client, { prefix }).catch((error: unknown) => {
     if (!isCallError(error)) throw error;

@@ -2,7 +2,8 @@
 import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { survivesExec, type Invocation } from "./inheritance.ts";
-import { attempt, keepOutputBlocking } from "./processes.ts";
+import { attempt } from "../core/attempt.ts";
+import { keepOutputBlocking } from "./processes.ts";
 
 type Execve = (file: string, argv: readonly string[], environment: object) => never;
 

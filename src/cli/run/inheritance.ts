@@ -6,7 +6,7 @@ import { shellQuoted } from "../../base/env-file.ts";
 import { CommandFailure } from "../core/errors.ts";
 import { stdioFor } from "../local/subprocess.ts";
 import type { Variables } from "./environment.ts";
-import { attempt } from "./processes.ts";
+import { attempt } from "../core/attempt.ts";
 
 export interface Invocation {
   readonly argv: readonly string[];

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { isatty } from "node:tty";
+import { attempt } from "../core/attempt.ts";
 
 interface ProcessRow {
   readonly pid: number;
@@ -88,12 +89,4 @@ export function dieOf(signal: NodeJS.Signals): never {
   attempt(() => process.on(signal, () => undefined).removeAllListeners(signal));
   if (process.pid !== 1) process.kill(process.pid, signal);
   process.exit(128 + constants.signals[signal]);
-}
-
-export function attempt<Result>(action: () => Result): Result | undefined {
-  try {
-    return action();
-  } catch {
-    return undefined;
-  }
 }

@@ -14,7 +14,7 @@ import {
   serverIn,
   type ApplicationProject,
   type FolderProject,
-} from "./plain-project.ts";
+} from "../core/plain-project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const tooMany = `must have at most ${maxEntries} entries`;

@@ -11,9 +11,9 @@ import {
   projectFileName,
   projectInput as input,
   readFound,
-} from "./found-file.ts";
-import { isEnvironmentName, plainProject, type ApplicationProject } from "./plain-project.ts";
-import { attempt } from "./processes.ts";
+} from "../core/found-file.ts";
+import { isEnvironmentName, plainProject, type ApplicationProject } from "../core/plain-project.ts";
+import { attempt } from "../core/attempt.ts";
 import type { Project, ProjectEnvironment } from "./project-file.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 

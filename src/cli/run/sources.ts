@@ -7,7 +7,7 @@ import { keyValue, type KeyValue } from "../core/command.ts";
 import { UsageError } from "../core/errors.ts";
 import { projectOverrides, readEnvFiles, type FileChoices } from "./env-files.ts";
 import { inheritedReference, soleReference, type EnvFile, type Sources } from "./environment.ts";
-import { nearestFile } from "./found-file.ts";
+import { nearestFile } from "../core/found-file.ts";
 import type { ProjectEnvironment } from "./project-file.ts";
 import {
   chosenIn,

@@ -1,6 +1,6 @@
 // Errors of environments. Only a missing definition is "not found": on that error, AWS clients
 // retry, or delete what they have synchronized.
-import { error, invalidParameter, invalidState, limitExceeded } from "./error-row.ts";
+import { error, invalidParameter, invalidState } from "./error-row.ts";
 
 export const environmentErrors = {
   definition_invalid: error<{ reason: string }>(
@@ -17,7 +17,7 @@ export const environmentErrors = {
       `With this change, an environment would no longer resolve. ${problems.join(" ")}`,
   ),
   folders_not_listed: error<{ reason: string }>(
-    limitExceeded,
+    invalidState,
     ({ reason }) => `The folders cannot be read in one call. ${reason}.`,
   ),
 };

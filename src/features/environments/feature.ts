@@ -5,14 +5,14 @@ import { onListing } from "../../core/services/requirements.ts";
 import { acceptanceOf, proposeChecked } from "./accept-definitions.ts";
 import { describeAsSecret, readAsSecret } from "./as-secret.ts";
 import { checkBatch } from "./check-batch.ts";
-import * as getEnvironment from "./get-environment.ts";
-import * as listEnvironments from "./list-environments.ts";
+import { getEnvironment, toGetEnvironment } from "./get-environment.ts";
+import { listEnvironments } from "./list-environments.ts";
 
-export const environmentHandlers = handlersIn(getEnvironment, listEnvironments);
+export const environmentHandlers = handlersIn({ getEnvironment, listEnvironments });
 
 export const environments = defineFeature({
   name: "environments",
-  requirements: { GetEnvironment: getEnvironment.toGetEnvironment, ListEnvironments: onListing },
+  requirements: { GetEnvironment: toGetEnvironment, ListEnvironments: onListing },
   environments: { acceptanceOf, proposeChecked, checkBatch, readAsSecret, describeAsSecret },
   start: () => ({ handlers: environmentHandlers }),
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
-import { plainProject } from "../../../src/cli/run/plain-project.ts";
+import { plainProject } from "../../../src/cli/core/plain-project.ts";
 import { until } from "../../support/waiting.ts";
 import { Background, holdfast } from "../background.ts";
 import { startDevNode, type DevNode } from "../dev-node.ts";

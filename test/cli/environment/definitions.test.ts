@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
-import { plainProject } from "../../../src/cli/run/plain-project.ts";
+import { plainProject } from "../../../src/cli/core/plain-project.ts";
 import { startDevNode, type DevNode } from "../dev-node.ts";
 import { Workspace } from "./workspace.ts";
 

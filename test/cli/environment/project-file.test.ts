@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { plainProject } from "../../../src/cli/run/plain-project.ts";
+import { plainProject } from "../../../src/cli/core/plain-project.ts";
 import { parseProject } from "../../../src/cli/run/project-file.ts";
 
 describe("a project file of version 2", () => {

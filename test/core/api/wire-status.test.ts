@@ -186,7 +186,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   definition_invalid: "InvalidParameterException",
   environment_unresolved: "InvalidRequestException",
   environments_broken: "InvalidRequestException",
-  folders_not_listed: "LimitExceededException",
+  folders_not_listed: "InvalidRequestException",
   region_inactive: "InvalidRequestException",
   stand_in_required: "InvalidRequestException",
   region_join_impossible: "InvalidRequestException",

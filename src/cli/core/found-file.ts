@@ -4,10 +4,10 @@ import { dirname, join } from "node:path";
 import type { Command } from "commander";
 import { textIfRegular } from "../../base/followed-file.ts";
 import { readFailure, readTextFile, TextError } from "../../base/text-file.ts";
-import { UsageError } from "../core/errors.ts";
-import type { Input } from "../core/input.ts";
+import { UsageError } from "./errors.ts";
+import type { Input } from "./input.ts";
 import { serverIn } from "./plain-project.ts";
-import { attempt } from "./processes.ts";
+import { attempt } from "./attempt.ts";
 
 export const projectFileName = "holdfast.yaml";
 export const projectInput = { what: "the project file", limitBytes: 64 * 1024 };
