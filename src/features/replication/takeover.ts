@@ -23,7 +23,10 @@ export function beginTakeover(records: PlannedRecords, view: StateView, from: st
 /** Ends the period but keeps its record, for a failback that still has problems to report. */
 export function closeTakeover(call: ProposingCall, from: string): Promise<void> {
   return changeRecords(call, (records) => {
-    markClosed(records, call.deps.group.view, from);
+    const known = records.get(recordTables.takeover, from);
+    if (known === undefined || known.endOrder !== undefined) return;
+    const endOrder = call.deps.group.view.counters().nextOrder;
+    records.put(recordTables.takeover, from, { ...known, endOrder });
   });
 }
 
@@ -31,7 +34,10 @@ export function closeTakeover(call: ProposingCall, from: string): Promise<void> 
 export function markClosed(records: PlannedRecords, view: StateView, from: string): void {
   const known = records.get(recordTables.takeover, from);
   if (known === undefined || known.endOrder !== undefined) return;
-  records.put(recordTables.takeover, from, { ...known, endOrder: view.counters().nextOrder });
+  const { nextOrder } = view.counters();
+  // 0 says that nothing was created, so no failback is due.
+  const endOrder = nextOrder > known.firstOrder ? nextOrder : 0;
+  records.put(recordTables.takeover, from, { ...known, endOrder });
 }
 
 export function endTakeover(call: ProposingCall, from: string): Promise<void> {

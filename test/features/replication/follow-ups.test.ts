@@ -344,3 +344,19 @@ describe("readiness", () => {
     assert.equal((await unserved(13))?.length, 2);
   });
 });
+
+describe("a takeover that its lender ends with a failover of its own", () => {
+  for (const created of [[], ["app/new"]]) {
+    it(`asks for a failback only for new secrets, of which it has ${created.length}`, async () => {
+      await protectedPair();
+      await pair.europe.call("FailOver", { from });
+      await pair.settle();
+      for (const name of created) await pair.europe.call("CreateSecret", { name, ...written("1") });
+
+      await pair.america.call("FailOver", { from: to });
+      await pair.settle();
+
+      assert.equal((await followUps(pair.europe)).includes("its failback"), created.length > 0);
+    });
+  }
+});

@@ -206,9 +206,8 @@ async function unfinishedTakeovers(view: QueryView, here: string): Promise<Probl
       const takeover = home?.region === region && readRecord(view, recordTables.takeover, region);
       if (!takeover) return false;
       const { firstOrder, endOrder, deletions } = takeover;
-      return (
-        deletions.length > 0 || endOrder !== undefined || view.counters().nextOrder > firstOrder
-      );
+      if (deletions.length > 0) return true;
+      return endOrder === undefined ? view.counters().nextOrder > firstOrder : endOrder > 0;
     })
     .map(({ region }) =>
       warningOf(
