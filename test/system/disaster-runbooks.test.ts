@@ -210,8 +210,8 @@ describe("the disaster runbooks, under an unchanged boto3 program", () => {
     const next = reader(commands, { "us-east-1": america, "eu-west-1": europe });
     await server.stop("SIGKILL");
 
-    await next(/failover .* --dry-run/);
-    await next(/failover .* --yes/);
+    await next(/failover --dry-run/);
+    await next(/failover --yes/);
     repoint(europe);
     await rotate(europe);
     await america.start(init("us-east-1")).ready();
