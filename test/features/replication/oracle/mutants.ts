@@ -27,10 +27,10 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a failback overlooks new secrets",
     file: "src/features/replication/operations/failback-review.ts",
-    find: "this.#noteIfNew(secret, before);",
-    replace: "return;",
+    find: "this.#request.keepNew !== true || isReplica(secret)",
+    replace: "isReplica(secret)",
     seed: 3,
-    finding: /values of \w+\/\w+: \(no\) with disasters/,
+    finding: /the failback succeeds, and these are not back[^]*'new\//,
   },
   {
     name: "a session is valid only in its region",
