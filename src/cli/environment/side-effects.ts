@@ -89,7 +89,7 @@ export async function copiedIncludes(
   ];
 }
 
-/** Call it after the plan was applied. Whoever gets the environment would get such a secret too. */
+/** Call it after the plan was applied. `--with-sources` would still grant such a secret. */
 export async function unusedSources(session: Session, plan: Plan): Promise<readonly string[]> {
   const { client, home, variables } = session;
   const { definition = session.definition } = plan;
