@@ -2,8 +2,8 @@
 
 /** By the prefix of a built-in function's name: what URLs and frameworks call it, and its port. */
 const engines = {
-  postgres: [/^(?:postgres|postgis|pg)/, 5432],
-  mysql: [/^mysql/, 3306],
+  postgres: [/^(?:postgres|postgis|pg|psql)/, 5432],
+  mysql: [/^(?:mysql|trilogy)/, 3306],
   mariadb: [/^maria/, undefined],
   redis: [/^(?:redis|valkey)/, 6379],
   mongodb: [/^mongo/, 27_017],
@@ -25,6 +25,10 @@ export function engineAt(port: number | undefined): Engine | undefined {
 
 const passwordEnding = /(?:PASSWORD|PASSWD|PASS|PWD)$/;
 const urlEnding = /(?:URL|URI|DSN|CONNECTION_STRING)$/;
+
+export function namesPassword(name: string): boolean {
+  return passwordEnding.test(name);
+}
 
 /** Whether the name is worth an offer to rotate it. */
 export function mayNameLogin(name: string): boolean {
