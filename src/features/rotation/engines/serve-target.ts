@@ -1,6 +1,5 @@
 // The driver process for one target. It runs the node's requests, and holds no state worth keeping,
 // so the node may kill it at any time.
-import { constants, getPriority, setPriority } from "node:os";
 import { Worker } from "node:worker_threads";
 import { assert } from "../../../base/assert.ts";
 import { sharedMonotonicMs } from "../../../base/clock.ts";
@@ -50,13 +49,6 @@ function isolate(): void {
   new Worker(compiledProgram("features/rotation/engines/target-process-watch"), {
     workerData: Number(process.argv[2]),
   });
-  // Lower the priority, so that a driver that spins takes no CPU time from the node.
-  try {
-    // Only root may lower a nice value, and the node may have been started with a high one.
-    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
-  } catch {
-    // A sandbox may forbid the call. Rotation works at any priority.
-  }
 }
 
 async function responseTo(work: Promise<unknown>): Promise<TargetResponse> {
