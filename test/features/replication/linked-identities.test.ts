@@ -361,3 +361,20 @@ describe("who decides about identities", () => {
     assert.ok(asia.parts.access.known.principal("user/alice"));
   });
 });
+
+describe("a new follower that has reached its source", () => {
+  it("is not ready before it has received the identities", async () => {
+    const pair = await FleetInProcess.open(here, there);
+    await pair.region(here).call("ShareIdentities", { region: there });
+    await pair.region(there).call("FollowIdentities", { region: here });
+    const lacksIdentities = async (): Promise<boolean> => {
+      const { findings = [] } = await pair.region(here).call("CheckReadiness", { to: there });
+      return findings.some(({ kind }) => kind === "identities_not_shared");
+    };
+
+    await pair.region(there).push(here);
+    assert.equal(await lacksIdentities(), true);
+    await pair.settle();
+    assert.equal(await lacksIdentities(), false);
+  });
+});

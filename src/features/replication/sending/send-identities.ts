@@ -84,7 +84,8 @@ async function isSourceFor(
 ): Promise<boolean> {
   if (!(await mayReceive(call, to, { theirs, home }))) return false;
   if (!isLater(theirs, home)) return home.region === call.deps.identity.region;
-  await followLater({ call }, theirs);
+  // A new follower leaves epoch 0 with its last batch, so that it is not ready before that.
+  if (home.epoch > 0 || theirs.region !== home.region) await followLater({ call }, theirs);
   return false;
 }
 

@@ -54,7 +54,8 @@ export class Scenario {
         await until("the next change has a later date", () => Date.now() > at.getTime());
       }
     } catch (error) {
-      throw new Error([...this.#log, inspect(this.#now.store)].join("\n"), { cause: error });
+      const lines = [String(error), ...this.#log, inspect(this.#now.store)];
+      throw new Error(lines.join("\n"), { cause: error });
     }
   }
 
