@@ -22,10 +22,19 @@ const { nodeOptionsFor } = await import(
   pathToFileURL("dist/src/contract/local/node-options.js").href
 );
 
-/** Large libraries that would share a chunk with our code, and so would not be minified. */
-const separateLibraries = {
-  cli: { name: "aws-sdk", test: /node_modules.@(aws-sdk|smithy)/ },
-  node: { name: "x509", test: /node_modules.(@peculiar|reflect-metadata)/ },
+const generatedCode = /dist.src.generated./;
+
+/** Large libraries and generated code, which would otherwise not be minified. */
+const separateChunks = {
+  cli: [{ name: "aws-sdk", test: /node_modules.@(aws-sdk|smithy)/ }],
+  node: [
+    { name: "x509", test: /node_modules.(@peculiar|reflect-metadata)/ },
+    // The MySQL driver needs this one without the generated code.
+    { name: "long", test: /node_modules.long\b/ },
+    { name: "generated", test: generatedCode },
+    { name: "parsers", test: /node_modules.(yaml|zod)\b/ },
+    { name: "grpc", test: /node_modules.@grpc/ },
+  ],
 };
 
 /** Returns the bundled files of the programs that are shipped. */
@@ -64,7 +73,7 @@ async function bundleGroup(group, programs) {
       dynamicImportInCjs: false,
       entryFileNames: "[name].cjs",
       chunkFileNames: "[name]-[hash].cjs",
-      codeSplitting: { groups: [separateLibraries[group]] },
+      codeSplitting: { groups: separateChunks[group] },
       comments: false,
       // One other character would double the memory that a chunk's source takes.
       charset: "ascii",
@@ -176,11 +185,13 @@ function withSourceMaps() {
  * @returns {import("rolldown").Plugin}
  */
 function withMinifiedLibraries() {
+  const isOurs = (/** @type {string} */ id) =>
+    id.startsWith(resolve("dist")) && !generatedCode.test(id);
   return {
     name: "minified-libraries",
     async generateBundle(_options, files) {
       for (const chunk of Object.values(files).filter((file) => file.type === "chunk")) {
-        if (chunk.moduleIds.some((id) => id.startsWith(resolve("dist")))) continue;
+        if (chunk.moduleIds.some(isOurs)) continue;
         chunk.code = (
           await transform(chunk.code, { minify: true, keepNames: true, target: "node20" })
         ).code;
