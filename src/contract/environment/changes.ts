@@ -57,7 +57,7 @@ export interface Plan {
   /** Each expects the version that was listed. Apply them only if no step is `cannot`. */
   readonly changes: readonly SecretChange[];
   /** Present if one of the changes replaces the definition. */
-  readonly definition?: Definition;
+  readonly definition?: Definition | undefined;
 }
 
 export interface PlanChoices {
