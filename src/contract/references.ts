@@ -86,13 +86,26 @@ function referenceTo(id: string, fields: readonly string[]): Reference {
 
 /** `source` names the text in errors. Other uses of braces are literal. Throws `ResolveError`. */
 export function parseTemplate(text: string, source: string): Template {
-  const parts: (string | Reference)[] = [];
+  return templatePieces(text, source).map(({ part }) => part);
+}
+
+interface TemplatePiece {
+  readonly part: string | Reference;
+  readonly written: string;
+}
+
+/** The parts of `parseTemplate`, each with the text that it was parsed from. */
+export function templatePieces(text: string, source: string): readonly TemplatePiece[] {
+  const pieces: TemplatePiece[] = [];
+  const addText = (part: string, written = part): void => {
+    if (part !== "") pieces.push({ part, written });
+  };
   let end = 0;
   for (const { 0: opened, 1: escape, 2: scheme, index } of text.matchAll(opening)) {
     if (index < end) continue;
-    parts.push(text.slice(end, index));
+    addText(text.slice(end, index));
     if (escape !== "") {
-      parts.push("{{");
+      addText("{{", "{{!");
       end = index + "{{!".length;
       continue;
     }
@@ -100,13 +113,15 @@ export function parseTemplate(text: string, source: string): Template {
     const [, inner] = /^([^\n]*?)\}\}/.exec(text.slice(start, start + maxReferenceLength)) ?? [];
     try {
       if (inner === undefined) throw new ResolveError('expected "}}" on the same line');
-      parts.push(scheme === "holdfast" ? parseFiltered(inner) : parseCloudFormation(inner.trim()));
+      const part = scheme === "holdfast" ? parseFiltered(inner) : parseCloudFormation(inner.trim());
       end = start + inner.length + "}}".length;
+      pieces.push({ part, written: text.slice(index, end) });
     } catch (error) {
       throw malformed(`${source} at ${positionIn(text, index)}`, error);
     }
   }
-  return [...parts, text.slice(end)].filter((part) => part !== "");
+  addText(text.slice(end));
+  return pieces;
 }
 
 /** False if the text certainly renders as itself. JSON may spell a brace as an escape. */

@@ -87,7 +87,7 @@ export async function checkFor(
 const maxLists = 100;
 
 /** The plain lists of folders that share this folder: its own, and those of the project. */
-async function listsAround({ definition, folders, home }: Session): Promise<string[][]> {
+export async function listsAround({ definition, folders, home }: Session): Promise<string[][]> {
   // A command that names its folder does not depend on a valid project file.
   const found = await findProject().catch((error: unknown) => {
     if (!(error instanceof UsageError)) throw error;

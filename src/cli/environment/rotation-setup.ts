@@ -9,16 +9,18 @@ import {
   type RotationPlan,
   type SetupResult,
 } from "../../contract/environment/rotation-setup.ts";
+import { SetupRejected } from "../../contract/logins/account.ts";
+import type { Sources } from "../../contract/logins/evaluation.ts";
+import { readSources } from "../../contract/logins/surroundings.ts";
 import { planLines } from "../changes/plan.ts";
 import { applyChanges } from "../core/batches.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
-import { CommandFailure } from "../core/errors.ts";
+import { CommandFailure, isCallError } from "../core/errors.ts";
 import { confirm } from "../core/input.ts";
 import { isoDate, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
-import { checkFor } from "./checked-batch.ts";
-import { requirePossible } from "./save.ts";
+import { checkFor, listsAround } from "./checked-batch.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 
 /** A function may wait 30 seconds for a database. */
@@ -33,8 +35,7 @@ export async function setUpRotation(
   const { client } = session;
   session.require(name);
   if (options.superuser !== undefined) await client.describeSecret({ secretId: options.superuser });
-  await session.read();
-  const plan = planOf(session, name, options);
+  const plan = await planOf(session, name, options, self);
   const rows = plan.steps.map((step) => ({ ...step, detail: step.notes.join("; ") }));
   const lines = [...planLines(rows), ...plan.notes.map(oneLine)];
   const json = {
@@ -43,15 +44,15 @@ export async function setUpRotation(
     Plan: rows.map(({ name: Name, action: Action, detail: Detail }) => ({ Name, Action, Detail })),
     Notes: plan.notes,
   };
-  await requireRights(session, plan, self);
+  await requireRights(session, plan);
   if (options.dryRun === true) {
     return {
       json: { ...json, DryRun: true },
       text: lines.join("\n") || `${name} already follows ${plan.login}.`,
     };
   }
-  if (lines.length > 0) {
-    printErr(`${lines.join("\n")}\n`);
+  if (lines.length > 0) printErr(`${lines.join("\n")}\n`);
+  if (plan.days !== undefined || rows.length > 0) {
     await confirm(options, "yes");
   }
   using patient = await connect({ ...clientOptionsOf(self), ...checkTimeout });
@@ -78,31 +79,51 @@ export async function setUpRotation(
   };
 }
 
-function planOf(session: Session, name: string, choices: RotationChoices): RotationPlan {
+async function sourcesOf(session: Session): Promise<Sources> {
+  // Only the server's read includes the secrets that a definition uses.
+  if (session.definition === undefined) await session.read();
   const [gap] = [...session.gaps(), ...session.unreadable.values()];
-  if (gap !== undefined) {
-    const message = "Nothing was changed: a variable that you cannot read may hold the password";
-    throw new CommandFailure("access_denied", message, gap);
-  }
-  const plan = rotationPlan(session.folders, name, choices);
-  if ("problem" in plan) {
-    const hint = plan.missing
-      ? "Add --engine."
-      : `Name a variable with a database's URL or password, in the folder that holds it. For other secrets, use ${quotedCommand("secret rotate")}.`;
-    throw new CommandFailure("variable_rejected", plan.problem, hint);
-  }
-  requirePossible(session, plan.steps);
-  return plan;
+  const sources = session.definition
+    ? await readSources(session.client, { name: session.home })
+    : { folders: session.folders, used: [] };
+  if (gap === undefined && sources !== undefined) return sources;
+  const message = "Nothing was changed: a variable that you cannot read may hold the password";
+  const hint = `Ask someone who may read every variable of ${session.home} to run this command.`;
+  throw new CommandFailure("access_denied", message, gap ?? hint);
+}
+
+async function planOf(
+  session: Session,
+  name: string,
+  choices: RotationChoices,
+  self: Command,
+): Promise<RotationPlan> {
+  const own = session.folders.map(({ prefix }) => prefix).join();
+  return rotationPlan(await sourcesOf(session), name, choices, {
+    reader: session.client,
+    lists: (await listsAround(session)).filter((list) => list.join() !== own),
+    async dryRun(changes, login) {
+      let hidden = 0;
+      const usual = await checkFor(session, changes, self);
+      const check = usual && { ...usual, onHidden: (count: number) => void (hidden = count) };
+      await applyChanges(session.client, changes, { dryRun: true, check }).catch(
+        (error: unknown) => {
+          if (!isCallError(error) || error.code !== "environments_broken") throw error;
+          const advice = `An environment that uses one of these variables must use the login too: run ${quotedCommand("env update", "ENVIRONMENT", { use: login })}.`;
+          throw new SetupRejected(error.message, advice);
+        },
+      );
+      return hidden;
+    },
+  }).catch((error: unknown) => {
+    if (!(error instanceof SetupRejected)) throw error;
+    const hint = error.missing ? "Add --engine." : error.advice;
+    throw new CommandFailure("variable_rejected", `Nothing was changed. ${error.message}`, hint);
+  });
 }
 
 /** Before anything changes, so that the set-up does not stop halfway. */
-async function requireRights(session: Session, plan: RotationPlan, self: Command): Promise<void> {
-  const { client, home } = session;
-  const changes = [...plan.ofLogin, ...plan.ofVariables];
-  await applyChanges(client, changes, {
-    dryRun: true,
-    check: await checkFor(session, changes, self),
-  });
+async function requireRights({ client, home }: Session, plan: RotationPlan): Promise<void> {
   const checks = [{ action: "secretsmanager:RotateSecret", resource: plan.login }];
   if ((await client.checkPermissions({ checks })).allowed[0] === true) return;
   const hint = `Ask someone who manages ${home} to run this command.`;
@@ -126,7 +147,9 @@ function outcomeLines(
     return [`The check failed, so no variable was changed.${advice}`];
   }
   if (outcome === "has copies") {
-    return ["No rotation is scheduled while a copy is left. Replace it, and run this again."];
+    return [
+      `No rotation is scheduled while a copy is left, and nothing was changed. Replace the copy and its user with references to the variables of ${prefix}, and run this again.`,
+    ];
   }
   const undo = [
     commandLine("rotation cancel", login),

@@ -1,15 +1,17 @@
 // The dialog that sets up the rotation of a variable, with the plan of `holdfast rotation setup`.
 import Alert from "@cloudscape-design/components/alert";
-import { useEffect, useState, type ReactNode } from "react";
+import { useEffect, useMemo, useState, type ReactNode } from "react";
 import { engineNames, engineOf } from "../../contract/environment/engines.ts";
 import {
   rotationPlan,
   setUp,
+  type RotationChoices,
   type RotationPlan,
   type SetupResult,
 } from "../../contract/environment/rotation-setup.ts";
-import { hasVariables } from "../../contract/environment/variables.ts";
-import { call } from "../api.ts";
+import { SetupRejected } from "../../contract/logins/account.ts";
+import { readSources, type Reader } from "../../contract/logins/surroundings.ts";
+import { call, type Operation, type RequestOf, type ResponseOf } from "../api.ts";
 import { queryClient } from "../ui/calls.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { unlessEmpty, useForm } from "../ui/form.tsx";
@@ -17,10 +19,8 @@ import { SecretInput } from "../ui/name-inputs.tsx";
 import { notify } from "../ui/notifications.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
 import { ErrorAlert, Loading } from "../ui/states.tsx";
-import type { Sheet } from "./sheet.ts";
 
 interface Props {
-  readonly sheet: Sheet;
   readonly prefix: string;
   readonly name: string;
   readonly onClose: () => void;
@@ -51,42 +51,43 @@ const fields = {
   },
 } as const;
 
-export function RotateDialog({ sheet, prefix, name, onClose }: Props): ReactNode {
-  const { sides, reads } = sheet.store.use();
+export function RotateDialog({ prefix, name, onClose }: Props): ReactNode {
   const { values, inputs, isComplete } = useForm(fields);
-  const { run, ...state } = useSetup(onClose);
-  useEffect(() => {
-    void sheet.read((secret) => secret.name.startsWith(prefix));
-  }, [sheet, prefix, state.result]);
-  const side = sides.find((each) => each.prefix === prefix);
-  const isRead =
-    side?.isPartial === false &&
-    side.secrets.filter(hasVariables).every(({ value }) => value !== undefined);
-  const plan =
-    isRead &&
-    rotationPlan([side], name, {
-      days: Number(values.days),
-      superuser: unlessEmpty(values.superuser.trim()),
-      engine: engineOf(values.engine),
-      trust: values.withoutTls === "" ? unlessEmpty(values.trust) : undefined,
-      withoutTls: values.withoutTls !== "",
-    });
-  const ready = plan && "steps" in plan ? plan : undefined;
+  const [reader, setReader] = useState(rememberingReader);
+  const { run, ...state } = useSetup(onClose, () => {
+    setReader(rememberingReader());
+  });
+  const { days, superuser, engine, trust, withoutTls } = values;
+  const request = useMemo(() => {
+    const choices = {
+      days: Number(days),
+      superuser: unlessEmpty(superuser.trim()),
+      engine: engineOf(engine),
+      trust: withoutTls === "" ? unlessEmpty(trust) : undefined,
+      withoutTls: withoutTls !== "",
+    };
+    return { reader, prefix, name, choices };
+  }, [reader, prefix, name, days, superuser, engine, trust, withoutTls]);
+  const planned = usePlan(request);
+  const { plan: ready, error } = planned ?? {};
   return (
     <Dialog
       title={`Rotate ${prefix}${name}`}
       action="Set up rotation"
       size="large"
-      disabled={!isComplete || ready?.steps.every(({ action }) => action !== "cannot") !== true}
+      disabled={!isComplete || ready === undefined || planned?.request !== request}
       change={{ isPending: state.isPending, error: null }}
       onConfirm={() => void (ready && run(ready))}
       onDismiss={onClose}
     >
-      {!isRead && reads > 0 && <Loading>Reading the values</Loading>}
-      {!isRead && reads === 0 && !state.isPending && (
-        <Alert type="error">A variable that you cannot read may hold the password.</Alert>
+      {planned === undefined && <Loading>Reading the values</Loading>}
+      {error instanceof SetupRejected ? (
+        <Alert type="error">
+          {error.message}. {error.advice}
+        </Alert>
+      ) : (
+        <ErrorAlert error={error} />
       )}
-      {plan && "problem" in plan && <Alert type="error">{plan.problem}.</Alert>}
       {ready && (
         <PlanTable
           items={ready.steps.map((each) => ({ ...each, detail: each.notes.join("; ") }))}
@@ -102,7 +103,76 @@ export function RotateDialog({ sheet, prefix, name, onClose }: Props): ReactNode
   );
 }
 
-function useSetup(onDone: () => void) {
+/** Reads are audited, so a change in the form does not repeat them. Only the dialog keeps them. */
+function rememberingReader(): Reader {
+  const responses = new Map<string, Promise<unknown>>();
+  const once =
+    <Op extends Operation>(operation: Op) =>
+    (request: RequestOf<Op>) => {
+      const key = JSON.stringify([operation, request]);
+      if (!responses.has(key)) responses.set(key, call(operation, request));
+      return responses.get(key) as Promise<ResponseOf<Op>>;
+    };
+  return {
+    getEnvironment: once("GetEnvironment"),
+    listEnvironments: once("ListEnvironments"),
+    describeSecret: once("DescribeSecret"),
+    getResourcePolicy: once("GetResourcePolicy"),
+    checkPermissions: once("CheckPermissions"),
+  };
+}
+
+interface PlanRequest extends Pick<Props, "prefix" | "name"> {
+  readonly reader: Reader;
+  readonly choices: RotationChoices;
+}
+
+async function planFor({ reader, prefix, name, choices }: PlanRequest): Promise<RotationPlan> {
+  const target = { name: prefix, folders: [prefix] };
+  const sources = await readSources(reader, target);
+  if (sources === undefined) {
+    const problem = "A variable that you cannot read may hold the password";
+    throw new SetupRejected(problem, "Ask someone who may read them all.");
+  }
+  const { isUpgraded } = await reader.getEnvironment({ ...target, view: "secrets" });
+  return rotationPlan(sources, name, choices, {
+    reader,
+    lists: [],
+    async dryRun(changes) {
+      const request = { changes, dryRun: true, checkEnvironments: isUpgraded };
+      return (await call("ChangeSecrets", request)).hiddenEnvironments ?? 0;
+    },
+  });
+}
+
+const typingPauseMs = 200;
+
+/** The outcome of an earlier request stays until this one has its own. */
+function usePlan(request: PlanRequest) {
+  const [state, setState] = useState<{
+    request: PlanRequest;
+    plan?: RotationPlan;
+    error?: unknown;
+  }>();
+  useEffect(() => {
+    let isCurrent = true;
+    const update = async (): Promise<void> => {
+      const outcome = await planFor(request).then(
+        (plan) => ({ plan }),
+        (error: unknown) => ({ error }),
+      );
+      if (isCurrent) setState({ request, ...outcome });
+    };
+    const timer = setTimeout(() => void update(), typingPauseMs);
+    return () => {
+      isCurrent = false;
+      clearTimeout(timer);
+    };
+  }, [request]);
+  return state;
+}
+
+function useSetup(onDone: () => void, onFailed: () => void) {
   const [state, setState] = useState<{ isPending: boolean; result?: SetupResult; error?: unknown }>(
     {
       isPending: false,
@@ -121,7 +191,10 @@ function useSetup(onDone: () => void) {
     );
     await queryClient.invalidateQueries();
     setState({ isPending: false, ...outcome });
-    if (!("result" in outcome) || outcome.result.outcome !== "scheduled") return;
+    if (!("result" in outcome) || outcome.result.outcome !== "scheduled") {
+      onFailed();
+      return;
+    }
     const doubts = outcome.result.findings.map(({ sentence }) => sentence);
     notify([`${plan.login} is rotated on its schedule.`, ...doubts].join(" "));
     onDone();
@@ -133,7 +206,7 @@ function Failure({ outcome, findings }: SetupResult): ReactNode {
   const header =
     outcome === "unchanged"
       ? "The check failed, so no variable was changed"
-      : "No rotation is scheduled while a copy is left";
+      : "No rotation is scheduled while a copy is left, and nothing was changed";
   return (
     <Alert type="error" header={header}>
       {findings.map(({ sentence }) => (

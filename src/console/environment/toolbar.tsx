@@ -149,7 +149,7 @@ function RotateButton({
         Rotate
       </ButtonDropdown>
       <Suspense>
-        {prefix !== undefined && <RotateDialog {...{ sheet, prefix, name }} onClose={close} />}
+        {prefix !== undefined && <RotateDialog {...{ prefix, name }} onClose={close} />}
       </Suspense>
     </>
   );

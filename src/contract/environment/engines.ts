@@ -4,7 +4,7 @@
 const engines = {
   postgres: [/^(?:postgres|postgis|pg|psql)/, 5432],
   mysql: [/^(?:mysql|trilogy)/, 3306],
-  mariadb: [/^maria/, undefined],
+  mariadb: [/^maria/, 3306],
   redis: [/^(?:redis|valkey)/, 6379],
   mongodb: [/^mongo/, 27_017],
   sqlserver: [/^(?:sqlserver|mssql|sqlsrv)/, 1433],
@@ -20,7 +20,11 @@ export function engineOf(word: string | undefined): Engine | undefined {
 }
 
 export function engineAt(port: number | undefined): Engine | undefined {
-  return engineNames.find((name) => port !== undefined && engines[name][1] === port);
+  return engineNames.find((name) => engines[name][1] === port);
+}
+
+export function portOf(engine: Engine | undefined): number | undefined {
+  return engine && engines[engine][1];
 }
 
 const passwordEnding = /(?:PASSWORD|PASSWD|PASS|PWD)$/;

@@ -69,11 +69,14 @@ export function withVariablesLocated(folders: readonly Folder[]): (text: string)
     });
 }
 
-/** Each variable's value or error. `unknown` stands in for a secret that is outside or unread. */
-function outcomesOf(
+/**
+ * Gives a reference's value or error, and reports the secrets that it needs. `unknown` stands in
+ * for one that is outside or unread.
+ */
+export function rendererOf(
   folders: readonly Folder[],
-  unknown: (name: string) => Stored,
-): readonly (readonly [string, Content | ResolveError])[] {
+  unknown: (reference: Reference) => Stored,
+): (reference: Reference, onNeed?: (name: string) => void) => Content | ResolveError {
   const all = folders.flatMap(({ secrets }) => secrets.filter(isLive));
   const secrets = new Map(all.map((secret) => [secret.name, secret]));
   const hasUnread = folders.some(({ prefix, secrets: own }) =>
@@ -86,7 +89,7 @@ function outcomesOf(
     const secret = secrets.get(secretId);
     if (secret?.value !== undefined && versionId === undefined) return secret;
     const mayBeKey = reference.isRelative === true && evaluator.binding !== undefined && hasUnread;
-    if (secret !== undefined || mayBeKey || !isInside(secretId)) return unknown(secretId);
+    if (secret !== undefined || mayBeKey || !isInside(secretId)) return unknown(reference);
     throw missingError(chain, "there is no such secret");
   };
   const [variables, evaluator] = [variablesOf(folders), new Evaluator("environment")];
@@ -96,22 +99,27 @@ function outcomesOf(
     folders.some(({ prefix }) =>
       evaluator.binding ? folderOf(name) === prefix : name.startsWith(prefix),
     );
-  return Array.from(variables, ([name, { secret, key }]) => {
+  return (reference, onNeed) => {
     try {
-      return [name, evaluate(evaluator.render([{ secretId: secret.name, key }]), supply)];
+      return evaluate(evaluator.render([reference]), (need) => {
+        onNeed?.(need.reference.secretId);
+        return supply(need);
+      });
     } catch (error) {
-      if (error instanceof ResolveError) return [name, error];
+      if (error instanceof ResolveError) return error;
       throw error;
     }
-  });
+  };
 }
 
 /** Why each variable could not be resolved, as far as the secrets of these folders show it. */
 export function brokenReferences(folders: readonly Folder[]): ReadonlyMap<string, string> {
+  const render = rendererOf(folders, ({ secretId }) => ({ name: secretId }));
   return new Map(
-    outcomesOf(folders, (name) => ({ name })).flatMap(([name, outcome]) =>
-      outcome instanceof ResolveError ? [[name, forecastOf(outcome)]] : [],
-    ),
+    [...variablesOf(folders)].flatMap(([name, { secret, key }]) => {
+      const outcome = render({ secretId: secret.name, key });
+      return outcome instanceof ResolveError ? [[name, forecastOf(outcome)]] : [];
+    }),
   );
 }
 
@@ -120,16 +128,6 @@ export function forecastOf(error: Error): string {
   if (error instanceof UnresolvedError) return error.forecast;
   const advice = error instanceof MalformedReference ? "; as text, write {{!holdfast:" : "";
   return error.message.replace(/^[A-Z](?=[a-z]+ )/, (first) => first.toLowerCase()) + advice;
-}
-
-/** Each variable as a program gets it, unless it needs a secret that is outside or unread. */
-export function resolvedValues(folders: readonly Folder[]): ReadonlyMap<string, string> {
-  const outcomes = outcomesOf(folders, (name) => {
-    throw new ResolveError(`${name} is not known`);
-  });
-  return new Map(
-    outcomes.filter((entry): entry is [string, string] => typeof entry[1] === "string"),
-  );
 }
 
 /** The secrets in `folder` that the text refers to by their full names or ARNs. */

@@ -20,7 +20,7 @@ export function foldersIn({ folders }: GetEnvironmentResponse): readonly LoadedF
   }));
 }
 
-function secretIn(secret: EnvironmentSecret): FolderSecret {
+export function secretIn(secret: EnvironmentSecret): FolderSecret {
   const { name = "", versionId, mark, kmsKeyId, primaryRegion } = secret;
   const { isDeleted = false, isRotated = false, isLeased = false } = secret;
   const value = secret.secretString ?? secret.secretBinary;

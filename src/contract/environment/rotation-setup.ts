@@ -1,18 +1,35 @@
 // Plans the rotation of a password that is in variables: a secret for the login, and references to
 // it in place of each copy. The command line and the console both carry it out with `setUp`.
-import { jsonFields, plainValue } from "../../base/json-object.ts";
 import type {
   CheckRotationResponse,
   RotationFinding,
   SecretChange,
 } from "../../generated/public-contract.ts";
-import { addressIn } from "../connection-text.ts";
-import { suggestsCredential } from "../obvious-settings.ts";
-import { changesFor, isSameContent, type Step, type Wanted } from "./changes.ts";
+import {
+  formAdvice,
+  hasPasswordOf,
+  isLoginOf,
+  SetupRejected,
+  sortedLogins,
+  storedAccount,
+  userOf,
+  type Account,
+} from "../logins/account.ts";
+import { converted, replacementsFor } from "../logins/conversion.ts";
+import { Evaluation, unknownText, type Sources } from "../logins/evaluation.ts";
+import { prove, type Proof, type Proposal } from "../logins/proof.ts";
+import {
+  environmentsWith,
+  protectionOf,
+  readSources,
+  requireNoPolicy,
+  type Reader,
+  type Target,
+} from "../logins/surroundings.ts";
+import { loginsIn, type Login } from "../logins/variables.ts";
+import { changesFor, type Plan, type Step, type Wanted } from "./changes.ts";
 import { engineOf, stemOf, type Engine } from "./engines.ts";
-import { resolvedValues } from "./links.ts";
-import { loginOf, passwordIn, type FoundLogin } from "./login-of-variable.ts";
-import { hasVariables, variablesOf, type Folder, type FolderSecret } from "./variables.ts";
+import { hasVariables, type FolderSecret } from "./variables.ts";
 
 export interface RotationChoices {
   /** Default: 30, or the schedule that the login has. */
@@ -36,200 +53,270 @@ export interface RotationPlan {
   readonly notes: readonly string[];
   readonly ofLogin: readonly SecretChange[];
   readonly ofVariables: readonly SecretChange[];
+  /** Takes `ofLogin` back. */
+  readonly undo: SecretChange;
+  /** Secrets in which the password is no copy that a rotation would leave behind. */
+  readonly explained: ReadonlySet<string>;
 }
 
-/** Why there is no plan. `missing` is the choice that would help. */
-export interface NoPlan {
-  readonly problem: string;
-  readonly missing?: "engine";
+export interface PlanCalls {
+  readonly reader: Reader;
+  /** The project's other environments that share the folder and have no definition. */
+  readonly lists: readonly (readonly string[])[];
+  /** Has the server check the changes. Returns how many environments it hides from the caller. */
+  dryRun(changes: readonly SecretChange[], login: string): Promise<number>;
 }
 
-/** Every secret of the folders should have been read. */
-export function rotationPlan(
-  folders: readonly Folder[],
+/** Writes nothing. Throws `SetupRejected` unless the plan holds in each readable environment. */
+export async function rotationPlan(
+  sources: Sources,
   name: string,
   choices: RotationChoices,
-): RotationPlan | NoPlan {
-  const { prefix = "", secrets = [] } = folders.at(-1) ?? {};
-  const [variables, values] = [variablesOf(folders), resolvedValues(folders)];
-  const source = variables.get(name)?.prefix;
-  if (source !== prefix) return { problem: `${name} comes from the shared folder ${source}` };
-  if (!values.has(name)) return { problem: `${name} needs a secret that is outside or unreadable` };
-  const found = loginOf(name, values);
-  const existing = storedLogin(secrets, found);
-  const fields = fieldsOf(existing, found, choices);
-  if ("problem" in fields) return { ...fields, problem: `${name} ${fields.problem}` };
-  const word = existing?.name.slice(prefix.length) ?? loginName(name, variables);
-  const isRotated = existing?.isRotated === true;
-  const text = JSON.stringify(fields.login);
-  const isChanged = existing === undefined || text !== JSON.stringify(parsed(existing));
-  if (isRotated && isChanged) {
-    return { problem: `${existing.name} is already rotated, so change its fields there` };
-  }
-  const wanted = referencesFor(folders, values, { word, found, secretName: prefix + word });
-  const own: [string, Wanted][] = existing === undefined ? [[word, { value: text }]] : [];
-  const plan = changesFor(folders, new Map([...own, ...wanted]), { marksSettings: false });
-  const isLogin = (change: SecretChange): boolean => change.name === prefix + word;
-  const update = existing && isChanged ? [updateOf(existing, text)] : [];
-  const strategy = "masterarn" in fields.login ? "alternating-users" : "single-user";
-  const days = choices.days ?? (isRotated ? undefined : 30);
+  calls: PlanCalls,
+): Promise<RotationPlan> {
+  const before = new Evaluation(sources);
+  const login = loginSecretFor(sources, before, name, choices);
+  const { account, existing, text } = login;
+  const { steps, changes, holders } = conversionFor(sources, before, login);
+  const proposal = { ...login, changes, isStored: existing !== undefined };
+  const proofs = [prove(sources, proposal), ...(await proofsAround(login.prefix, proposal, calls))];
+  const ofVariables = changes.filter((change) => change.name !== login.name);
+  await requireNoPolicy(calls.reader, [...holders, ...ofVariables.map((change) => change.name)]);
+  const ofLogin: SecretChange[] = existing
+    ? changes.filter((change) => change.name === login.name)
+    : [
+        {
+          ...updateOf(login.name, text),
+          action: "create",
+          ...(await protectionOf(calls.reader, holders)),
+        },
+      ];
+  const hidden =
+    changes.length > 0 ? await calls.dryRun([...ofLogin, ...ofVariables], login.name) : 0;
+  const days = choices.days ?? (existing?.isRotated === true ? undefined : 30);
+  const notes = [
+    ...(days === undefined ? [] : scheduleNotes(account, days)),
+    ...(ofVariables.length > 0 ? conversionNotes(login.name) : []),
+    ...proofs.flatMap((proof) => proof.notes),
+    ...(hidden > 0
+      ? [`Not checked: ${hidden} environment${hidden === 1 ? "" : "s"} that you may not describe.`]
+      : []),
+  ];
   return {
-    login: prefix + word,
-    functionName: `${fields.engine}-${strategy}`,
+    login: login.name,
+    functionName: `${account.engine}-${account.alternates ? "alternating-users" : "single-user"}`,
     days,
-    steps: plan.steps.filter(({ action }) => action !== "unchanged"),
-    notes: notesFor(fields.login, { days, converts: wanted.size > 0 }),
-    ofLogin: [...plan.changes.filter(isLogin), ...update],
-    ofVariables: plan.changes.filter((change) => !isLogin(change)),
+    steps: steps.filter(({ action }) => action !== "unchanged"),
+    notes,
+    ofLogin,
+    ofVariables,
+    undo: existing
+      ? updateOf(login.name, String(existing.value))
+      : { name: login.name, action: "delete", forceDeleteWithoutRecovery: true },
+    explained: new Set(proofs.flatMap((proof) => proof.explained)),
   };
 }
 
-type Login = Readonly<Record<string, unknown>>;
+type Fields = Readonly<Record<string, unknown>>;
 
-function parsed({ value }: FolderSecret): Login {
-  return JSON.parse(String(value)) as Login;
+interface LoginSecret extends Pick<Proposal, "account" | "next" | "rotation"> {
+  readonly prefix: string;
+  readonly name: string;
+  readonly text: string;
+  readonly existing: FolderSecret | undefined;
+  /** Empty unless an existing secret gets other fields. */
+  readonly update: readonly SecretChange[];
 }
 
-/** An import or an undo may have put back a password from before a rotation. */
-function storedLogin(
-  secrets: readonly FolderSecret[],
-  found: FoundLogin,
-): FolderSecret | undefined {
-  const logins = secrets.filter((each) => loginField(each, "host"));
-  return (
-    logins.find((each) => isSameContent(loginField(each, "password"), found.password)) ??
-    logins.find((each) => each.isRotated === true && isOfUser(each, found))
-  );
-}
-
-/** Undefined unless the secret is a login. */
-function loginField(secret: FolderSecret, key: string): string | undefined {
-  const fields = typeof secret.value === "string" ? jsonFields(secret.value) : undefined;
-  const json = hasVariables(secret) && fields?.has("username") ? fields.get(key) : undefined;
-  return json && plainValue(json);
-}
-
-function isOfUser(secret: FolderSecret, { host, username }: FoundLogin): boolean {
-  const user = (name = ""): string => name.replace(/_clone$/, "");
-  const isSameUser = user(loginField(secret, "username")) === user(username);
-  return host !== undefined && loginField(secret, "host") === host && isSameUser;
-}
-
-function fieldsOf(
-  existing: FolderSecret | undefined,
-  found: FoundLogin,
+function loginSecretFor(
+  { folders }: Sources,
+  before: Evaluation,
+  variable: string,
   choices: RotationChoices,
-): { readonly engine: Engine; readonly login: Login } | NoPlan {
-  const { isPlain, engine: guessed, ...place } = found;
-  const before: Login = existing === undefined ? place : parsed(existing);
-  const engine = engineOf(String(before["engine"])) ?? choices.engine ?? guessed;
-  const lacking = ["password", "username", "host"].find((key) => before[key] === undefined);
-  if (lacking !== undefined) {
-    return { problem: `is no database login: neither it nor a variable like it has a ${lacking}` };
+): LoginSecret {
+  const { prefix = "", secrets = [] } = folders.at(-1) ?? {};
+  const found = loginNamed(before, variable, prefix);
+  // An import or an undo may have put back a password from before a rotation.
+  const existing = secrets.filter(hasVariables).find(({ value, isRotated }) => {
+    const stored = storedAccount(value);
+    if (stored === undefined || !isLoginOf(stored, found)) return false;
+    return isRotated === true || hasPasswordOf(stored, found);
+  });
+  const stored = existing && (JSON.parse(String(existing.value)) as Fields);
+  const fields = fieldsOf(stored, found, choices);
+  const text = JSON.stringify(fields);
+  const account = storedAccount(text);
+  if (account === undefined) {
+    throw new SetupRejected(`${variable} lacks a user or a password`, formAdvice);
   }
+  const isTaken = (word: string): boolean =>
+    before.variables.has(word) || secrets.some((each) => each.name === prefix + word);
+  const name = existing?.name ?? prefix + loginName(variable, isTaken);
+  const isChanged = existing !== undefined && text !== JSON.stringify(stored);
+  if (isChanged && existing.isRotated === true) {
+    throw new SetupRejected(`${name} is already rotated`, "Change its fields there.");
+  }
+  const update = isChanged
+    ? [{ ...updateOf(name, text), expectedVersionId: existing.versionId }]
+    : [];
+  const [user, password] = [
+    account.user + (account.alternates ? "_next" : ""),
+    trialPassword(fields),
+  ];
+  const rotation = updateOf(name, JSON.stringify({ ...fields, username: user, password }));
+  return {
+    prefix,
+    name,
+    text,
+    existing,
+    update,
+    account,
+    rotation,
+    next: { ...account, user, password },
+  };
+}
+
+/** For a password without a host, the login that has that password. */
+function loginNamed({ values, variables }: Evaluation, name: string, prefix: string): Login {
+  const source = variables.get(name)?.prefix;
+  if (source !== prefix) {
+    throw new SetupRejected(`${name} comes from the shared folder ${source}`, "Set it up there.");
+  }
+  const value = values.get(name);
+  if (value === undefined || value.includes(unknownText)) {
+    const problem = `${name} does not resolve, or needs a secret that is outside or unreadable`;
+    throw new SetupRejected(problem, "Keep the whole login in the environment.");
+  }
+  const placed = [...loginsIn(values).values()].filter(
+    ({ endpoints = [] }) => endpoints.length > 0,
+  );
+  const found =
+    placed.find(({ variable }) => variable === name) ??
+    placed.find(({ password }) => password?.variable === name) ??
+    placed.find(({ password }) => password?.value === value);
+  if (found !== undefined) return found;
+  throw new SetupRejected(`${name} is no database login in a supported form`, formAdvice);
+}
+
+function fieldsOf(stored: Fields | undefined, found: Login, choices: RotationChoices): Fields {
+  const engine = engineOf(String(stored?.["engine"])) ?? choices.engine ?? found.engine;
   if (engine === undefined) {
-    return { problem: "does not say which database it is for", missing: "engine" };
+    const problem = `${found.variable} does not say which database it is for`;
+    throw new SetupRejected(problem, "Choose the database.", "engine");
   }
-  const hasNoTls = choices.withoutTls === true || (isPlain && existing === undefined);
-  const login = {
-    ...before,
-    engine: before["engine"] ?? (engine === "mongodb" ? "mongo" : engine),
+  const { endpoints, password, database: dbname, authSource } = found;
+  const pair = { username: userOf(found, engine), password: password?.value };
+  const hasNoTls = choices.withoutTls === true || (found.isPlain && stored === undefined);
+  return {
+    ...(stored ?? { ...endpoints?.[0], ...pair, dbname, authSource }),
+    engine: stored?.["engine"] ?? (engine === "mongodb" ? "mongo" : engine),
     ...(hasNoTls && { ssl: false }),
     ...(choices.trust !== undefined && { sslrootcert: choices.trust }),
     ...(choices.superuser !== undefined && { masterarn: choices.superuser }),
   };
-  return { engine, login };
 }
 
-function updateOf({ name, versionId = "" }: FolderSecret, secretString: string): SecretChange {
-  return { name, action: "update", expectedVersionId: versionId, versions: [{ secretString }] };
+/** It has every punctuation mark that a rotation of this login may generate. */
+function trialPassword({ excludeCharacters: excluded }: Fields): string {
+  const marks = Array.from("!\"#$%&'()*+,/:;<=>?@[\\]^`{|}~").filter(
+    (mark) => typeof excluded === "string" && !excluded.includes(mark),
+  );
+  return `Next-pass.word_${marks.join("")}1`;
+}
+
+function updateOf(name: string, secretString: string): SecretChange {
+  return { name, action: "update", versions: [{ secretString }] };
 }
 
 /** With a capital letter, it is one variable, so that none of its fields covers another. */
-function loginName(name: string, taken: ReadonlyMap<string, unknown>): string {
-  const stem = stemOf(name).replace(/_$/, "").toUpperCase();
-  return stem === "" || taken.has(`${stem}_LOGIN`)
-    ? `${name.toUpperCase()}_LOGIN`
-    : `${stem}_LOGIN`;
+function loginName(variable: string, isTaken: (word: string) => boolean): string {
+  const whole = variable.toUpperCase();
+  let word = `${stemOf(variable).replace(/_$/, "").toUpperCase() || whole}_LOGIN`;
+  for (let count = 1; isTaken(word); count += 1) word = `${whole}_LOGIN${count > 1 ? count : ""}`;
+  return word;
 }
 
-/** A shorter password may be an ordinary word, so it is replaced only where it is known to be. */
-const minDistinctLength = 12;
-
-function referencesFor(
-  folders: readonly Folder[],
-  values: ReadonlyMap<string, string>,
-  login: { readonly word: string; readonly secretName: string; readonly found: FoundLogin },
-): Map<string, Wanted> {
-  const { username = "", password = "" } = login.found;
-  const to = (key: string, filter = ""): string => `{{holdfast:./${login.word}#${key}${filter}}}`;
-  const isPassword = (name: string, value: string): boolean =>
-    isSameContent(value, password) &&
-    (suggestsCredential(name) || value.length >= minDistinctLength);
-  const stems = [...values].filter((each) => isPassword(...each)).map(([name]) => stemOf(name));
-  const rewritten = (name: string, text: string): string => {
-    if (isPassword(name, text)) return to("password");
-    const isUser = stems.some((stem) => [`${stem}USER`, `${stem}USERNAME`].includes(name));
-    if (isUser && text === username) return to("username");
-    const address = addressIn(values.get(name) ?? "");
-    if (address?.user === username && isSameContent(address.password, password)) {
-      const filter = address.scheme === "" ? "" : "|url";
-      const { written = "" } = addressIn(text) ?? {};
-      const isLiteral = written !== "" && !written.includes("{{");
-      const user = isLiteral ? `${to("username", filter)}:${to("password", filter)}@` : undefined;
-      return user === undefined
-        ? text.replace(`//${username}:{{`, () => `//${to("username", filter)}:{{`)
-        : text.replace(written, () => user);
-    }
-    if (isSameContent(passwordIn(text), password)) {
-      const filter = text.includes("://") ? "|url" : "";
-      return text
-        .replace(
-          /\b((?:password|pwd) ?= ?["']?)[^;&\s"']+/i,
-          (_, key: string) => key + to("password", filter),
-        )
-        .replace(
-          /\b((?:user|username|uid|user id) ?= ?["']?)[^;&\s"']+/i,
-          (_, key: string) => key + to("username", filter),
-        );
-    }
-    return password.length < minDistinctLength
-      ? text
-      : text.replaceAll(password, () => to("password"));
-  };
-  const wanted = new Map<string, Wanted>();
-  for (const [name, { value, prefix, secret }] of variablesOf(folders)) {
-    const isOther = secret.name !== login.secretName && secret.isRotated !== true;
-    if (typeof value !== "string" || prefix !== folders.at(-1)?.prefix || !isOther) continue;
-    const next = rewritten(name, value);
-    if (next !== value) wanted.set(name, { value: next, notes: [`refers to ${login.word}`] });
+/** A reference stays if it leads to a converted variable, so that its overrides still apply. */
+function conversionFor(
+  sources: Sources,
+  before: Evaluation,
+  { prefix, name, text, existing, update, account, next, rotation }: LoginSecret,
+): Plan & { readonly holders: readonly string[] } {
+  const word = name.slice(prefix.length);
+  const isWritable = (secret: string | undefined): boolean =>
+    secret !== name &&
+    sources.folders.at(-1)?.secrets.some((each) => each.name === secret && !each.isRotated) ===
+      true;
+  const { own } = sortedLogins(account, before.values, before.variables);
+  const replacements = replacementsFor(own, account).filter(({ variable }) =>
+    isWritable(before.variables.get(variable)?.secret.name),
+  );
+  const created: [string, Wanted][] = existing ? [] : [[word, { value: text }]];
+  const planFor = (wanted: ReadonlyMap<string, Wanted>): Plan =>
+    changesFor(sources.folders, new Map([...created, ...wanted]), { marksSettings: false });
+  const literals = planFor(converted(before, replacements, word, () => true).wanted);
+  const { values } = new Evaluation(sources, [...literals.changes, rotation]);
+  const rotated = loginsIn(values, [next.password]);
+  const { wanted, holders } = converted(before, replacements, word, ({ login, field }) => {
+    const part = field === "username" ? "user" : field;
+    return rotated.get(login.variable)?.[part]?.value === next[part];
+  });
+  const foreign = [...holders].find((holder) => holder !== name && !isWritable(holder));
+  if (foreign !== undefined) {
+    const problem = `The password comes from ${foreign}, which is rotated or in another folder`;
+    throw new SetupRejected(problem, "Set up the rotation there.");
   }
-  return wanted;
+  const { steps, changes } = planFor(wanted);
+  const stuck = steps.find(({ action }) => action === "cannot");
+  if (stuck) {
+    throw new SetupRejected(`${stuck.name}: ${stuck.notes.join("; ")}`, "Correct that first.");
+  }
+  return { steps, changes: [...update, ...changes], holders: [...holders] };
 }
 
-function notesFor(
-  { username, host, masterarn }: Login,
-  { days, converts }: { readonly days: number | undefined; readonly converts: boolean },
-): string[] {
-  const [user, server] = [String(username), String(host)];
+async function proofsAround(
+  home: string,
+  proposal: Proposal,
+  { reader, lists }: PlanCalls,
+): Promise<Proof[]> {
+  const proofs: Proof[] = [];
+  const skip = (what: string): void => {
+    proofs.push({ notes: [`Not checked: ${what}.`], explained: [] });
+  };
+  const names = [proposal.rotation, ...proposal.changes].map(({ name }) => name);
+  const defined = await environmentsWith(reader, names).catch(() => undefined);
+  if (defined === undefined) skip("other environments, which could not be listed");
+  const targets: Target[] = [
+    ...(defined ?? []).filter((name) => name !== home).map((name) => ({ name })),
+    ...lists.map((folders) => ({ folders })),
+  ];
+  for (const target of targets) {
+    const sources = await readSources(reader, target).catch(() => undefined);
+    if (sources) proofs.push(prove(sources, proposal));
+    else skip(`${target.name ?? target.folders?.join(" + ")}, which could not be read`);
+  }
+  return proofs;
+}
+
+function scheduleNotes({ user, host, alternates }: Account, days: number): string[] {
   return [
-    days !== undefined && `The password of ${user} at ${server} is changed every ${days} days.`,
-    days !== undefined &&
-      (masterarn === undefined
-        ? "After each change, a running program must read its variables again before it can connect. With a superuser, two users alternate, and the old password goes on working."
-        : "Two users alternate, so the old password works until the rotation after the next."),
-    converts &&
-      "A program that reads these secrets through the AWS API would now see references in place of the user and the password. Programs that get their variables from Holdfast see the same values.",
-  ].filter((note) => typeof note === "string");
+    `The password of ${user} at ${host} is changed every ${days} days.`,
+    alternates
+      ? "Two users alternate, so the old password works until the rotation after the next."
+      : "After each change, a running program must read its variables again before it can connect. With a superuser, two users alternate, and the old password goes on working.",
+  ];
+}
+
+function conversionNotes(login: string): string[] {
+  return [
+    "A program that reads these secrets through the AWS API would now see references in place of the user and the password. Programs that get their variables from Holdfast get the same login.",
+    `Readers of these variables must also be allowed to read ${login}. Access that was given or denied by a secret's name does not follow the password there.`,
+  ];
 }
 
 export interface SetupCalls {
   change(changes: readonly SecretChange[]): Promise<unknown>;
-  check(request: {
-    secretId: string;
-    rotationLambdaArn?: string;
-    copiesOnly?: true;
-  }): Promise<CheckRotationResponse>;
+  check(request: { secretId: string; rotationLambdaArn?: string }): Promise<CheckRotationResponse>;
   schedule(request: {
     secretId: string;
     rotationLambdaArn: string;
@@ -239,36 +326,48 @@ export interface SetupCalls {
 }
 
 export interface SetupResult {
-  /** If it is `unchanged`, the check has failed, and no variable has changed. */
+  /** Unless it is `scheduled`, nothing has changed. `unchanged`: the database check has failed. */
   readonly outcome: "scheduled" | "unchanged" | "has copies";
   /** Those that do not say that something works. */
   readonly findings: readonly RotationFinding[];
 }
 
-/** The variables change only after the check has passed. Nothing rotates while a copy is left. */
+/** The server checks only a stored login, so that is written first, and taken back on a failure. */
 export async function setUp(plan: RotationPlan, calls: SetupCalls): Promise<SetupResult> {
   const { login: secretId, functionName: rotationLambdaArn, ofLogin, ofVariables, days } = plan;
   if (ofLogin.length > 0) await calls.change(ofLogin);
-  const isNew = ofLogin.some(({ action, restore }) => action === "create" || restore === true);
-  const giveUp = async (): Promise<void> => {
-    if (isNew) await calls.change([{ name: secretId, action: "delete" }]);
+  const undo = async (...conditions: readonly SecretChange[]): Promise<void> => {
+    if (ofLogin.length === 0) return;
+    // A policy may forbid deletion without recovery.
+    const recoverable = { ...plan.undo, forceDeleteWithoutRecovery: undefined };
+    await calls
+      .change([...conditions, plan.undo])
+      .catch(() => calls.change([...conditions, recoverable]));
   };
   const { findings: all } = await calls
     .check({ secretId, ...(days !== undefined && { rotationLambdaArn }) })
     .catch(async (error: unknown) => {
-      await giveUp();
+      await undo();
       throw error;
     });
   const findings = all.filter(({ verdict, copy }) => verdict !== "works" && copy === undefined);
-  if (findings.some(({ verdict }) => verdict === "fails")) {
-    await giveUp();
-    return { outcome: "unchanged", findings };
+  // The server's own sentence advises a reference to the login, which is about to be taken back.
+  const copies = all
+    .filter(({ copy }) => copy !== undefined && !plan.explained.has(copy))
+    .map((each) => ({ ...each, sentence: `${each.copy} holds a copy of the password.` }));
+  const hasFailed = findings.some(({ verdict }) => verdict === "fails");
+  if (hasFailed || copies.length > 0) {
+    await undo();
+    return { outcome: hasFailed ? "unchanged" : "has copies", findings: [...findings, ...copies] };
   }
-  if (ofVariables.length > 0) await calls.change(ofVariables);
-  const left = (await calls.check({ secretId, copiesOnly: true })).findings.filter(
-    ({ copy }) => copy,
-  );
-  if (left.length > 0) return { outcome: "has copies", findings: [...findings, ...left] };
+  if (ofVariables[0] !== undefined) {
+    const { name, expectedVersionId } = ofVariables[0];
+    await calls.change(ofVariables).catch(async (error: unknown) => {
+      // If only the response was lost, the variables need the login, and this condition fails.
+      await undo({ name, action: "update", expectedVersionId }).catch(() => undefined);
+      throw error;
+    });
+  }
   if (days !== undefined) {
     const rotationRules = { automaticallyAfterDays: days };
     await calls.schedule({ secretId, rotationLambdaArn, rotationRules, rotateImmediately: false });

@@ -137,9 +137,10 @@ const keyword =
 
 /** libpq's `host=HOST user=USER`. */
 function keywordPairs(text: string): readonly Pair[] {
-  const pairs = pairsFrom(text, 0, keyword).map(
-    ([key, span]): Pair => [key, span && { ...span, value: span.value.replace(/\\(.)/g, "$1") }],
-  );
+  const pairs = pairsFrom(text, 0, keyword).map(([key, span]): Pair => [
+    key,
+    span && { ...span, value: span.value.replace(/\\(.)/g, "$1") },
+  ]);
   return [["scheme", { start: 0, end: 0, value: "postgres" }], ...pairs];
 }
 

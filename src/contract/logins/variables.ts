@@ -11,7 +11,7 @@ export interface Login {
   /** The variable with the URL or the connection string, or else with the password. */
   readonly variable: string;
   readonly engine: Engine | undefined;
-  /** Empty for a password without a host beside it, and undefined if that host cannot be read. */
+  /** Empty for a password without a host, and undefined if its host or URL does not parse. */
   readonly endpoints: readonly Endpoint[] | undefined;
   readonly database: string | undefined;
   readonly user: VariableSpan | undefined;
@@ -23,8 +23,14 @@ export interface Login {
 
 type Sibling = (...endings: readonly string[]) => VariableSpan | undefined;
 
-/** By variable. `values` are resolved. */
-export function loginsIn(values: ReadonlyMap<string, string>): ReadonlyMap<string, Login> {
+/** A shorter password may be an ordinary word. */
+export const minDistinctLength = 12;
+
+/** By variable. `values` are resolved. One of `passwords` is recognized under any name. */
+export function loginsIn(
+  values: ReadonlyMap<string, string>,
+  passwords: readonly string[] = [],
+): ReadonlyMap<string, Login> {
   const spans = new Map<string, VariableSpan>();
   for (const [variable, value] of values) {
     if (value !== "") spans.set(variable.toUpperCase(), wholeOf(variable, value));
@@ -35,12 +41,20 @@ export function loginsIn(values: ReadonlyMap<string, string>): ReadonlyMap<strin
     const sibling: Sibling = (...endings) =>
       endings.map((ending) => spans.get(stem + ending)).find(Boolean);
     const connection = connectionIn(value);
-    if (connection) logins.set(variable, ofConnection(variable, connection, sibling));
-    else if (value !== "" && namesPassword(variable.toUpperCase())) {
+    const isKnown = value.length >= minDistinctLength && passwords.includes(value);
+    if (connection) {
+      logins.set(variable, withDefaults(ofConnection(variable, connection, sibling), spans));
+    } else if (isKnown || (value !== "" && namesPassword(variable.toUpperCase()))) {
       logins.set(variable, ofSiblings(wholeOf(variable, value), sibling));
     }
   }
   return logins;
+}
+
+/** PostgreSQL's drivers take what a connection string lacks from PGUSER and PGPASSWORD. */
+function withDefaults(login: Login, spans: ReadonlyMap<string, VariableSpan>): Login {
+  const { user = spans.get("PGUSER"), password = spans.get("PGPASSWORD") } = login;
+  return login.engine === "postgres" ? { ...login, user, password } : login;
 }
 
 function wholeOf(variable: string, value: string): VariableSpan {
@@ -55,7 +69,7 @@ function ofConnection(variable: string, connection: Connection, sibling: Sibling
     variable,
     engine: scheme === undefined ? engineNear(variable, endpoints, sibling) : engineOf(scheme),
     endpoints,
-    database: database ?? sibling("DATABASE", "NAME", "DB")?.value,
+    database,
     user: user ? { ...user, variable } : sibling("USER", "USERNAME"),
     password: password ? { ...password, variable } : sibling("PASSWORD", "PASSWD", "PASS", "PWD"),
     authSource: parts.get("authsource")?.value,
@@ -65,12 +79,14 @@ function ofConnection(variable: string, connection: Connection, sibling: Sibling
 
 function ofSiblings(password: VariableSpan, sibling: Sibling): Login {
   const host = sibling("HOST", "HOSTNAME", "SERVER", "ADDR", "ADDRESS");
-  const endpoints = host ? endpointsIn(host.value, sibling("PORT")?.value) : [];
+  const url = sibling("URL", "URI", "DSN", "CONNECTION_STRING");
+  const none = url && !connectionIn(url.value) ? undefined : [];
+  const endpoints = host ? endpointsIn(host.value, sibling("PORT")?.value) : none;
   return {
     variable: password.variable,
     engine: engineNear(password.variable, endpoints, sibling),
     endpoints,
-    database: sibling("DATABASE", "NAME", "DB")?.value,
+    database: sibling("DATABASE", "NAME", "DB", "DBNAME")?.value,
     user: sibling("USER", "USERNAME"),
     password,
     authSource: undefined,

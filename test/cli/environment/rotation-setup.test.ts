@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, it, type Context } from "mocha";
+import { after, before, beforeEach, describe, it, type Context } from "mocha";
 import { mysql, postgres, type Server } from "../../features/leases/databases/servers.ts";
 import { leasingNode, type LeasingNode } from "../../features/leases/leasing-node.ts";
 import { until } from "../../support/waiting.ts";
@@ -81,7 +81,7 @@ for (const [engine, [start, superuser, ...statements]] of Object.entries(databas
 
       assert.match(said, /The check failed, so no variable was changed/);
       assert.equal(await valueOf("shop/qa/DATABASE_URL"), wrong);
-      assert.doesNotMatch(await node.says(0, "list -e shop/qa/"), /LOGIN/);
+      await assert.rejects(valueOf("shop/qa/DATABASE_LOGIN"), { code: "secret_not_found" });
     });
 
     it("can be undone with the commands that it prints", async () => {
@@ -112,8 +112,8 @@ for (const [engine, [start, superuser, ...statements]] of Object.entries(databas
       );
 
       assert.match(said, /shop\/dev\/DATABASE_URL holds a copy[^]*No rotation is scheduled/);
-      const secretId = "shop/staging/DATABASE_LOGIN";
-      assert.notEqual((await node.client.describeSecret({ secretId })).rotationEnabled, true);
+      assert.equal(await valueOf("shop/staging/DATABASE_URL"), url);
+      await assert.rejects(valueOf("shop/staging/DATABASE_LOGIN"), { code: "secret_not_found" });
     });
 
     it("keeps the program working through three rotations", async () => {
@@ -184,3 +184,139 @@ for (const [engine, [start, superuser, ...statements]] of Object.entries(databas
     });
   });
 }
+
+describe("the proof of a rotation setup", () => {
+  let [node, server] = [] as unknown as [LeasingNode, Server];
+  let [count, user, home, secret, at, url] = [0, "", "", "", "", ""];
+  const store = async (folder: string, values: Record<string, string>, definition?: object) => {
+    for (const [name, secretString] of Object.entries(values)) {
+      await node.client.createSecret({ name: folder + name, secretString });
+    }
+    if (definition === undefined) return;
+    await node.client.createSecret({
+      name: `${folder}.environment`,
+      secretString: JSON.stringify(definition),
+      tags: [{ key: "holdfast:environment", value: "" }],
+    });
+  };
+  const stored = async (name: string) =>
+    (await node.client.getSecretValue({ secretId: home + name })).secretString ?? "";
+  const line = (more = "") => `rotation setup DB_URL -e ${home} --no-tls --yes${more}`;
+  const isRejected = async (reason: RegExp, more?: string) => {
+    const said = await node.says(1, line(more));
+    assert.match(said, reason);
+    assert.ok(!said.includes(secret) && !said.includes("--force"), said);
+    await assert.rejects(stored("DB_LOGIN"), { code: "secret_not_found" });
+  };
+
+  before(async function () {
+    [server, node] = [await postgres(this, "Debian's"), await leasingNode()];
+    const admin = { ...server.place, username: "postgres", password: "root" };
+    await store("admin/", { db: JSON.stringify(admin) });
+    at = `${server.place.host}:${server.place.port}`;
+  });
+  beforeEach(async () => {
+    count += 1;
+    [user, home, secret] = [`app${count}`, `app${count}/prod/`, `first-${count}-password`];
+    url = `postgres://${user}:${secret}@${at}/postgres`;
+    await server.admin(`CREATE USER ${user} PASSWORD '${secret}'`);
+  });
+  after(async () => {
+    await node[Symbol.asyncDispose]();
+    await server[Symbol.asyncDispose]();
+  });
+
+  it("leaves the login to another server alone, and names it", async () => {
+    const other = url.replace(at, "127.0.0.1:9");
+    await store(home, { DB_URL: url, REPORTS_URL: other });
+
+    assert.match(await node.says(0, line()), /REPORTS_URL .* for another server/);
+    assert.equal(await stored("REPORTS_URL"), other);
+  });
+
+  it("rejects a copy in a form that it cannot read", async () => {
+    await store(home, { DB_URL: url, BACKUP: `pg_dump ${url}` });
+    await isRejected(/BACKUP .* not supported/);
+  });
+
+  it("rejects alternating users if the database is named after the user", async () => {
+    await store(home, { DB_URL: url.replace(/postgres$/, "") });
+    await isRejected(/another database/, " --superuser admin/db");
+  });
+
+  it("rejects a preview that takes the password to its own server, until it has its own", async () => {
+    const DB_URL = `postgres://${user}:{{holdfast:./DB_PASSWORD}}@{{holdfast:./DB_HOST}}/postgres`;
+    await store(home, { DB_URL, DB_HOST: at, DB_PASSWORD: secret }, {});
+    await store(`${user}/preview/`, { DB_HOST: "127.0.0.1:9" }, { include: [home] });
+
+    await isRejected(/preview\/ is for another server/);
+    await store(`${user}/preview/`, { DB_PASSWORD: "its-own" });
+    await node.says(0, line());
+  });
+
+  it("says how to keep an environment that uses the variable working", async () => {
+    await store(home, { DB_URL: url }, {});
+    await store(`${user}/job/`, { URL: `{{holdfast:${home}DB_URL}}` }, { uses: [`${home}DB_URL`] });
+
+    await isRejected(/env update ENVIRONMENT --use \S+DB_LOGIN/);
+    await node.says(0, `env update ${user}/job/ --use ${home}DB_LOGIN --yes`);
+    assert.doesNotMatch(await node.says(0, line()), /Not checked/);
+    assert.equal((await node.says(0, `get URL -e ${user}/job/`)).trim(), url);
+  });
+
+  it("says which environments it could not check", async () => {
+    await store(home, { DB_URL: url }, {});
+    await store(`${user}/hidden/`, { A: "a" }, { include: [home] });
+    await store(`${user}/listed/`, { A: "a" }, { include: [home] });
+    const manager = await node.holder("manager");
+    await node.client.putGrant({ holder: "user/manager", level: "manage", prefix: home });
+    await node.client.putGrant({
+      holder: "user/manager",
+      level: "list",
+      prefix: `${user}/listed/`,
+    });
+
+    const said = await manager.says(0, line());
+
+    assert.match(said, /Not checked: \S+listed\/[^]*Not checked: 1 environment that you may not/);
+    assert.doesNotMatch(said, /hidden/);
+  });
+
+  it("carries key, tags and description, and rejects a resource policy", async () => {
+    await node.says(0, "key create --alias alias/payments");
+    const [secretId, tags] = [`${home}DB_URL`, [{ key: "team", value: "payments" }]];
+    const protection = { tags, description: "Orders", kmsKeyId: "alias/payments" };
+    await store(home, { A: "a", B: "b" });
+    await node.client.createSecret({ name: secretId, secretString: url, ...protection });
+    const Statement = [
+      { Effect: "Deny", Principal: "*", Action: "secretsmanager:DeleteSecret", Resource: "*" },
+    ];
+    const resourcePolicy = JSON.stringify({ Version: "2012-10-17", Statement });
+    await node.client.putResourcePolicy({ secretId, resourcePolicy });
+
+    await isRejected(/has a resource policy/);
+    await node.client.deleteResourcePolicy({ secretId });
+    assert.match(await node.says(0, line()), /by a secret's name does not follow/);
+
+    const login = await node.client.describeSecret({ secretId: `${home}DB_LOGIN` });
+    const { kmsKeyId } = await node.client.describeSecret({ secretId });
+    assert.deepEqual([login.tags, login.description, login.kmsKeyId], [tags, "Orders", kmsKeyId]);
+  });
+
+  it("puts an existing login back if the check fails", async () => {
+    const login = JSON.stringify({ ...server.place, username: user, password: "wrong" });
+    await store(home, { DB_URL: url.replace(secret, "wrong"), DB_LOGIN: login });
+
+    assert.match(await node.says(1, line()), /The check failed/);
+    assert.equal(await stored("DB_LOGIN"), login);
+  });
+
+  it("repairs a stale password", async () => {
+    await store(home, { DB_URL: url });
+    await node.says(0, line());
+    await store(home, { JOBS_URL: url.replace(secret, "stale") });
+
+    assert.match(await node.says(0, line()), /JOBS_URL .* has an old password/);
+    assert.equal(await stored("JOBS_URL"), await stored("DB_URL"));
+  });
+});

@@ -1,0 +1,108 @@
+// What a rotation set-up asks the server before it writes: which other environments it reaches,
+// and how the secrets that hold the password are protected.
+import type {
+  CheckPermissionsResponse,
+  DescribeSecretResponse,
+  GetEnvironmentResponse,
+  GetResourcePolicyResponse,
+  ListEnvironmentsResponse,
+  SecretChange,
+} from "../../generated/public-contract.ts";
+import { foldersIn, secretIn } from "../environment/load.ts";
+import { hasVariables } from "../environment/variables.ts";
+import { pagesOf } from "../pages.ts";
+import { plainTag } from "../sensitive.ts";
+import { SetupRejected } from "./account.ts";
+import type { Sources } from "./evaluation.ts";
+
+export interface Target {
+  readonly name?: string;
+  readonly folders?: readonly string[];
+}
+
+export interface Reader {
+  getEnvironment(
+    request: Target & { view: "secrets" | "sources" },
+  ): Promise<GetEnvironmentResponse>;
+  listEnvironments(request: { nextToken: string | undefined }): Promise<ListEnvironmentsResponse>;
+  describeSecret(request: { secretId: string }): Promise<DescribeSecretResponse>;
+  getResourcePolicy(request: { secretId: string }): Promise<GetResourcePolicyResponse>;
+  checkPermissions(request: {
+    checks: { action: string; resource: string }[];
+  }): Promise<CheckPermissionsResponse>;
+}
+
+const maxChecks = 100;
+
+/** Undefined unless the caller may read it all. It asks first: a denied read can raise an alarm. */
+export async function readSources(reader: Reader, target: Target): Promise<Sources | undefined> {
+  const listed = foldersIn(await reader.getEnvironment({ ...target, view: "secrets" }));
+  if (listed.some(({ isPartial }) => isPartial)) return undefined;
+  const checks = listed
+    .flatMap(({ secrets, definition }) => [
+      ...secrets.filter(hasVariables).map(({ name }) => name),
+      ...(definition?.uses ?? []),
+    ])
+    .map((resource) => ({ action: "holdfast:GetSecretValue", resource }));
+  while (checks.length > 0) {
+    const { allowed } = await reader.checkPermissions({ checks: checks.splice(0, maxChecks) });
+    if (allowed.includes(false)) return undefined;
+  }
+  const response = await reader.getEnvironment({ ...target, view: "sources" });
+  const folders = foldersIn(response).map((folder, at) => {
+    const deleted = listed[at]?.secrets.filter(({ isDeleted }) => isDeleted) ?? [];
+    return { ...folder, secrets: [...folder.secrets, ...deleted] };
+  });
+  return { folders, used: response.used.map(secretIn) };
+}
+
+/** The environments that have, include or use one of the secrets, if the caller may see them. */
+export async function environmentsWith(
+  reader: Reader,
+  names: readonly string[],
+): Promise<string[]> {
+  const all = [];
+  for await (const page of pagesOf((nextToken) => reader.listEnvironments({ nextToken }))) {
+    all.push(...page.environments);
+  }
+  const users = new Set(
+    all
+      .filter(({ definition }) => names.some((name) => definition?.uses.includes(name)))
+      .map(({ prefix }) => prefix),
+  );
+  const isReached = (folder: string): boolean =>
+    users.has(folder) || names.some((name) => name.startsWith(folder));
+  return all.flatMap(({ prefix = "", definition }) =>
+    [prefix, ...(definition?.include ?? [])].some(isReached) ? [prefix] : [],
+  );
+}
+
+export async function requireNoPolicy(reader: Reader, names: Iterable<string>): Promise<void> {
+  for (const secretId of new Set(names)) {
+    if (!(await reader.getResourcePolicy({ secretId })).resourcePolicy) continue;
+    throw new SetupRejected(
+      `${secretId} has a resource policy, which would not apply to the login's secret`,
+      "Remove the policy, set up the rotation, and then attach the policy to both secrets.",
+    );
+  }
+}
+
+/** For a new secret that takes over the password of `holders`. */
+export async function protectionOf(
+  reader: Reader,
+  holders: readonly string[],
+): Promise<Pick<SecretChange, "kmsKeyId" | "tags" | "description">> {
+  const all: DescribeSecretResponse[] = [];
+  for (const secretId of holders) all.push(await reader.describeSecret({ secretId }));
+  const keys = new Set(all.map(({ kmsKeyId }) => kmsKeyId).filter(Boolean));
+  const tags = all.flatMap((each) => each.tags ?? []).filter(({ key }) => key !== plainTag);
+  const byKey = new Map(tags.map((tag) => [tag.key, tag]));
+  if (keys.size > 1 || tags.some(({ key, value }) => byKey.get(key)?.value !== value)) {
+    throw new SetupRejected(
+      `${holders.join(" and ")} differ in their keys or in the value of a tag`,
+      "The login's secret takes those over, so make them agree.",
+    );
+  }
+  const description = all.map((each) => each.description).find(Boolean);
+  return { kmsKeyId: [...keys][0], tags: [...byKey.values()], description };
+}
