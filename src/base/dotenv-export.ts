@@ -4,7 +4,8 @@ import { readAs } from "./dotenv.ts";
 import { shellQuoted } from "./env-file.ts";
 import { TextError } from "./text.ts";
 
-type Reader = Parameters<typeof readAs>[1];
+/** `next` is `dotenv` followed by dotenv-expand, as in Next.js and Vite. */
+type Reader = Parameters<typeof readAs>[1] | "next";
 
 export interface RenderedDotenv {
   readonly text: string;
@@ -23,42 +24,45 @@ export function renderDotenv(
   variables: ReadonlyMap<string, string>,
   dialect?: Dialect,
 ): RenderedDotenv {
-  const targets = dialect === undefined ? usualDialects : [dialect];
-  const misread = new Map(furtherReaders(dialect).map((reader) => [reader, [] as string[]]));
-  const [lines, failed] = [[] as string[], [] as string[]];
-  for (const [key, value] of variables) {
-    const line =
-      lineFor(key, value, [...targets, ...misread.keys()]) || lineFor(key, value, targets);
-    if (line === "") failed.push(key);
-    else lines.push(dialect === "shell" ? `export ${line}` : line);
-    const others = [...misread].filter(([reader]) => !readsBack(line, reader, key, value));
-    for (const [, keys] of others) keys.push(key);
+  if (dialect === undefined) {
+    return render(variables, usualDialects, ["shell", "node", "next"], "not every .env dialect can");
   }
-  if (failed.length === 0) return { text: lines.join(""), misread };
-  const who =
-    dialect === undefined ? "not every .env dialect can" : `the ${dialect} dialect cannot`;
-  throw new TextError(`${who} read back ${failed.join(", ")} unchanged`);
+  const further = dialect === "dotenv" ? (["node", "next"] as const) : [];
+  return render(variables, [dialect], further, `the ${dialect} dialect cannot`);
 }
-
-/** The readers of an ordinary file, by their importance. */
-const ordinaryReaders = ["dotenv", "compose", "python", "shell", "ordinary", "node"] as const;
 
 /** Each value in the spelling that suits most of the usual readers. Throws `TextError`. */
 export function renderOrdinaryDotenv(variables: ReadonlyMap<string, string>): RenderedDotenv {
-  const misread = new Map<Reader, string[]>();
+  const readers = ["dotenv", "compose", "python", "shell", "ordinary", "node"] as const;
+  return render(variables, [], [...readers, "next", "docker", "systemd"], "no .env dialect can");
+}
+
+/** Every line suits `targets`, and those of `further` that it can, the earlier ones first. */
+function render(
+  variables: ReadonlyMap<string, string>,
+  targets: readonly Reader[],
+  further: readonly Reader[],
+  whoCannot: string,
+): RenderedDotenv {
+  const [misread, failed] = [new Map<Reader, string[]>(), [] as string[]];
   const lines = Array.from(variables, ([key, value]) => {
-    const served: Reader[] = [];
-    let line = "";
-    for (const reader of ordinaryReaders) {
-      const isServed = line !== "" && readsBack(line, reader, key, value);
-      const better = isServed ? line : lineFor(key, value, [...served, reader]);
+    const served = [...targets];
+    let line = lineFor(key, value, served);
+    for (const reader of further) {
+      const isServed = readsBack(line, reader, key, value);
+      const better = isServed ? line : lineFor(key, value, [reader, ...served]);
       if (better !== "") served.push(reader);
-      else if (reader !== "ordinary") misread.set(reader, [...(misread.get(reader) ?? []), key]);
+      else if (misread.has(reader)) misread.get(reader)?.push(key);
+      else misread.set(reader, [key]);
       line = better || line;
     }
-    if (line === "") throw new TextError(`no .env dialect can read back ${key} unchanged`);
-    return line;
+    if (line === "" || served.length === 0) failed.push(key);
+    return targets.includes("shell") ? `export ${line}` : line;
   });
+  if (failed.length > 0) {
+    throw new TextError(`${whoCannot} read back ${failed.join(", ")} unchanged`);
+  }
+  misread.delete("ordinary");
   return { text: lines.join(""), misread };
 }
 
@@ -70,11 +74,6 @@ export function editorLine(key: string, value: string): string {
   return linked === escaped && !/['\r]/.test(value)
     ? `${key}='${value}'\n`
     : `${key}="${linked}"\n`;
-}
-
-function furtherReaders(dialect: Dialect | undefined): readonly ("shell" | "node")[] {
-  if (dialect === undefined) return ["shell", "node"];
-  return dialect === "dotenv" ? ["node"] : [];
 }
 
 /** The first spelling that all `readers` read back unchanged. Empty if there is none. */
@@ -105,6 +104,8 @@ function* spellings(value: string): Generator<string> {
 function readsBack(line: string, reader: Reader, key: string, value: string): boolean {
   if (line === `${key}=${value}\n` && /^[A-Za-z_]\w*$/.test(key) && plain.test(value)) return true;
   if (/[\0\r\p{Cs}]/u.test(line)) return false;
+  // It expands variables after it has removed the quotes, so no quoting protects them.
+  if (reader === "next") return !/\$[\w{]|\\\$/.test(value) && readsBack(line, "dotenv", key, value);
   // To python-dotenv 1.2.1 and earlier, any backslash escapes the closing quote.
   if (reader === "python" && /\\['"]\n$/.test(line)) return false;
   // A quote that is left open would run on to a later line that has one.

@@ -28,6 +28,8 @@ export interface Assignment {
   readonly isKey: boolean;
   /** It ends at a # that does not look like a comment. */
   readonly isCut: boolean;
+  /** The value as it is written, without what a backslash or single quotes make literal. */
+  readonly expandable: string;
 }
 
 type Reader = keyof typeof grammars;
@@ -67,11 +69,18 @@ export function readAs(text: string, dialect: Reader, standIn?: (key: string) =>
         lastLine: scanner.line,
         isKey: raw !== undefined,
         isCut,
+        expandable: expandableIn(raw),
       });
     }
     requireWithinLimits(assignments.length + otherLines.length, characters);
   }
   return { dialect, assignments, otherLines };
+}
+
+function expandableIn(raw = ""): string {
+  const text = raw.trimStart();
+  if (!/[$`]/.test(text) || text.startsWith("'")) return "";
+  return (text.startsWith('"') ? text : text.replace(/\s#[^]*/, "")).replace(/\\[^]/g, "-");
 }
 
 function requireWithinLimits(lines: number, characters: number): void {
@@ -205,13 +214,12 @@ export function parseLinkedDotenv(
     if (isLinked) links.set(key, parts);
     depths.set(key, isLinked ? depth : 0);
   }
-  const dollars = dialect === undefined ? text.matchAll(unquotedDollar) : [];
-  const notes = Array.from(dollars, ([, name = ""]) => ({ name, detail: "its $ stays text" }));
+  // Compose and shells would expand it.
+  const notes = [...last.values()]
+    .filter(({ expandable }) => dialect === undefined && /\$[\w$]/.test(expandable))
+    .map(({ key }) => ({ name: key, detail: "its $ stays text" }));
   return { ...parsed, links, notes: [...parsed.notes, ...notes] };
 }
-
-/** Compose and shells would expand it. */
-const unquotedDollar = /^(?:export )?([\w.-]+)=(?!')[^\n#]*?\$[A-Za-z_$]/gm;
 
 /**
  * For a file that a developer writes for Holdfast itself. The readers of Docker and systemd, which
@@ -239,12 +247,17 @@ function* likelyKeys(text: string): Generator<string> {
   for (const [key] of text.matchAll(/^\w+(?==)/gm)) yield key;
 }
 
+/** Shells, dotenvx and Ruby's dotenv would insert its output. */
+const command = /\$\(|`[^`]+`/;
+
 function resultOf(assignments: readonly Assignment[], ignoredLines: readonly number[]): Dotenv {
   const [variables, notes] = [new Map<string, string>(), [] as Note[]];
-  for (const { key: name, value = "", line, isCut } of assignments) {
+  for (const { key: name, value = "", line, isCut, expandable } of assignments) {
     const details = [
       (variables.get(name) ?? value) !== value && `line ${line} replaces its earlier value`,
       isCut && "the dialect drops its text from # on",
+      [expandable, value].every((each) => command.test(each)) &&
+        "its command is not run, and stays text",
       wrappingIn(`"${value.slice(0, 40)}`),
     ];
     for (const detail of details) if (typeof detail === "string") notes.push({ name, detail });

@@ -1,11 +1,12 @@
 // Our .env dialects beside the real readers, in both directions, on generated values.
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
 import { after, before, describe, it } from "mocha";
-import { renderDotenv } from "../../src/base/dotenv-export.ts";
+import { renderDotenv, renderOrdinaryDotenv } from "../../src/base/dotenv-export.ts";
 import { parseDotenv } from "../../src/base/dotenv.ts";
 import { TextError } from "../../src/base/text.ts";
 import { realReaders, type Variables } from "./real-readers.ts";
@@ -100,6 +101,25 @@ describe(".env files and their real readers", () => {
       assert.deepEqual(differences.slice(0, 8), []);
     });
   }
+
+  it("writes what Next.js reads back, or says so", () => {
+    const promised = fc
+      .sample(text(), { seed, numRuns: 500 })
+      .map((value, at) => [`K${at + 1}`, value] as const)
+      .filter((entry) =>
+        unlessRejected(() => renderOrdinaryDotenv(new Map([entry]))).some(
+          ({ misread }) => !misread.has("next"),
+        ),
+      );
+    writeFileSync(join(folder, ".env"), renderOrdinaryDotenv(new Map(promised)).text);
+    const require = createRequire(import.meta.url);
+    const script = "JSON.stringify(require(process.argv[1]).loadEnvConfig('.').combinedEnv)";
+
+    const found = run(process.execPath, "-p", script, require.resolve("@next/env"));
+
+    assert.ok(promised.length > 300, `${promised.length} values`);
+    assert.deepEqual(own(JSON.parse(found) as Variables), Object.fromEntries(promised));
+  });
 
   it("reads what bash writes", () => {
     const values = fc.sample(text(["\r", "\x1b"]), { seed, numRuns: 300 });

@@ -256,6 +256,9 @@ export async function copy(
       cannot(name, readProblem(error)),
     ]);
   });
+  if (options.kmsKey !== undefined && chosen.some(({ right }) => right !== undefined)) {
+    printWarning("--kms-key applies to new secrets. Those that exist keep their keys.", self);
+  }
   const output = await applyPlan(to.client, items.flat(), options, self);
   return partial.includes(from) ? { ...output, isFailure: true } : output;
 }
@@ -302,11 +305,26 @@ async function update(route: Route, whole: Update): Promise<PlanItem | undefined
   const value = fields === undefined ? whole.value : withFields(before, fields);
   if (value === undefined) return cannot(name, "its value is not a JSON object, so it has no keys");
   const changed = differences(value, before);
-  if (changed.length === 0 || currentOf(source) === undefined) return undefined;
+  if (changed.length === 0 || currentOf(source) === undefined) return tagging(route, whole);
   const obstacle = obstacleTo(route, target, changed);
   return obstacle === undefined
     ? overwriting(route, { source, target, value }, changed)
     : cannot(name, obstacle);
+}
+
+/** For a secret whose value stays. Undefined if it has the source's tags, or needs none. */
+function tagging(route: Route, { source, target }: Update): PlanItem | undefined {
+  const { name, to, options } = route;
+  const present = new Map(userTags(target.tags).map(({ key, value }) => [key, value]));
+  const tags = userTags(source.tags).filter(({ key, value }) => present.get(key) !== value);
+  if (options.withTags !== true || tags.length === 0) return undefined;
+  const isReplica = (target.primaryRegion ?? to.region) !== to.region;
+  if (isReplica || options.overwrite !== true) {
+    const detail = `its tags differ; ${isReplica ? "it is a replica" : "use --overwrite"}`;
+    return { name, action: "keep", detail };
+  }
+  const change = { name, action: "update", expectedVersionId: currentOf(target) ?? "", tags };
+  return { name, action: "update", detail: `tags from ${source.name}`, change };
 }
 
 function obstacleTo(

@@ -25,7 +25,8 @@ import { clientOptionsOf, connect } from "../core/connection.ts";
 import type { ClientOptions } from "../../client/client.ts";
 import { type End, endText, regionEnd } from "../core/ends.ts";
 import type { Environment } from "../run/project.ts";
-import { referencesIn } from "../../contract/environment/links.ts";
+import { jsonFields } from "../../base/json-object.ts";
+import { literal } from "../../contract/references.ts";
 import { siblingWarning, warnIfPartial } from "../core/partial-list.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -297,7 +298,7 @@ async function exportSecrets(
   const isPartial =
     options.from === undefined && (await warnIfPartial(client, options.prefix, self));
   const ended = (output: Output): Output => (isPartial ? { ...output, isFailure: true } : output);
-  for (const warning of surprisesIn(contents, options.prefix, own?.format)) {
+  for (const warning of surprisesIn(contents, options.prefix)) {
     printWarning(warning, self);
   }
   if (contents.secrets.length + contents.entries.length === 0) {
@@ -332,17 +333,20 @@ function withoutPrefix({ secrets, entries }: Contents, { prefix = "" }: Options)
   return relative;
 }
 
-function surprisesIn({ secrets }: Contents, prefix = "", format?: FileFormat): string[] {
+function surprisesIn({ secrets }: Contents, prefix = ""): string[] {
   const sibling = siblingWarning(
     prefix,
     secrets.map(({ name }) => name),
   );
-  const referring = secrets.find((secret) => {
-    const value = format === "env" ? currentOf(secret)?.value : undefined;
-    return typeof value === "string" && referencesIn(value).length > 0;
+  // No other program resolves a reference, or removes the escape from one.
+  const refers = (text: string): boolean => literal(text) !== text;
+  const places = secrets.flatMap((secret) => {
+    const value = currentOf(secret)?.value;
+    if (typeof value !== "string" || !refers(value)) return [];
+    const fields = [...(jsonFields(value) ?? [])].filter(([, json]) => refers(json));
+    return fields.length === 0 ? secret.name : fields.map(([key]) => `${secret.name}#${key}`);
   });
-  const unresolved =
-    referring &&
-    `The references in ${referring.name} stay text. For a program, export with -e ${prefix || "FOLDER"} instead.`;
+  const unresolved = places.length === 0 ? undefined :
+    `The references in ${places.join(", ")} stay text. For a program, export with -e ${prefix || "FOLDER"} instead.`;
   return [sibling, unresolved].filter((warning) => warning !== undefined);
 }

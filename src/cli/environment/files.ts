@@ -13,6 +13,7 @@ import {
   type Imported,
 } from "../../contract/environment/imported.ts";
 import { referencesIn } from "../../contract/environment/links.ts";
+import { maxSecretsInFolder } from "../../contract/environment/variables.ts";
 import { ResolveError } from "../../contract/references.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { regionEnd, type End } from "../core/ends.ts";
@@ -53,6 +54,7 @@ export async function importEnvironment(
     all.set(name, { ...each, isSetting: true });
   }
   using session = await openEnvironment(environment, "write", self);
+  if (options.skipInvalid === undefined) requireCapacity(session, all);
   const wanted = await withExistingKept(session, all, options, self);
   // An exported file has the inherited variables too, which must go on following their source.
   for (const [name, each] of wanted) wanted.set(name, { ...each, mayInherit: true });
@@ -75,6 +77,17 @@ export async function importEnvironment(
     text: lines.join("\n"),
     isFailure: Mismatches.length > 0,
   };
+}
+
+/** Each new variable needs a secret, so a file that is far too long needs no plan. */
+function requireCapacity({ variables }: Session, all: ReadonlyMap<string, Imported>): void {
+  const { length } = [...all.keys()].filter((name) => !variables.has(name));
+  if (length <= maxSecretsInFolder) return;
+  throw new CommandFailure(
+    "variable_rejected",
+    `Nothing was changed: the source has ${length} new variables, and an environment's folder holds at most ${maxSecretsInFolder} secrets`,
+    "Split it between several folders.",
+  );
 }
 
 /** Throws `TextError`. */

@@ -205,11 +205,16 @@ function summaryOf(verb: string, { environment }: Session, made: number, all: nu
   return `${verb} ${made} variable${made === 1 ? "" : "s"} in ${labelOf(environment)}${rest}.`;
 }
 
+const maxListedProblems = 50;
+
 /** Throws `CommandFailure`. */
 export function requirePossible(session: Session, steps: readonly Step[]): void {
   const [first, ...others] = steps.filter(({ action }) => action === "cannot");
   if (first === undefined) return;
-  for (const { name, notes } of others) printErr(`${oneLine(`${name}: ${notes.join("; ")}`)}.\n`);
+  for (const { name, notes } of others.splice(0, maxListedProblems)) {
+    printErr(`${oneLine(`${name}: ${notes.join("; ")}`)}.\n`);
+  }
+  if (others.length > 0) printErr(`${others.length} more cannot be changed.\n`);
   const message = `Nothing was changed. ${first.name}: ${first.notes.join("; ")}`;
   const code = first.obstacle === "missing" ? "variable_not_found" : "variable_rejected";
   throw new CommandFailure(code, message, remedyFor(session, first));

@@ -206,6 +206,8 @@ export interface Rendered {
 const misreadings: Readonly<Record<string, string>> = {
   shell: "a shell that sources the file would misread or run this; use --dialect shell",
   node: '"node --env-file" would misread this',
+  next: `Next.js and Vite would misread this; start them with ${quotedCommand("run")} instead`,
+  docker: '"docker run --env-file" would misread this; use --dialect docker',
 };
 
 /** Each key is checked by parsing it. In a .env file, a number or other JSON becomes text. */
@@ -221,7 +223,6 @@ export function renderFields(fields: Fields, options: FileOptions): Rendered {
       ? renderOrdinaryDotenv(variables)
       : renderDotenv(variables, dialect);
     const notes = [...misread]
-      .filter(([, keys]) => keys.length > 0)
       .map(([reader, keys]) => ({
         name: keys.join(", "),
         detail: misreadings[reader] ?? `the ${reader} dialect would misread this; see --dialect`,

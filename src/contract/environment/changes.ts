@@ -123,6 +123,8 @@ class Planner {
   readonly #variables: ReadonlyMap<string, Variable>;
   readonly #before: ReadonlyMap<string, FolderSecret>;
   readonly #after: Map<string, FolderSecret>;
+  /** How many secrets of `#after` count against the folder's limit. */
+  #count: number;
 
   constructor(folders: readonly Folder[], choices: PlanChoices) {
     const { prefix = "", secrets = [], definition } = folders.at(-1) ?? {};
@@ -133,6 +135,7 @@ class Planner {
     this.#variables = variablesOf(folders);
     this.#before = new Map(secrets.map((secret) => [secret.name, secret]));
     this.#after = new Map(this.#before);
+    this.#count = secrets.filter(hasVariables).length;
   }
 
   get result(): readonly Folder[] {
@@ -169,6 +172,12 @@ class Planner {
     return this.#store(name, write, wanted);
   }
 
+  #put(secret: FolderSecret): void {
+    const before = this.#after.get(secret.name) ?? { name: secret.name };
+    this.#count += Number(hasVariables(secret)) - Number(hasVariables(before));
+    this.#after.set(secret.name, secret);
+  }
+
   #isInherited({ prefix }: Variable): boolean {
     return this.#definition !== undefined && prefix !== this.#prefix;
   }
@@ -180,7 +189,7 @@ class Planner {
     if (step.isSetting || key !== undefined || prefix !== this.#prefix || mark === undefined) {
       return { ...step, action: "unchanged" };
     }
-    this.#after.set(secret.name, { ...secret, mark });
+    this.#put({ ...secret, mark });
     return { name, action: "update", isSetting: true, notes: ["its value stays"] };
   }
 
@@ -230,9 +239,7 @@ class Planner {
     if (definedFolder(secret.name) !== undefined) {
       return `the name ${secret.name} is reserved for the environment's definition`;
     }
-    const isFull = (): boolean =>
-      [...this.#after.values()].filter(hasVariables).length >= maxSecretsInFolder;
-    if (!hasVariables(secret) && isFull()) {
+    if (!hasVariables(secret) && this.#count >= maxSecretsInFolder) {
       return `an environment's folder holds at most ${maxSecretsInFolder} secrets`;
     }
     const versions = [{ value: content, labels: ["AWSCURRENT"] }];
@@ -245,7 +252,7 @@ class Planner {
     const kmsKeyId = this.#before.has(secret.name) ? secret.kmsKeyId : this.#keyFor(wanted);
     const versionId = secret.versionId ?? "";
     const after = { ...secret, versionId, value: content, mark, kmsKeyId, isDeleted: false };
-    this.#after.set(secret.name, after);
+    this.#put(after);
     const source = sourcesIn(this.#prefix, after).find((each) => each.name === name);
     const isNowSetting = source !== undefined && isSetting(source);
     const notes = [
@@ -305,7 +312,7 @@ class Planner {
         key === undefined || typeof latest.value !== "string"
           ? undefined
           : withField(latest.value, key, undefined);
-      this.#after.set(secret.name, { ...latest, value: rest, isDeleted: rest === undefined });
+      this.#put({ ...latest, value: rest, isDeleted: rest === undefined });
     }
     const next = all.find((each) => !removed.includes(each));
     const notes = [
