@@ -36,7 +36,7 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
   --listing N     one node with N secrets instead: its pages of ListSecrets
   --leases N      N database logins instead: issued and revoked beside Vault, reads, a backlog
   --questions N   one node with N audit records instead: secret readers, and access offboard
-  --copies N      one node with N secrets instead: the search of access offboard for copies
+  --copies N      one node with N secrets instead: the search for copies of a credential
   --scan N        one node with N secrets instead: holdfast scan of 1 GB, beside grep
   --console N     one node with N secrets instead: the console's first list, and its search
   --team N        one node with N secrets instead: a limited user's list, and many grants

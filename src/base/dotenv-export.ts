@@ -25,7 +25,12 @@ export function renderDotenv(
   dialect?: Dialect,
 ): RenderedDotenv {
   if (dialect === undefined) {
-    return render(variables, usualDialects, ["shell", "node", "next"], "not every .env dialect can");
+    return render(
+      variables,
+      usualDialects,
+      ["shell", "node", "next"],
+      "not every .env dialect can",
+    );
   }
   const further = dialect === "dotenv" ? (["node", "next"] as const) : [];
   return render(variables, [dialect], further, `the ${dialect} dialect cannot`);
@@ -105,7 +110,9 @@ function readsBack(line: string, reader: Reader, key: string, value: string): bo
   if (line === `${key}=${value}\n` && /^[A-Za-z_]\w*$/.test(key) && plain.test(value)) return true;
   if (/[\0\r\p{Cs}]/u.test(line)) return false;
   // It expands variables after it has removed the quotes, so no quoting protects them.
-  if (reader === "next") return !/\$[\w{]|\\\$/.test(value) && readsBack(line, "dotenv", key, value);
+  if (reader === "next") {
+    return !/\$[\w{]|\\\$/.test(value) && readsBack(line, "dotenv", key, value);
+  }
   // To python-dotenv 1.2.1 and earlier, any backslash escapes the closing quote.
   if (reader === "python" && /\\['"]\n$/.test(line)) return false;
   // A quote that is left open would run on to a later line that has one.

@@ -346,7 +346,9 @@ function surprisesIn({ secrets }: Contents, prefix = ""): string[] {
     const fields = [...(jsonFields(value) ?? [])].filter(([, json]) => refers(json));
     return fields.length === 0 ? secret.name : fields.map(([key]) => `${secret.name}#${key}`);
   });
-  const unresolved = places.length === 0 ? undefined :
-    `The references in ${places.join(", ")} stay text. For a program, export with -e ${prefix || "FOLDER"} instead.`;
+  const unresolved =
+    places.length === 0
+      ? undefined
+      : `The references in ${places.join(", ")} stay text. For a program, export with -e ${prefix || "FOLDER"} instead.`;
   return [sibling, unresolved].filter((warning) => warning !== undefined);
 }

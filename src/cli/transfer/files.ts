@@ -222,11 +222,10 @@ export function renderFields(fields: Fields, options: FileOptions): Rendered {
     const { text, misread } = isOrdinary
       ? renderOrdinaryDotenv(variables)
       : renderDotenv(variables, dialect);
-    const notes = [...misread]
-      .map(([reader, keys]) => ({
-        name: keys.join(", "),
-        detail: misreadings[reader] ?? `the ${reader} dialect would misread this; see --dialect`,
-      }));
+    const notes = [...misread].map(([reader, keys]) => ({
+      name: keys.join(", "),
+      detail: misreadings[reader] ?? `the ${reader} dialect would misread this; see --dialect`,
+    }));
     return { text, notes };
   }
   const changed: string[] = [];

@@ -14,6 +14,7 @@ import { homeRegionOf } from "../../core/secrets/placement.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { trustedSessionKey } from "../../core/services/authorization/session-key.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
+import { currentValues } from "../../core/services/exposure/current-values.ts";
 import { mayRead, valueOf, type StoredPart } from "../../core/services/exposure/stored-parts.ts";
 import { versionState } from "../../core/services/exposure/version-state.ts";
 import { mayDescribe, nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
@@ -110,37 +111,31 @@ function viewOf(part: StoredPart, digester: ReturnType<typeof digesterOf>) {
 const page = { secrets: 10_000, parts: 5_000, ms: 2_000 };
 
 export const findCopies: Handler<"FindCopies"> = async (call, request) => {
-  const { clock, group } = call.deps;
+  const { clock } = call.deps;
   using digester = digesterOf(call.deps);
   if (request.digestKey !== digester.keyId) throw refuseCall("region_identities_differ", {});
   const wanted = new Set(request.digests);
   const listing = { operation: "FindCopies", query: "" } as const;
   const after = openPosition(call, listing, request.nextToken) as number | undefined;
-  const range = { direction: "ascending", after, limit: page.secrets } as const;
-  const names = await group.view.namesByOrder(range);
-  const slices = new WorkSlices(clock, call.caller.deadlineMs);
   const [endMs, isVisible] = [clock.monotonicMs() + page.ms, nameVisibleTo(call)];
   const copies: NonNullable<ResponseOf<"FindCopies">["copies"]>[number][] = [];
   const undecryptable: string[] = [];
   let [scanned, found, isPartial] = [0, 0, false];
-  for (const { name } of names) {
-    if (slices.isOver()) await slices.rest();
-    if (scanned > 0 && (found > page.parts || clock.monotonicMs() > endMs)) break;
+  let nextToken: string | undefined;
+  for await (const { name, order, secret, value } of currentValues(call, { after })) {
     scanned += 1;
-    const secret = group.view.secret(name, "once");
-    const versionId = secret?.labels.get(currentLabel);
-    if (secret === undefined || versionId === undefined || !hasStoredValue(secret)) continue;
-    const value = valueOf(call.deps, secret, versionId);
-    if (value === undefined && isVisible(name)) undecryptable.push(name);
-    else if (value === undefined || !mayRead(call, secret)) isPartial = true;
+    if (value === "undecryptable" && isVisible(name)) undecryptable.push(name);
+    else if (typeof value === "string") isPartial = true;
     else {
       const all = value.parts.map((part) => viewOf(part, digester));
       const parts = all.filter(({ digest }) => wanted.has(digest));
       if (parts.length > 0) copies.push({ name, ...summaryOf(secret), parts });
       found += parts.length;
     }
+    if (scanned === page.secrets || found > page.parts || clock.monotonicMs() > endMs) {
+      nextToken = sealPosition(call, listing, order);
+      break;
+    }
   }
-  const isLast = scanned === names.length && names.length < page.secrets;
-  const nextToken = isLast ? undefined : sealPosition(call, listing, names[scanned - 1]?.order);
   return { copies, undecryptable, isPartial, scanned, nextToken };
 };

@@ -34,7 +34,9 @@ export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotatio
   let underWay = 0;
   const checkRotation: Handler<"CheckRotation"> = async (call, given) => {
     const secret = findLiveSecret(call, given.secretId);
-    if (given.copiesOnly === true) return resultOf(await surroundings(call, secret));
+    if (given.copiesOnly === true) {
+      return resultOf(await surroundings(call, secret, given.rotationLambdaArn));
+    }
     const request = { rotationLambdaArn: resolveFunctionName(call.deps, given.rotationLambdaArn) };
     const functionArn = request.rotationLambdaArn ?? secret.rotation?.functionArn;
     if (functionArn === undefined) throw refuseCall("rotation_not_configured", {});
@@ -60,7 +62,7 @@ export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotatio
     try {
       const check = { secretArn: arn, signal, secrets, metadata: metadataOf(secret) };
       const findings = await findingsOf(functionAt, place, check);
-      return resultOf([...findings, ...(await surroundings(call, secret))]);
+      return resultOf([...findings, ...(await surroundings(call, secret, functionArn))]);
     } finally {
       underWay -= 1;
     }
@@ -69,9 +71,13 @@ export function checkHandlers(functionAt: FunctionAt): HandlersFor<"CheckRotatio
 }
 
 /** What a rotation would break outside its target. */
-async function surroundings(call: OperationCall, secret: SecretRecord): Promise<CopyFinding[]> {
+async function surroundings(
+  call: OperationCall,
+  secret: SecretRecord,
+  functionArn = secret.rotation?.functionArn,
+): Promise<CopyFinding[]> {
   const [copies, doubt] = await Promise.all([
-    remainingCopies(call, secret),
+    remainingCopies(call, secret, functionArn),
     askStandbys(call.deps, secret),
   ]);
   if (doubt === undefined) return [...copies];

@@ -2,8 +2,19 @@
 import { exactNameIn } from "../../base/arn.ts";
 import { bindingOf } from "../../contract/environment/binding.ts";
 import type { Definition } from "../../contract/environment/definition.ts";
-import { evaluateAsync, Evaluator, type Stored } from "../../contract/environment/evaluator.ts";
-import { maxSecretsInFolder, originOf, variablesOf, type Folder, type FolderSecret } from "../../contract/environment/variables.ts";
+import {
+  evaluateAsync,
+  Evaluator,
+  maxSecretsRead,
+  type Stored,
+} from "../../contract/environment/evaluator.ts";
+import {
+  maxSecretsInFolder,
+  originOf,
+  variablesOf,
+  type Folder,
+  type FolderSecret,
+} from "../../contract/environment/variables.ts";
 import { loginsIn, type Login } from "../../contract/logins/variables.ts";
 import { nameOf, ResolveError } from "../../contract/references.ts";
 import { currentValue, currentValues } from "../../core/services/exposure/current-values.ts";
@@ -30,6 +41,9 @@ export async function loginsOfFolder(
   const binding = bindingOf(folders, variables);
   const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
   const [values, sources] = [new Map<string, string>(), new Map<string | undefined, string[]>()];
+  const known = new Map<string, Stored>(
+    folders.flatMap(({ secrets }) => secrets.map((each) => [each.name, each])),
+  );
   let characters = 0;
   for (const [name, variable] of variables) {
     const read = new Set([originOf(variable)]);
@@ -38,7 +52,10 @@ export async function loginsOfFolder(
     const steps = evaluator.render([{ secretId: variable.secret.name, key: variable.key }]);
     const value = await evaluateAsync(steps, async ({ reference }) => {
       if (slices.isOver()) await slices.rest();
-      const stored = storedAs(call, reference.secretId);
+      const stored = known.get(reference.secretId) ?? storedAs(call, reference.secretId);
+      if (known.set(reference.secretId, stored).size > 2 * maxSecretsRead) {
+        throw new ResolveError("It needs too many secrets");
+      }
       read.add(nameOf({ secretId: stored.name, key: reference.key }));
       return stored;
     }).catch((error: unknown) => {
@@ -51,7 +68,9 @@ export async function loginsOfFolder(
     sources.set(name, [...read]);
   }
   return Array.from(loginsIn(values).values(), (login) => {
-    const [user = [], password = []] = [login.user, login.password].map((part) => sources.get(part?.variable));
+    const [user = [], password = []] = [login.user, login.password].map((part) =>
+      sources.get(part?.variable),
+    );
     return { ...login, sources: { user, password } };
   });
 }

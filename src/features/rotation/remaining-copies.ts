@@ -1,12 +1,16 @@
-// The copies of a credential that its rotation would leave behind: in another field of the secret,
-// in the other secrets of its folder, and elsewhere beside the same host and user.
+// What the rotation of a credential would leave behind: its copies in the secret's folder and, for
+// a database's login, in the whole region. If users alternate, a fixed user name is one too.
 import { jsonFields, plainValue } from "../../base/json-object.ts";
-import { folderOf } from "../../contract/references.ts";
-import { hasStoredValue } from "../../core/secrets/owning-service.ts";
+import { parseDefinition, type Definition } from "../../contract/environment/definition.ts";
+import { engineAt } from "../../contract/environment/engines.ts";
+import { connectionIn } from "../../contract/logins/grammar.ts";
+import { folderOf, nameOf } from "../../contract/references.ts";
+import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import { currentLabel, previousLabel, type SecretRecord } from "../../core/secrets/secret.ts";
-import { mayRead, valueOf, type StoredPart } from "../../core/services/exposure/stored-parts.ts";
+import { currentValues, type CurrentValue } from "../../core/services/exposure/current-values.ts";
+import { mayRead, valueOf, type OpenedValue } from "../../core/services/exposure/stored-parts.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { WorkSlices } from "../../core/services/work-slices.ts";
+import { loginsOfFolder, type FolderLogin } from "./folder-logins.ts";
 import type { Finding } from "./functions/rotation-function.ts";
 
 export interface CopyFinding extends Finding {
@@ -20,7 +24,8 @@ export interface CopyFinding extends Finding {
 const rotatedFields = ["password", "refresh_token", "access_token"];
 /** A password such as `postgres` is also the name of a user or a database. */
 const harmlessName = /(?:^|[/_])(?:USER|USERNAME|NAME|HOST|DB|DATABASE|ENGINE|DRIVER|TYPE)$/i;
-const [maxNamed, maxSearched] = [50, 5_000];
+/** Listed in docs/reference/limits.md. */
+const limits = { named: 50, held: 20_000, ms: 20_000 };
 
 function credentialsIn(text: string | undefined): readonly string[] {
   const fields = jsonFields(text ?? "");
@@ -31,80 +36,194 @@ function credentialsIn(text: string | undefined): readonly string[] {
 export async function remainingCopies(
   call: OperationCall,
   secret: SecretRecord,
+  functionArn: string | undefined,
 ): Promise<readonly CopyFinding[]> {
-  const { clock, group } = call.deps;
-  const [current = [], previous = []] = [currentLabel, previousLabel].map((label) =>
-    credentialsIn(valueOf(call.deps, secret, secret.labels.get(label))?.text),
+  const [text = "", earlier] = [currentLabel, previousLabel].map(
+    (label) => valueOf(call.deps, secret, secret.labels.get(label))?.text,
   );
+  const [current, previous] = [credentialsIn(text), credentialsIn(earlier)];
   if (current.length === 0) return [];
-  const isOfLogin = loginTest(valueOf(call.deps, secret, secret.labels.get(currentLabel))?.text);
   if (!mayRead(call, secret)) return [notSearched("you may not read the secret")];
-  const { names, isWhole, isCutOff } = await namesToSearch(call, folderOf(secret.name));
-  const slices = new WorkSlices(clock, call.caller.deadlineMs);
-  const findings: CopyFinding[] = [];
-  let gap = isCutOff ? "the folder is too large" : undefined;
-  for (const name of new Set([secret.name, ...names])) {
-    if (slices.isOver()) await slices.rest();
-    const other = group.view.secret(name, "once");
-    if (other === undefined || other.deletion !== undefined || !hasStoredValue(other)) continue;
-    const isNear = folderOf(name) === folderOf(secret.name);
-    const value = mayRead(call, other) && valueOf(call.deps, other, other.labels.get(currentLabel));
-    if (!value && isNear) gap = "you may not read every secret of the folder";
-    if (!value || !(isNear || isOfLogin(value.text))) continue;
-    findings.push(...copiesIn(name, value.parts, { login: secret, current, previous }));
-  }
-  const sentence = "Only its own folder was searched for copies, because the region is large.";
-  return [
-    ...findings.slice(0, maxNamed),
-    ...(gap ? [notSearched(gap)] : []),
-    ...(isWhole ? [] : [{ verdict: "works", sentence } as const]),
-  ];
+  const field = (key: string): string => plainValue(jsonFields(text)?.get(key) ?? '""');
+  return new Search(call, {
+    secret,
+    current,
+    previous,
+    host: field("host"),
+    port: Number(field("port")) || undefined,
+    user: baseUser(field("username")),
+    alternates: field("masterarn") !== "" && !/single-?user/i.test(functionArn ?? ""),
+  }).run();
 }
 
-interface Credentials {
-  readonly login: SecretRecord;
+interface Rotated {
+  readonly secret: SecretRecord;
   readonly current: readonly string[];
   readonly previous: readonly string[];
+  /** Empty unless the secret is a database's login. */
+  readonly host: string;
+  readonly port: number | undefined;
+  readonly user: string;
+  readonly alternates: boolean;
 }
 
-function copiesIn(
-  name: string,
-  parts: readonly StoredPart[],
-  { login, current, previous }: Credentials,
-): CopyFinding[] {
-  const findings = new Map<string, CopyFinding>();
-  for (const { value, field } of parts.filter((each) => mayBeCopy(login, name, each.field))) {
-    const place = field === undefined ? name : `${name}#${field}`;
-    if (current.includes(value)) findings.set(place, copyOf(place, [name, login.name], "current"));
-    else if (previous.includes(value)) {
-      findings.set(place, copyOf(place, [name, login.name], "previous"));
+/** Whose password a login has: the rotated user's, or that of another server or user. */
+type Use = "same" | "other" | "unknown";
+
+/** A secret, or a field of one, in which the credential is written out. */
+interface Holder {
+  readonly name: string;
+  readonly isCurrent: boolean;
+  readonly isNear: boolean;
+  /** Its text has the host and the user, possibly in a form that the grammar cannot read. */
+  readonly namesLogin: boolean;
+}
+
+class Search {
+  readonly #call: OperationCall;
+  readonly #rotated: Rotated;
+  readonly #home: string;
+  /** By `NAME` or `NAME#KEY`, like `#uses` and `#fixedUsers`. */
+  readonly #holders = new Map<string, Holder>();
+  readonly #uses = new Map<string, Set<Use>>();
+  readonly #fixedUsers = new Set<string>();
+  /** Those that hold the credential, or may refer to it. */
+  readonly #folders = new Set<string>();
+  readonly #definitions = new Map<string, Definition>();
+  readonly #gaps = new Set<string>();
+
+  constructor(call: OperationCall, rotated: Rotated) {
+    this.#call = call;
+    this.#rotated = rotated;
+    this.#home = folderOf(rotated.secret.name);
+  }
+
+  async run(): Promise<CopyFinding[]> {
+    const [call, rotated] = [this.#call, this.#rotated];
+    if (!call.deps.group.view.isIndexComplete()) this.#gaps.add("the index is being rebuilt");
+    await this.#scan(currentValues(call, { folder: this.#home }), "the folder is too large");
+    if (rotated.host !== "") {
+      await this.#scan(currentValues(call, {}), "only a part of this large region was searched");
+      await this.#readLogins();
+    }
+    const held = Array.from(this.#holders, ([place, holder]) =>
+      findingOf(place, holder, this.#uses.get(place) ?? this.#uses.get(holder.name), rotated),
+    );
+    // Failures first, and of those the ones in other folders, which a set-up does not convert.
+    const rank = ({ verdict, copy = "" }: CopyFinding): string =>
+      [verdict, folderOf(copy) === this.#home, copy !== rotated.secret.name].join();
+    const findings = [
+      ...held,
+      ...Array.from(this.#fixedUsers, (each) => fixedUser(each, rotated)),
+    ].sort((one, other) => rank(one).localeCompare(rank(other)));
+    return [...findings.slice(0, limits.named), ...Array.from(this.#gaps, notSearched)];
+  }
+
+  /** Each phase may take half of the caller's remaining time, so that there is a response. */
+  #timer(): () => boolean {
+    const { clock } = this.#call.deps;
+    const now = clock.monotonicMs();
+    const endMs = now + Math.min(limits.ms, (this.#call.caller.deadlineMs - now) / 2);
+    return () => clock.monotonicMs() > endMs;
+  }
+
+  async #scan(values: AsyncIterable<CurrentValue>, ifCutOff: string): Promise<void> {
+    const isLate = this.#timer();
+    for await (const { name, secret, value } of values) {
+      if (
+        isLate() ||
+        this.#holders.size + this.#folders.size + this.#definitions.size > limits.held
+      ) {
+        this.#gaps.add(ifCutOff);
+        return;
+      }
+      if (secret.deletion !== undefined) continue;
+      if (typeof value !== "string") this.#inspect(secret, value);
+      else if (folderOf(name) === this.#home) {
+        this.#gaps.add("you may not read every secret of the folder");
+      }
     }
   }
-  return [...findings.values()];
+
+  #inspect(secret: SecretRecord, { text = "", parts }: OpenedValue): void {
+    const { name } = secret;
+    const { current, previous, host, user, alternates } = this.#rotated;
+    const folder = folderOf(name);
+    const isNear = folder === this.#home;
+    const definition = definesEnvironment(secret) && parseDefinition(folder, text);
+    if (typeof definition === "object") this.#definitions.set(folder, definition);
+    if (alternates && text.includes("{{") && (isNear || text.includes(this.#home))) {
+      this.#folders.add(folder);
+    }
+    for (const { value, field } of [...parts, ...passwordIn(text)]) {
+      const isCurrent = current.includes(value);
+      if (
+        !(isCurrent || previous.includes(value)) ||
+        !mayBeCopy(this.#rotated.secret, name, field)
+      ) {
+        continue;
+      }
+      const namesLogin = [host, user].every((each) => text.includes(each));
+      this.#holders.set(nameOf({ secretId: name, key: field }), {
+        name,
+        isCurrent,
+        isNear,
+        namesLogin,
+      });
+      this.#folders.add(folder);
+    }
+  }
+
+  async #readLogins(): Promise<void> {
+    const isLate = this.#timer();
+    const heirs = [...this.#definitions]
+      .filter(([, { include, uses }]) =>
+        [...include, ...uses.map(folderOf)].some((each) => this.#folders.has(each)),
+      )
+      .map(([folder]) => folder);
+    for (const folder of new Set([...this.#folders, ...heirs])) {
+      const logins = isLate()
+        ? undefined
+        : await loginsOfFolder(this.#call, folder, this.#definitions.get(folder));
+      if (logins === undefined) this.#gaps.add("some folders have too many variables to resolve");
+      for (const login of logins ?? []) this.#judge(login);
+    }
+  }
+
+  #judge(login: FolderLogin): void {
+    const { secret, current, previous, alternates } = this.#rotated;
+    const { user, password } = login.sources;
+    if (![...current, ...previous].includes(login.password?.value ?? "")) return;
+    const use = useOf(login, this.#rotated);
+    for (const place of password) this.#uses.set(place, new Set(this.#uses.get(place)).add(use));
+    // A set-up checks before it makes the variables of its own folder refer to the login.
+    const isNear = (place: string): boolean => folderOf(place) === this.#home;
+    const isHalf = password.includes(`${secret.name}#password`)
+      ? !user.includes(`${secret.name}#username`)
+      : use === "same" && password.some(isNear) && !user.some(isNear);
+    if (alternates && isHalf && user[0] !== undefined) this.#fixedUsers.add(user[0]);
+  }
 }
 
-/** Every secret of a small region, and otherwise those of the folder. */
-async function namesToSearch({ deps }: OperationCall, folder: string) {
-  const range = {
-    index: "name",
-    direction: "ascending",
-    after: undefined,
-    limit: maxSearched,
-  } as const;
-  const under = async (prefix: string): Promise<string[]> =>
-    (await deps.group.view.indexed({ ...range, prefix })).map(({ name }) => name);
-  const all = await under("");
-  if (all.length < maxSearched) return { names: all, isWhole: true, isCutOff: false };
-  const inside = await under(folder);
-  const names = inside.filter((name) => folderOf(name) === folder);
-  return { names, isWhole: false, isCutOff: inside.length === maxSearched };
+/** As a driver reads it, without its escapes. */
+function passwordIn(text: string): { value: string; field?: string }[] {
+  const { password } = (/[=@]/.test(text) ? connectionIn(text) : undefined) ?? {};
+  return password === undefined ? [] : [password];
 }
 
-/** In another folder, the same password may be that of another database. */
-function loginTest(login: string | undefined): (text: string | undefined) => boolean {
-  const fields = jsonFields(login ?? "");
-  const place = ["host", "username"].map((key) => plainValue(fields?.get(key) ?? '""'));
-  return (text = "") => place.every((each) => each !== "" && text.includes(each));
+function baseUser(name: string): string {
+  return name.replace(/_clone$/i, "");
+}
+
+function useOf({ endpoints = [], user }: FolderLogin, rotated: Rotated): Use {
+  if (endpoints.length === 0) return "unknown";
+  const isSameServer = endpoints.some(({ host, port }) => {
+    const isDefault = !(port && rotated.port) && engineAt(port ?? rotated.port) !== undefined;
+    return host === rotated.host.toLowerCase() && (port === rotated.port || isDefault);
+  });
+  return isSameServer && ["", rotated.user].includes(baseUser(user?.value ?? ""))
+    ? "same"
+    : "other";
 }
 
 function mayBeCopy(rotated: SecretRecord, name: string, field: string | undefined): boolean {
@@ -112,19 +231,39 @@ function mayBeCopy(rotated: SecretRecord, name: string, field: string | undefine
   return !isOwn && !harmlessName.test(field ?? name);
 }
 
-function copyOf(
+function findingOf(
   place: string,
-  [copy, login]: readonly [string, string],
-  which: "current" | "previous",
+  holder: Holder,
+  uses: ReadonlySet<Use> = new Set(),
+  rotated: Rotated,
 ): CopyFinding {
-  const what =
-    which === "current"
-      ? "a copy of the credential, which stops working after a rotation"
-      : "the credential from before the last rotation";
+  const { name, isCurrent, isNear, namesLogin } = holder;
+  if (uses.has("other") && !uses.has("same")) {
+    // In the same folder, the other server may well be a connection pooler.
+    const sentence = `${place} has the same password for another server or user, and will keep it.`;
+    return { verdict: isNear ? "untried" : "works", sentence };
+  }
+  if (!(uses.has("same") || isNear || namesLogin)) {
+    const sentence = `${place} has the same password, for an unknown server. If it is this one, replace it with ${references(rotated)}.`;
+    return { verdict: "untried", sentence };
+  }
+  const what = isCurrent
+    ? "a copy of the credential, which stops working after a rotation"
+    : "the credential from before the last rotation";
+  const sentence = `${place} holds ${what}. Replace it with ${references(rotated)}.`;
+  return { verdict: "fails", copy: name, sentence };
+}
+
+function references({ secret: { name }, alternates }: Rotated): string {
+  const user = alternates ? `, and its user with {{holdfast:${name}#username}}` : "";
+  return `a reference, such as {{holdfast:${name}#password}} (in a URL, {{holdfast:${name}#password|url}})${user}`;
+}
+
+function fixedUser(place: string, { secret }: Rotated): CopyFinding {
   return {
     verdict: "fails",
-    copy,
-    sentence: `${place} holds ${what}. Replace it with a reference, such as {{holdfast:${login}#password}}.`,
+    copy: place.replace(/#[^]*/, ""),
+    sentence: `${place} has a fixed user, but each rotation changes the user too. Replace the user with {{holdfast:${secret.name}#username}}.`,
   };
 }
 

@@ -25,7 +25,11 @@ describe("values that move between Holdfast and other programs", () => {
 
   it("are named if an export of whole secrets leaves their references", async () => {
     const space = Workspace.project(node);
-    await space.store({ key: "hunter2", link: "{{holdfast:./key}}", api: '{"A":"1","B":"{{holdfast:./key}}"}' });
+    await space.store({
+      key: "hunter2",
+      link: "{{holdfast:./key}}",
+      api: '{"A":"1","B":"{{holdfast:./key}}"}',
+    });
 
     for (const format of ["env", "json", "kubernetes"]) {
       const { stderr } = await space.type(`export - --from APP/api --format ${format}`);

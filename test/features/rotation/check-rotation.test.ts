@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { describe, it } from "mocha";
+import { definitionTag } from "../../../src/contract/environment/definition.ts";
 import { functionAt } from "../../../src/features/rotation/function-at.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { assertRefused, serviceNode, token } from "../../core/services/service-node.ts";
@@ -121,6 +122,117 @@ describe("CheckRotation", () => {
     assert.deepEqual([whole.passed, places(whole)], [false, ["shop/db#url", "shop/DATABASE_URL"]]);
     assert.deepEqual(places(limited), ["shop/db#url"]);
     assert.match(JSON.stringify(limited.findings), /Copies of the credential may be missed/);
+  });
+
+  describe("of a database's login", () => {
+    const password = "first-password";
+    const [toUser, toPassword] = [
+      "{{holdfast:web/db#username}}",
+      "{{holdfast:web/db#password|url}}",
+    ];
+    const url = (pair: string, port = 5432) => `postgres://${pair}@127.0.0.1:${port}/shop`;
+    const inParts = (folder: string, host: string, user: string, written = password) => ({
+      [`${folder}/DB_HOST`]: host,
+      [`${folder}/DB_USER`]: user,
+      [`${folder}/DB_PASSWORD`]: written,
+    });
+
+    async function check(others: Record<string, string>, fields: object = {}) {
+      const node = await serviceNode();
+      const login = { host: "127.0.0.1", port: 5432, username: "app", password, ...fields };
+      const values = Object.entries({ "web/db": JSON.stringify(login), ...others });
+      for (const [at, [name, secretString]] of values.entries()) {
+        const tags = name.endsWith(".environment") ? [{ key: definitionTag, value: "" }] : [];
+        await node.call("CreateSecret", {
+          name,
+          clientRequestToken: token(at),
+          secretString,
+          tags,
+        });
+      }
+      const request = { secretId: "web/db", copiesOnly: true };
+      const { findings = [] } = await node.call("CheckRotation", request);
+      assert.doesNotMatch(JSON.stringify(findings), /first-password/);
+      const rows = findings.map(({ verdict, sentence = "" }) => [sentence.split(" ")[0], verdict]);
+      return { node, request, findings, verdicts: Object.fromEntries(rows) as object };
+    }
+
+    it("finds a copy whose host and user are other variables, after any number of secrets", async () => {
+      const { verdicts } = await check({
+        ...Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`parts/A${at}`, "1"])),
+        ...inParts("parts", "127.0.0.1", "app"),
+        "built/KEY": password,
+        "built/URL": url("app:{{holdfast:./KEY}}"),
+        "shared/DB_PASSWORD": password,
+        "heir/DB_HOST": "127.0.0.1",
+        "heir/.environment": '{"include":["shared/"]}',
+      });
+
+      assert.deepEqual(verdicts, {
+        "parts/DB_PASSWORD": "fails",
+        "built/KEY": "fails",
+        "shared/DB_PASSWORD": "fails",
+      });
+    });
+
+    it("only names the same password for another server or user, or for an unknown one", async () => {
+      const { verdicts } = await check({
+        "web/OTHER_URL": url(`app:${password}`, 5433),
+        ...inParts("host", "127.0.0.2", "app"),
+        ...inParts("user", "127.0.0.1", "reports"),
+        "alone/DB_PASSWORD": password,
+      });
+
+      assert.deepEqual(verdicts, {
+        "web/OTHER_URL": "untried",
+        "host/DB_PASSWORD": "works",
+        "user/DB_PASSWORD": "works",
+        "alone/DB_PASSWORD": "untried",
+      });
+    });
+
+    it("requires a reference to the user too, if users alternate", async () => {
+      const others = {
+        "copy/URL": url(`app:${password}`),
+        "half/URL": url(`app:${toPassword}`),
+        "whole/URL": url(`${toUser}:${toPassword}`),
+        ...inParts("parts", "127.0.0.1", "app", toPassword),
+      };
+
+      const { verdicts, findings } = await check(others, { masterarn: "admin" });
+
+      assert.deepEqual(verdicts, {
+        "copy/URL": "fails",
+        "half/URL": "fails",
+        "parts/DB_USER": "fails",
+      });
+      for (const { sentence = "" } of findings) assert.ok(sentence.includes(toUser), sentence);
+      assert.deepEqual((await check(others)).verdicts, { "copy/URL": "fails" });
+    });
+
+    it("finds a fixed user beside a variable that a set-up is about to convert", async () => {
+      const others = { "web/KEY": password, "half/URL": url("app:{{holdfast:web/KEY}}") };
+
+      const { verdicts } = await check(others, { masterarn: "admin" });
+
+      assert.deepEqual(verdicts, { "web/KEY": "fails", "half/URL": "fails" });
+    });
+
+    it("learns nothing from a secret that the caller may not read", async () => {
+      const { node, request } = await check({
+        "hidden/URL": url(`app:${password}`),
+        "hidden/HOST": "127.0.0.1",
+        ...inParts("guess", "{{holdfast:hidden/HOST}}", "app"),
+      });
+      const NotResource = "arn:aws:secretsmanager:*:*:secret:hidden/*";
+      const statements = [{ Effect: "Allow", Action: "*", NotResource }];
+      const { principal } = await addUser(node, "limited", { statements });
+
+      const result = await node.call("CheckRotation", request, principal);
+
+      assert.equal(result.passed, true);
+      assert.doesNotMatch(JSON.stringify(result), /hidden/);
+    });
   });
 
   it("fails for an external function that accepts no connection", async () => {

@@ -21,10 +21,14 @@ type Scope = { readonly after?: number | undefined } | { readonly folder: string
 const page = { direction: "ascending", limit: 256 } as const;
 
 /** Includes secrets that are scheduled for deletion. */
-export async function* currentValues(call: OperationCall, scope: Scope): AsyncGenerator<CurrentValue> {
+export async function* currentValues(
+  call: OperationCall,
+  scope: Scope,
+): AsyncGenerator<CurrentValue> {
   const { clock, group } = call.deps;
   const slices = new WorkSlices(clock, call.caller.deadlineMs);
-  const pages = "folder" in scope ? inFolder(group.view, scope.folder) : inRegion(group.view, scope.after);
+  const pages =
+    "folder" in scope ? inFolder(group.view, scope.folder) : inRegion(group.view, scope.after);
   for await (const names of pages) {
     for (const { name, order } of names) {
       if (slices.isOver()) await slices.rest();
@@ -42,7 +46,7 @@ export function currentValue(call: OperationCall, secret: SecretRecord): Current
 }
 
 async function* inRegion(view: QueryView, start?: number): AsyncGenerator<readonly OrderedName[]> {
-  for (let after = start; ; ) {
+  for (let after = start; ;) {
     const names = await view.namesByOrder({ ...page, after });
     yield names;
     if (names.length < page.limit) return;
@@ -51,7 +55,7 @@ async function* inRegion(view: QueryView, start?: number): AsyncGenerator<readon
 }
 
 async function* inFolder(view: QueryView, prefix: string): AsyncGenerator<readonly OrderedName[]> {
-  for (let after: IndexPlace | undefined; ; ) {
+  for (let after: IndexPlace | undefined; ;) {
     const names = await view.indexed({ ...page, index: "name", prefix, after });
     yield names.filter(({ name }) => folderOf(name) === prefix);
     const last = names[page.limit - 1];
