@@ -45,7 +45,7 @@ export const requestAccess: Handler<"RequestAccess"> = async (call, wanted) => {
   const { prefix, named } = await targetOf(call, wanted);
   if (reason.trim() === "") throw invalid("reason", "not be blank");
   const exceptions = await exceptionsFor(call, prefix);
-  await requireFewRequests(call, { isBreakGlass });
+  const recent = await recentRequests(call, { isBreakGlass });
   const requested = stepOf(call);
   const id = `${idAt(requested.at)}-${hex(deps.entropy.bytes(4))}`;
   return change(call, { isBreakGlass }, (records) => {
@@ -71,6 +71,18 @@ export const requestAccess: Handler<"RequestAccess"> = async (call, wanted) => {
       required: isBreakGlass ? 0 : rule.required,
       approvals: [],
     };
+    const pending = recent
+      .filter(({ state }) => state === "pending")
+      .flatMap((each) => findRequest(records, each.id) ?? [])
+      .filter((each) => stateOf(records, each, requested.at) === "pending");
+    const repeated = pending.find((each) => isRepeatOf(each, request));
+    if (repeated !== undefined) return repeated;
+    if (recent.length >= maxDaily) {
+      throw refuseCall("access_limit", { what: "daily_requests", limit: maxDaily });
+    }
+    if (pending.length >= maxPending) {
+      throw refuseCall("access_limit", { what: "pending_requests", limit: maxPending });
+    }
     return store(records, request, requested, exceptions);
   });
 };
@@ -201,27 +213,24 @@ async function exceptionsFor(call: OperationCall, prefix: string): Promise<reado
   throw refuseCall("access_request_too_wide", { prefix: prefixText(prefix) });
 }
 
-/** Concurrent requests may exceed the limits by their number. */
-async function requireFewRequests(
+/** The caller's of the last day. Concurrent requests miss each other, and may exceed the limits. */
+async function recentRequests(
   call: OperationCall,
   kind: Pick<AccessRequest, "isBreakGlass">,
-): Promise<void> {
+): Promise<readonly AccessRequest[]> {
   const { group, clock } = call.deps;
-  const now = clock.now();
-  const states: string[] = [];
-  for await (const [each] of contentsOf(
-    group.view,
-    tablesOf(kind).requests,
-    "",
-    idAt(now - pendingMs),
-  )) {
-    if (isByCaller(call, each.requested)) states.push(stateOf(recordsIn(group.view), each, now));
+  await group.readBarrier(call.caller);
+  const from = idAt(clock.now() - pendingMs);
+  const requests: AccessRequest[] = [];
+  for await (const [each] of contentsOf(group.view, tablesOf(kind).requests, "", from)) {
+    if (isByCaller(call, each.requested)) requests.push(each);
   }
-  if (states.length >= maxDaily) {
-    throw refuseCall("access_limit", { what: "daily_requests", limit: maxDaily });
-  }
-  if (states.filter((state) => state === "pending").length < maxPending) return;
-  throw refuseCall("access_limit", { what: "pending_requests", limit: maxPending });
+  return requests;
+}
+
+function isRepeatOf(one: AccessRequest, other: AccessRequest): boolean {
+  const fields = ["level", "prefix", "named", "requestedSeconds", "reason", "ruleId"] as const;
+  return one.holder?.id === other.holder?.id && fields.every((key) => one[key] === other[key]);
 }
 
 function hasExceptions(records: RecordReader, request: AccessRequest): boolean {

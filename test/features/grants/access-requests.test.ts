@@ -131,7 +131,7 @@ describe("an access request", () => {
   });
 
   it("cannot be approved after a rejection, a day, or a change of its rule", async () => {
-    const [rejected, lapsed] = [await request(), await request()];
+    const [rejected, lapsed] = [await request(), await request({ reason: "Another" })];
     await t.node.call("RejectAccessRequest", { id: rejected }, t.lee);
     t.node.clock.advance(24 * hourMs);
     const cancelled = await request();
@@ -256,20 +256,27 @@ describe("an access request", () => {
     await assert.rejects(request({ reason: "   " }), /not be blank/);
   });
 
-  it("is limited for each day, also if none is pending", async () => {
-    for (let count = 0; count < 100; count += 1) {
-      await t.node.call("EndAccessRequest", { id: await request() }, t.dana);
-    }
+  it("is returned again while it is pending, if the same person repeats it", async () => {
+    const id = await request();
 
-    await assertRefused(request(), "access_limit", { what: "daily_requests", limit: 100 });
-    t.node.clock.advance(25 * hourMs);
-    assert.equal(await stateOf(await request()), "pending");
+    assert.equal(await request(), id);
+    assert.notEqual(await request({}, t.lee), id);
+    for (const other of [
+      { durationSeconds: 600 },
+      { prefix: "shop/prod/pci/" },
+      { reason: "New" },
+    ]) {
+      assert.notEqual(await request(other), id);
+    }
+    await approve(id);
+    assert.notEqual(await request(), id);
   });
 
   it("is limited for each person", async () => {
-    for (let count = 0; count < 10; count += 1) await request();
+    for (let count = 0; count < 10; count += 1) await request({ reason: `Case ${count}` });
 
     await assertRefused(request(), "access_limit", { what: "pending_requests", limit: 10 });
+    await request({ reason: "Case 0" });
     await request({}, t.lee);
   });
 

@@ -25,8 +25,8 @@ describe("taking access away", () => {
   }
   const commandsOf = (warnings: readonly string[]) =>
     warnings.map((each) => /holdfast .*/.exec(each)?.[0]);
-  const request = async (by: Principal) => {
-    const wanted = { level: "read", prefix, durationSeconds: 600, reason: "An outage" } as const;
+  const request = async (by: Principal, reason = "An outage") => {
+    const wanted = { level: "read", prefix, durationSeconds: 600, reason } as const;
     return (await t.node.call("RequestAccess", wanted, by)).request?.id ?? "";
   };
   const approve = async (id: string, by: Principal) =>
@@ -228,7 +228,7 @@ describe("taking access away", () => {
       approvers: ["user/lee"],
       requesters: ["*"],
     });
-    const [first, second] = [await request(t.dana), await request(t.dana)];
+    const [first, second] = [await request(t.dana), await request(t.dana, "Another")];
     for (const id of [first, second]) await approve(id, t.lee);
 
     const { warnings = [] } = await t.node.call("EndAccessRequest", { id: first }, t.dana);
@@ -459,7 +459,7 @@ describe("taking access away", () => {
 
     for (const [what, kind, change] of changes) {
       it(`voids the approval of a ${kind} who ${what}`, async () => {
-        const [before, after] = [await request(t.dana), await request(t.dana)];
+        const [before, after] = [await request(t.dana), await request(t.dana, "Another")];
         for (const id of [before, after]) await approve(id, first[kind]);
         assert.equal((await approve(before, second))?.state, "approved");
 
