@@ -78,21 +78,41 @@ describe("the recipe", () => {
     const { jobs } = parse(workflow) as { jobs: { deploy: { steps: { run?: string }[] } } };
     const runner = createServer((request, response) => {
       const query = new URL(request.url ?? "", "http://127.0.0.1").searchParams;
-      const claims = { aud: query.get("audience"), ref: query.get("ref") };
-      void github.jwt({ sub: "job", repository: "acme/shop", ...claims }).then((value) => {
+      const claims = {
+        aud: query.get("audience"),
+        ref: query.get("ref"),
+        sub: query.get("sub") ?? "",
+      };
+      void github.jwt({ repository: "acme/shop", ...claims }).then((value) => {
         response.end(JSON.stringify({ value }));
       });
     });
     await once(runner.listen(0, "127.0.0.1").unref(), "listening");
     const { port } = runner.address() as AddressInfo;
-    const job = (branch: string) =>
+    const job = (branch: string, context = `ref:refs/heads/${branch}`) =>
       shell(jobs.deploy.steps.at(-1)?.run ?? "", {
-        ACTIONS_ID_TOKEN_REQUEST_URL: `http://127.0.0.1:${port}/?ref=refs/heads/${branch}`,
+        ACTIONS_ID_TOKEN_REQUEST_URL: `http://127.0.0.1:${port}/?ref=refs/heads/${branch}&sub=repo:acme/shop:${context}`,
       });
 
     assert.equal(await job("main"), "deploys to 3000 with *****\n");
     await assert.rejects(job("feature"), /token/);
+    // Under pull_request_target, "ref" is the base branch.
+    await assert.rejects(job("main", "pull_request"), /token/);
     runner.close();
+  });
+
+  it("for GitHub Actions gets a warning if it binds no subject", async () => {
+    await setUp(`holdfast access create role/other
+      holdfast access provider put other --issuer URL --audience holdfast`);
+    const bind = (claims: string) =>
+      shell(
+        `holdfast access provider bind other role/other --claim ${claims} 2>&1`,
+        node.environment,
+      );
+
+    assert.match(await bind("repository=acme/shop --claim ref=refs/heads/main"), /pull request/);
+    assert.doesNotMatch(await bind("repository=acme/shop --claim sub=job"), /pull request/);
+    assert.doesNotMatch(await bind("groups=auditors"), /pull request/);
   });
 
   it("for GitLab CI serves the main branch, and not a tag of that name", async () => {

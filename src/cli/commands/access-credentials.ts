@@ -288,16 +288,31 @@ export const credentialCommands = [
   command(
     "access provider bind",
     "authenticate callers that have all these claims as a principal",
-    "github role/deployer --claim repository=acme/shop --claim ref=refs/heads/main",
+    "github role/deployer --claim sub=repo:acme/shop:ref:refs/heads/main",
     "mesh role/shop --claim uri=spiffe://acme/shop",
   )
     .argument(...providerArgument)
     .argument(...principalArgument)
     .requiredOption("--claim <name=value>", "a claim to match exactly; repeatable", collectTag)
-    .call(async (client, name: string, principal: string, { claim }: { claim: KeyValue[] }) => {
-      const request = { principal, provider: idOf("provider", name), claims: claim };
-      return reply("BindIdentityResponse", await client.bindIdentity(request));
-    }),
+    .call(
+      async (
+        client,
+        ...[name, principal, { claim }, self]: [string, string, { claim: KeyValue[] }, Command]
+      ) => {
+        const request = { principal, provider: idOf("provider", name), claims: claim };
+        const message = await client.bindIdentity(request);
+        const isForGitHub = claim.some(({ key }) =>
+          /^\/?(?:repository|workflow|job_workflow)/.test(key),
+        );
+        if (isForGitHub && !claim.some(({ key }) => /^\/?sub$/.test(key))) {
+          printWarning(
+            `Without "sub", this binding may admit a GitHub Actions job that a pull request starts. Bind a claim such as sub=repo:acme/shop:ref:refs/heads/main, and remove this binding with ${quotedCommand("access provider unbind", name, principal, { id: message.identityId })}.`,
+            self,
+          );
+        }
+        return reply("BindIdentityResponse", message);
+      },
+    ),
 
   command(
     "access provider unbind",
