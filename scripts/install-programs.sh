@@ -35,6 +35,8 @@ compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgres
 [ -x /usr/bin/tini ] || missing+=(tini)
 # Outbound requests go through a proxy.
 [ -x /usr/bin/tinyproxy ] || missing+=(tinyproxy-bin)
+# A hook manager that runs the scan of commits.
+[ -x /usr/bin/pre-commit ] || missing+=(pre-commit)
 # Archives as macOS writes them.
 [ -x /usr/bin/bsdtar ] || missing+=(libarchive-tools)
 # A rendered file keeps its access control list.

@@ -52,8 +52,7 @@ describe("the commands that Holdfast shows", () => {
         .some((line) => written.test(line) && !/^\s*(?:\/\/|\/?\*)|application_name/.test(line)),
     );
 
-    // The Git hook is a program, and must go on working with the flag that no help lists.
-    assert.deepEqual(found, ["cli/scan/hook.ts"]);
+    assert.deepEqual(found, []);
   });
 
   it("have the listed spelling in the manual", () => {

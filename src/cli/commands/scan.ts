@@ -1,10 +1,11 @@
 // `holdfast scan`: looks for the values of secrets where they must not be.
-import { InvalidArgumentError, Option, type Command } from "commander";
+import { relative } from "node:path";
+import { InvalidArgumentError, type Command } from "commander";
 import { prefixForm } from "../../contract/scan/load-values.ts";
 import { collect, command } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { reportFailure, SilentExit, UsageError } from "../core/errors.ts";
-import { print } from "../core/output.ts";
+import { print, type Output } from "../core/output.ts";
 import { printErr } from "../../base/terminal.ts";
 import type { ScanOptions } from "../scan/scan.ts";
 
@@ -30,7 +31,10 @@ export const commands = [
     .option("--readable-only", "do not fail because of secrets that you may not read")
     .option("--reuse", "group the secrets that have equal values")
     .option("--install-hook", "scan each commit for the values of the project's environments")
-    .addOption(new Option("--hook <project>", "what the installed hook runs").hideHelp())
+    .option(
+      "--hook [project]",
+      "run as a commit hook, for one project file or for all in the repository",
+    )
     .details(
       "Reads the values with your permissions, and never prints one. Each read is audited.\nThe exit code is 1 if anything was found, or if the scan is incomplete.",
     )
@@ -41,23 +45,41 @@ export const commands = [
             "--install-hook takes no other option: the project file names the secrets",
           );
         }
-        return (await import("../scan/hook.ts")).installHook();
+        return (await import("../scan/install-hook.ts")).installHook();
       }
-      const { scan, scanCommit } = await import("../scan/scan.ts");
-      try {
-        // Another region has only some of the secrets.
-        using client = await connect({ ...clientOptionsOf(self), otherRegions: [] });
-        if (options.hook === undefined) return await scan(client, paths, options);
-        await print(await scanCommit(client, options.hook), self, "stderr");
-        return undefined;
-      } catch (error) {
-        if (options.hook === undefined) throw error;
-        const exitCode = reportFailure(error, self);
-        printErr('Holdfast stopped this commit. "git commit --no-verify" skips the scan.\n');
-        throw new SilentExit(exitCode);
-      }
+      if (options.hook !== undefined) return runHook(options.hook, self);
+      using client = await connectToRegion(self);
+      return await (await import("../scan/scan.ts")).scan(client, paths, options);
     }),
 ];
+
+/** Another region has only some of the secrets. */
+function connectToRegion(self: Command): ReturnType<typeof connect> {
+  return connect({ ...clientOptionsOf(self), otherRegions: [] });
+}
+
+async function runHook(project: string | true, self: Command): Promise<Output | undefined> {
+  const { checkVariable, projectFiles } = await import("../scan/hook.ts");
+  if (checkVariable in process.env) return { text: checkVariable, isFailure: true };
+  const { scanCommit } = await import("../scan/scan.ts");
+  try {
+    const files = project === true ? await projectFiles() : [project];
+    if (files.length === 0) {
+      printErr("Holdfast scanned nothing: this checkout has no project file.\n");
+    }
+    for (const file of files) {
+      // The project file chooses the login, and each may name another server.
+      self.setOptionValue("hook", file);
+      using client = await connectToRegion(self);
+      await print(await scanCommit(client, relative(".", file)), self, "stderr");
+    }
+    return undefined;
+  } catch (error) {
+    const exitCode = reportFailure(error, self);
+    printErr('Holdfast stopped this commit. "git commit --no-verify" skips the scan.\n');
+    throw new SilentExit(exitCode);
+  }
+}
 
 function collectPrefix(text: string, before?: readonly string[]): readonly string[] {
   if (prefixForm.test(text)) return collect(text, before);

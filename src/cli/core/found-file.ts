@@ -48,8 +48,11 @@ export function nearestText(): string | undefined {
 
 /** The origin that the command's project file names as its `server`. It is untrusted. */
 export function projectServer(command: Command): string | undefined {
-  const { hook, project = hook } = command.opts<{ hook?: string; project?: string | false }>();
-  if (project === false) return undefined;
+  const { hook, project = hook } = command.opts<{
+    hook?: string | true;
+    project?: string | false;
+  }>();
+  if (typeof project === "boolean") return undefined;
   const text = project === undefined ? nearestText() : attempt(() => textIfRegular(project));
   const server = serverIn(text ?? "");
   return server && new URL(server).origin;

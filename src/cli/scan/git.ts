@@ -1,6 +1,7 @@
 // The files that the index or some commits add or change. They are read whole from Git's objects: a
 // diff would omit binary and UTF-16 files, and cut multi-line values.
 import { spawn, spawnSync } from "node:child_process";
+import { resolve as resolvePath } from "node:path";
 import { readFailure, TextError } from "../../base/text-file.ts";
 import type { Gap } from "../../contract/scan/load-values.ts";
 import { UsageError } from "../core/errors.ts";
@@ -137,6 +138,15 @@ async function* streamed(id: string): AsyncGenerator<Buffer> {
 
 function catFile(mode: string, objects: readonly GitObject[]): Buffer {
   return git(["cat-file", `${mode}=%(objectsize)`], objects.map(({ id }) => `${id}\n`).join(""));
+}
+
+/** The absolute form of a path that "git rev-parse" prints. */
+export function gitPath(...words: string[]): string {
+  return resolvePath(
+    git(["rev-parse", ...words])
+      .toString()
+      .replace(/\n$/, ""),
+  );
 }
 
 /** Throws `UsageError`. */

@@ -3,15 +3,17 @@ import { fstatSync } from "node:fs";
 import { oneLine, withoutCredentials } from "../../base/terminal.ts";
 import { codeOf } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
+import { referencesIn } from "../../contract/environment/links.ts";
 import {
   describeGaps,
   nameOf,
   ValueLoader,
   type Coverage,
   type Gap,
+  type LoadDeps,
 } from "../../contract/scan/load-values.ts";
 import { maxFindings, Scanner, type Finding } from "../../contract/scan/scanner.ts";
-import { KnownValues, type Origin } from "../../contract/scan/values.ts";
+import { isSearchable, KnownValues, type Origin } from "../../contract/scan/values.ts";
 import { leftOutNote, plainTag } from "../../contract/sensitive.ts";
 import { readProblem } from "../changes/read-secrets.ts";
 import { UsageError } from "../core/errors.ts";
@@ -33,7 +35,7 @@ export interface ScanOptions {
   readonly readableOnly?: true;
   readonly reuse?: true;
   readonly installHook?: true;
-  readonly hook?: string;
+  readonly hook?: string | true;
 }
 
 interface Scanned {
@@ -98,7 +100,7 @@ export async function scanCommit(client: HoldfastClient, project: string): Promi
   const { isExampleDefault, scopeOf } = await import("./hook.ts");
   const values = new KnownValues();
   const scope = await scopeOf(client, project);
-  const coverage = await load(client, values, scope);
+  const coverage = await load(client, values, { ...scope, referencesIn });
   const objects = stagedObjects();
   const isExcluded = exclusionOf([]);
   const staged = await scanAll(new Scanner(values), gitInputs(objects, isExcluded), isExcluded);
@@ -113,25 +115,34 @@ export async function scanCommit(client: HoldfastClient, project: string): Promi
   const absent = (scope.shared ?? [])
     .filter((folder) => coverage.gaps.some(({ name, isEmpty }) => isEmpty && name === `${folder}*`))
     .map((folder) => `The shared folder ${folder} has no secret in this region to look for.`);
-  const isBlind = coverage.secrets === 0 && gaps.some(({ kind }) => kind === "denied");
-  const marks = findings.flatMap(({ secret, field = "true" }) =>
-    secret === undefined
-      ? []
-      : `  ${commandLine("secret update", secret, { tag: `${plainTag}=${field}` })}`,
-  );
+  const isBlind = ![...values.origins.keys()].some(isSearchable);
+  const marks = findings.slice(0, 100).flatMap((each) => markCommand(values, each) ?? []);
   const lines = [
     ...findings.map(findingLine),
     ...personal,
     ...missing,
     ...absent,
     ...(isBlind
-      ? ["Holdfast compared this commit with no value: you may read none of the project's."]
+      ? [
+          `Holdfast compared this commit with no value of ${project}: it has none that you may read and that a scan can find.`,
+        ]
       : []),
     ...(marks.length > 0 ? ["If a value is no secret, mark it as a setting:"] : []),
     ...[...new Set(marks)].slice(0, 10),
   ];
   const isFailure = findings.length + personal.length + missing.length > 0;
   return { text: lines.map(oneLine).join("\n"), isFailure };
+}
+
+/** None if the mark would also hide a value that was not found, such as a URL's password. */
+function markCommand(values: KnownValues, { secret, label, field }: Finding): string | undefined {
+  if (secret === undefined || label !== "AWSCURRENT") return undefined;
+  const isCovered = (each: Origin): boolean =>
+    each.secret === secret && each.label === label && (field === undefined || each.field === field);
+  if ([...values.origins.values()].filter((all) => all.some(isCovered)).length > 1) {
+    return undefined;
+  }
+  return `  ${commandLine("secret update", secret, { tag: `${plainTag}=${field ?? "true"}` })}`;
 }
 
 const scopeHint = "Choose the secrets with --prefix, --secret or --readable-only.";
@@ -162,12 +173,13 @@ function inputsOf(
 async function load(
   client: HoldfastClient,
   values: KnownValues,
-  { prefix, secret }: ScanOptions,
+  { prefix, secret, referencesIn: follow }: ScanOptions & Pick<LoadDeps, "referencesIn">,
 ): Promise<Coverage> {
   using progress = showProgress("Reading secrets");
   const loader = new ValueLoader(values, {
     client,
     concurrency: 25,
+    referencesIn: follow,
     codeOf: (error) => {
       readProblem(error);
       return codeOf(error);

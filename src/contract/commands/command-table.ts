@@ -46,7 +46,7 @@ export interface CommandTable {
   "apply": [[Word?], never, "dryRun" | "yes" | "atomic"];
   "copy": [[Word?, Word?], "key" | "kmsKey", "overwrite" | "withTags" | "dryRun" | "yes" | "atomic"];
   "restore": [[], "prefix" | "at", "skipRotated" | "deleteNew" | "dryRun" | "yes" | "atomic"];
-  "scan": [[...Word[]], "commit" | "exclude" | "prefix" | "secret" | "ignoreField" | "hook", "staged" | "history" | "includePlain" | "readableOnly" | "reuse" | "installHook"];
+  "scan": [[...Word[]], "commit" | "exclude" | "prefix" | "secret" | "ignoreField", "staged" | "history" | "includePlain" | "readableOnly" | "reuse" | "installHook" | "hook"];
   "rotation setup": [[Word?], "every" | "superuser" | "engine" | "trust" | "environment", "noTls" | "dryRun" | "yes"];
   "rotation list": [[], "limit" | "nextToken", "failed" | "overdue"];
   "rotation show": [[Word?], never, never];

@@ -11,6 +11,7 @@ import {
   type KnownValues,
   type Origin,
 } from "./values.ts";
+import { absoluteId, folderOf, type Reference } from "../references.ts";
 import { pagesOf } from "../pages.ts";
 
 export interface LoadDeps {
@@ -22,6 +23,14 @@ export interface LoadDeps {
   /** The code of an error that concerns one request. Rethrows any other, such as an outage. */
   readonly codeOf: (error: unknown) => string;
   readonly onProgress: (secrets: number) => void;
+  /** If given, the versions to which the values refer are read too. */
+  readonly referencesIn?: ((value: string) => readonly Reference[]) | undefined;
+}
+
+interface Source extends Origin {
+  /** Then the label only names the version in reports. */
+  readonly versionId?: string | undefined;
+  readonly isReferenced?: true;
 }
 
 /** Something that was not checked. Only `skipped` is outside what a scan promises to check. */
@@ -43,12 +52,16 @@ export interface Coverage {
 export const prefixForm = /^(?!!)[\w/+=.@!-]{0,512}$/;
 const labels = ["AWSCURRENT", "AWSPREVIOUS", "AWSPENDING"];
 const maxChecks = 100;
+const maxReferenced = 10_000;
+/** A reference that gives a program no value leaves nothing to look for. */
+const unresolved = ["secret_not_found", "secret_deleted", "version_not_found"];
 
 export class ValueLoader {
   readonly #deps: LoadDeps;
   readonly #values: KnownValues;
   readonly #requested = new Set<string>();
   readonly #read = new Set<string>();
+  readonly #referenced = new Map<string, Source>();
   readonly #gaps: Gap[] = [];
   /** By requested ID. The tags of a secret that the caller may not describe are unknown. */
   readonly #marks = new Map<string, string | undefined>();
@@ -66,6 +79,7 @@ export class ValueLoader {
         this.#gap("failed", `${prefix}*`, "you may not list secrets");
       });
     }
+    await this.#readReferenced();
     for (const [value, origins] of this.#values.origins) {
       for (const origin of isSearchable(value) ? [] : origins) {
         this.#gap("skipped", nameOf(origin), `shorter than ${minBytes} bytes, or mostly blank`);
@@ -87,7 +101,28 @@ export class ValueLoader {
     }
   }
 
-  async #readNamed(secret: string): Promise<void> {
+  /** The loop also visits the references that its own reads add. */
+  async #readReferenced(): Promise<void> {
+    for (const [name, source] of this.#referenced) {
+      if (this.#requested.has(name)) continue;
+      const permitted = await this.#permitted([source]);
+      if (permitted.length > 0) await this.#readNamed(source.secret, permitted);
+    }
+    if (this.#referenced.size >= maxReferenced) {
+      this.#gap("failed", "further references", `a scan follows ${maxReferenced}`);
+    }
+  }
+
+  #noteReferences(holder: string, value = ""): void {
+    for (const { secretId, versionId, versionStage } of this.#deps.referencesIn?.(value) ?? []) {
+      const secret = absoluteId(secretId, folderOf(holder));
+      const label = versionId ?? versionStage ?? "AWSCURRENT";
+      const source = { secret, label, versionId, isReferenced: true } as const;
+      if (this.#referenced.size < maxReferenced) this.#referenced.set(nameOf(source), source);
+    }
+  }
+
+  async #readNamed(secret: string, sources?: readonly Source[]): Promise<void> {
     const described = await describeIfAllowed(this.#deps.client, secret).catch((error: unknown) => {
       // The read reports an error that concerns this secret.
       this.#deps.codeOf(error);
@@ -95,7 +130,7 @@ export class ValueLoader {
     });
     this.#marks.set(secret, markIn(described?.tags));
     if (isLeased(described)) this.#gap("skipped", secret, leasedReason);
-    else await this.#readAll(labels.map((label) => ({ secret, label })));
+    else await this.#readAll(sources ?? labels.map((label) => ({ secret, label })));
   }
 
   async #readPrefix(prefix: string): Promise<void> {
@@ -135,11 +170,11 @@ export class ValueLoader {
   }
 
   /** Checks first, because a denied read is audited and could raise an alarm. */
-  async #permitted(origins: readonly Origin[]): Promise<Origin[]> {
-    const checks = origins.map(({ secret, label }) => ({
+  async #permitted(origins: readonly Source[]): Promise<Source[]> {
+    const checks = origins.map((origin) => ({
       action: "holdfast:GetSecretValue",
-      resource: secret,
-      request: JSON.stringify({ versionStage: label }),
+      resource: origin.secret,
+      request: JSON.stringify(versionOf(origin)),
     }));
     const allowed: boolean[] = [];
     for (let at = 0; at < checks.length; at += maxChecks) {
@@ -150,7 +185,7 @@ export class ValueLoader {
     return origins.filter((_, at) => allowed[at] !== false);
   }
 
-  async #readAll(origins: readonly Origin[]): Promise<void> {
+  async #readAll(origins: readonly Source[]): Promise<void> {
     const { concurrency, onProgress } = this.#deps;
     for (let at = 0; at < origins.length && !this.#values.isFull; at += concurrency) {
       await Promise.all(origins.slice(at, at + concurrency).map((each) => this.#readOne(each)));
@@ -158,18 +193,20 @@ export class ValueLoader {
     }
   }
 
-  async #readOne(origin: Origin): Promise<void> {
+  async #readOne(origin: Source): Promise<void> {
     if (this.#requested.has(nameOf(origin))) return;
     this.#requested.add(nameOf(origin));
     const { secret: secretId, label } = origin;
     try {
-      const value = await this.#deps.client.getSecretValue({ secretId, versionStage: label });
+      const value = await this.#deps.client.getSecretValue({ secretId, ...versionOf(origin) });
       const { name: secret = secretId } = value;
       const stored = { name: secret, mark: this.#marks.get(secretId), value: value.secretString };
       this.#values.add({ secret, label }, value, sensitivityOf(markFor(stored)));
       this.#read.add(secret);
+      this.#noteReferences(secret, value.secretString);
     } catch (error) {
       const code = this.#deps.codeOf(error);
+      if (origin.isReferenced && unresolved.includes(code)) return;
       if (code === "access_denied") this.#deny(origin);
       else if (code !== "label_not_found") this.#gap("failed", nameOf(origin), code);
     }
@@ -186,6 +223,10 @@ export class ValueLoader {
   #gap(kind: Gap["kind"], name: string, reason: string): void {
     this.#gaps.push({ kind, name, reason });
   }
+}
+
+function versionOf({ label, versionId }: Source): { versionStage: string } | { versionId: string } {
+  return versionId === undefined ? { versionStage: label } : { versionId };
 }
 
 export function nameOf({ secret = "", label = "", field }: Partial<Origin>): string {

@@ -1,0 +1,87 @@
+// Recognizes the programs that own a repository's hooks. Each writes the hook again whenever it is
+// installed, so a line that is added there does not last. A fresh clone has only their settings.
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { textIfRegular } from "../../base/followed-file.ts";
+import { isObject, jsonIfAny } from "../../base/json-object.ts";
+import { parseYaml } from "../../base/yaml-text.ts";
+import { attempt } from "../core/attempt.ts";
+
+export interface Manager {
+  /** Of its command, and of its npm package if it has one. */
+  readonly name: string;
+  /** Where its settings may be. The first is the usual one. */
+  readonly files: readonly string[];
+  /** The YAML that makes it run a shell command before each commit. */
+  readonly settings?: (command: string) => object;
+}
+
+const managers: readonly Manager[] = [
+  {
+    name: "lefthook",
+    files: ["lefthook", ".lefthook", ".config/lefthook", "lefthook-local"].flatMap((name) =>
+      ["yml", "yaml", "toml", "json", "jsonc"].map((type) => `${name}.${type}`),
+    ),
+    settings: (run) => ({ "pre-commit": { commands: { holdfast: { run } } } }),
+  },
+  {
+    name: "pre-commit",
+    files: [".pre-commit-config.yaml"],
+    settings: (command) => {
+      const hook = { id: "holdfast", name: "holdfast", language: "system", entry: "sh -c" };
+      // Without "verbose", it would hide the notice that nothing was scanned.
+      const options = { args: [command], pass_filenames: false, always_run: true, verbose: true };
+      return { repos: [{ repo: "local", hooks: [{ ...hook, ...options }] }] };
+    },
+  },
+  { name: "husky", files: [".husky/pre-commit", ".husky"] },
+  { name: "simple-git-hooks", files: [".simple-git-hooks.json"] },
+  { name: "overcommit", files: [".overcommit.yml"] },
+];
+
+/** The managers that have a file or a package in one of the folders. */
+export function managersIn(folders: readonly string[]): (Manager & { readonly file: string })[] {
+  return folders.flatMap((folder) => {
+    const manifest = join(folder, "package.json");
+    const json = jsonIfAny(attempt(() => textIfRegular(manifest)) ?? "");
+    const sections = isObject(json) ? [json, json["devDependencies"], json["dependencies"]] : [];
+    return managers.flatMap((manager) => {
+      const files = manager.files.map((each) => join(folder, each));
+      const section = sections.find((each) => isObject(each) && manager.name in each);
+      const file = files.find((each) => existsSync(each));
+      if (file !== undefined) return { ...manager, file };
+      if (section === undefined) return [];
+      return section === json
+        ? { name: manager.name, files: [], file: manifest }
+        : { ...manager, file: files[0] ?? manifest };
+    });
+  });
+}
+
+/** Whether the file has these settings, and none that could keep them from running. */
+export function hasSettings(file: string, settings: object): boolean {
+  return includes(
+    attempt(() => parseYaml(textIfRegular(file) ?? "").content),
+    settings,
+  );
+}
+
+const conditions = [
+  "skip",
+  "only",
+  "glob",
+  "files",
+  "root",
+  "exclude_tags",
+  "stages",
+  "default_stages",
+];
+
+function includes(whole: unknown, part: unknown): boolean {
+  if (Array.isArray(whole) && Array.isArray(part)) {
+    return part.every((item) => whole.some((each) => includes(each, item)));
+  }
+  if (!isObject(whole) || !isObject(part)) return whole === part;
+  if (conditions.some((key) => key in whole)) return false;
+  return Object.entries(part).every(([key, value]) => includes(whole[key], value));
+}
