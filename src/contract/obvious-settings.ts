@@ -2,51 +2,95 @@
 // scans and offboarding, so both the name and the value must look harmless.
 
 const credentialName =
-  /SECRET|PASS|TOKEN|KEY|CRED|PRIVATE|SALT|PEPPER|SIGN(?:ING|ATURE)|CERT|HOOK|DSN|LICEN[CS]E|HASH|(?:^|_)(?:PWD?|PSK|PIN|CV[CV]|OTP|AUTH|CODE|SEED|JWT|PAT|SK|COOKIE|SESSION)(?:_?\d*)$/i;
+  /SECRET|PASS|TOKEN|KEY|CRED|PRIVATE|SALT|PEPPER|SIGN(?:ING|ATURE)|CERT|HOOK|DSN|LICEN[CS]E|HASH|(?:^|_)(?:PWD?|PIN)\d*(?:_|$)|(?:^|_)(?:PSK|CV[CV]|OTP|AUTH|CODE|SEED|JWT|PAT|SK|COOKIE|SESSION)(?:_?\d*)$/i;
 
 /** Under such a name, any plain words are a setting. */
 const settingName =
   /(?:^|_)(?:ENV|ENVIRONMENT|LEVEL|MODE|HOSTS?|HOSTNAME|DOMAINS?|REGION|ZONE|TZ|TIMEZONE|LOCALE|LANG|LANGUAGE|DRIVER|PROVIDER|FORMAT|BUCKET|QUEUE|DIR|NAME|TITLE|FROM|EMAIL|ADDRESS|MODEL|VERSION|DB|DATABASE|CONNECTION|ROOT|PATH|STORE|CHANNEL|MAILER|DISK|SCHEME|PROTOCOL|PREFIX|MODULE)$/i;
 
+/** Such a name describes a credential or a connection, as `tokenUrl` and `KeyName` do. */
+const describingName =
+  /(?:^|_)(?:NAME|USER|USERNAME|UID|HOST|SERVER|DATABASE|DBNAME|CATALOG|TYPE|MODE|METHOD|ALGORITHM|ALIAS|LENGTH|TTL|UR[IL]|ENDPOINT|ID)$/i;
+
+const switchValue = /^(?:true|false|yes|no|on|off|null|[01]|[|>][+-]?)$/i;
+const constant =
+  /^(?:(?:cert_)?(?:none|optional|required?)|(?:en|dis)abled?|prefer(?:red)?|verify[-_](?:ca|full|identity)|system|bearer|basic|service_account|authorized_user)$/i;
+const pathStart = /^(?:file:|classpath:|(?:~|\.{0,2})\/|[A-Z]:\\)/;
+const fileEnding = /\.(?:pem|crt|cer|key|jks|p12|pfx|json)$/;
+
 const commonValue =
   /^(?:true|false|yes|no|on|off|enabled|disabled|dev|development|prod|production|staging|test|local|trace|debug|info|warn(?:ing)?|error|localhost|\d{1,3}(?:\.\d{1,3}){3}|\d{1,5}(?:\.\d{1,3})?|\d{1,6}(?:ms|[smhd]|[kmg]i?b)|#[\da-f]{6})$/i;
 
 /** Without a user or a query. */
-const url = /^[a-z][a-z\d+]*:\/\/[\w.-]+(?::\d+)?(?<path>\/[\w./-]*)?$/i;
+const url = /^[a-z][a-z\d+]*:\/\/(?<host>[\w.-]+)(?::\d+)?(?<path>\/[\w./-]*)?$/i;
 
 /** A JSON object of switches and small numbers. */
 const flags = /^\{(?:\s*"[A-Za-z_.-]{1,40}"\s*:\s*(?:true|false|\d{1,5})\s*[,}])+$/;
 
 /** What a reference inserts is judged by its own mark. */
 export function looksLikeSetting(name: string, text: string): boolean {
-  if (text.length > 1_024 || credentialName.test(name)) return false;
+  if (text.length > 1_024 || suggestsCredential(name)) return false;
   const value = text.replace(/\{\{holdfast:[\w./#-]+\}\}/g, "0");
   if (commonValue.test(value) || flags.test(value)) return true;
-  const address = url.exec(value);
-  if (address !== null) return isPlainWords(address.groups?.["path"] ?? "") && !hasToken(value);
-  return value !== "" && settingName.test(name) && isPlainWords(value);
+  if (url.test(value)) return isPlainUrl(value);
+  const isLogin = /\/.*@/.test(value);
+  return value !== "" && !isLogin && settingName.test(name) && isPlainWords(value);
 }
 
 export function suggestsCredential(name: string): boolean {
-  return credentialName.test(name) || /^sig$/i.test(name);
+  return credentialName.test(name) || credentialName.test(snakeCase(name)) || /^sig$/i.test(name);
+}
+
+/** A path or a well-known constant. Under the name of a password, only a switch is one. */
+export function isPathOrConstant(name: string, value: string): boolean {
+  if (switchValue.test(value)) return true;
+  if (/(?:PASS(?:WORD|WD|PHRASE)?|PWD?|SECRET)$/i.test(name) || value.length > 1_024) return false;
+  const isPath = pathStart.test(value) || fileEnding.test(value);
+  const words = value.replace(pathStart, "").replaceAll("\\", "/");
+  return constant.test(value) || (isPath && !value.includes("@") && isPlainWords(snakeCase(words)));
+}
+
+/** Whether a parameter or a field only says where, how or by whom a credential is used. */
+export function isDescription(name: string, value: string): boolean {
+  if (looksLikeSetting(name, value) || isPathOrConstant(name, value)) return true;
+  if (!describingName.test(snakeCase(name)) || /HOOK|SESSION/i.test(name)) return false;
+  if (!/^[\w.@-]{1,256}$/.test(value)) return isPlainUrl(value);
+  return !suggestsCredential(name) || isPlainWords(snakeCase(value).toLowerCase());
+}
+
+/** Splits only at whole words, so that a generated value does not become plain words. */
+function snakeCase(text: string): string {
+  return text.replaceAll(
+    /(?<=[a-z]{2})(?=[A-Z][a-z]{2}|(?:Id|ID|Pw|PWD?|PIN|UR[IL])$)|[ .-]/g,
+    "_",
+  );
 }
 
 /** Whether a word of a longer text is a credential by its look, and no name, path or version. */
 export function looksGenerated(word: string): boolean {
-  if (word.length < 12 || /^[a-z\d.-]+\.[a-z]{2,12}$/.test(word)) return false;
+  if (word.length < 12 || isHostName(word)) return false;
+  if (/^[a-z]*(?:[A-Z][a-z]{2,14}){2,}$/.test(word)) return false;
   const isMixed = (run: string): boolean => /\d[a-z]|[a-z]\d{5}/i.test(run) && /[a-z]/i.test(run);
   return word
     .split(/[^a-z\d]/i)
     .some((run) => run.length >= 20 || (run.length >= 8 && isMixed(run)));
 }
 
+export function isHostName(word: string): boolean {
+  return /^[a-z\d.-]+\.[a-z]{2,12}$/.test(word);
+}
+
 /** Such as `eu-west-1`, `/api/v2` or `Acme Shop`, but nothing that looks generated. */
-function isPlainWords(text: string): boolean {
+export function isPlainWords(text: string): boolean {
   const word = /^(?:\p{Lu}?\p{Ll}{0,14}|[A-Z]{2,4})\d{0,3}$/u;
   return text.split(/[ ,./<>@_-]/).every((each) => word.test(each));
 }
 
 /** Some services put the credential into the host's name. */
-function hasToken(text: string): boolean {
-  return /[a-z\d]{20}/i.test(text);
+function isPlainUrl(text: string): boolean {
+  const { host, path = "" } = url.exec(text)?.groups ?? {};
+  const isName = (label: string): boolean =>
+    label.length < 4 ||
+    (/^[A-Z]?[a-z]{0,19}\d{0,4}$/.test(label) && !/[^aeiouy\d]{7}/i.test(label));
+  return host !== undefined && host.split(/[._-]/).every(isName) && isPlainWords(path);
 }

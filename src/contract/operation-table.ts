@@ -328,7 +328,14 @@ export const publicRows: {
   RotateCa: { kind: "write", on: "*", audit: ["step", "skipRegions"], since: 14 },
   DescribeCa: { kind: "lead", on: "*", audit: [], since: 14 },
   ListAuditHeads: { kind: "read", on: "*", audit: [] },
-  ListExposures: { isRelayed: true, kind: "read", on: "*", audit: [], isPage: true, since: 14 },
+  ListExposures: {
+    isRelayed: true,
+    kind: "read",
+    on: "*",
+    audit: ["accepted"],
+    isPage: true,
+    since: 14,
+  },
   ResumeCluster: { kind: "write", on: "*", audit: ["dryRun"] },
   DismissFollowUp: { kind: "write", on: "*", audit: ["id"] },
 
@@ -729,7 +736,7 @@ export const publicRows: {
   Offboard: {
     kind: "write",
     on: "arn",
-    audit: ["who", "dryRun", "withoutSource"],
+    audit: ["who", "dryRun", "withoutSource", "accepted"],
     since: 14,
     isRelayed: true,
   },

@@ -8,11 +8,13 @@ export const autoMark = "auto";
 
 type Tags = readonly { readonly key?: string | undefined; readonly value?: string | undefined }[];
 
-/** Those that Amazon RDS writes, and those that the built-in rotations read. */
+/** Those that Amazon RDS and Google Cloud write, and those that the built-in rotations read. */
 export const connectionFields: ReadonlySet<string> = new Set(
   `engine host hostname port dbname database user username masterarn nodes authSource
   ssl sslmode sslrootcert dbInstanceIdentifier dbClusterIdentifier passwordLength excludeCharacters
-  token_endpoint token_endpoint_auth_method client_id scope expires_at`.split(/\s+/),
+  token_endpoint token_endpoint_auth_method client_id scope expires_at
+  project_id client_email auth_uri token_uri auth_provider_x509_cert_url client_x509_cert_url
+  universe_domain`.split(/\s+/),
 );
 
 /** A host, a name or an address has neither: a URL's user, or a parameter with its value. */
@@ -38,7 +40,7 @@ export function sensitivityOf(mark = ""): Sensitivity {
   };
 }
 
-export function leftOutNote(count: number, names: readonly string[] = []): string {
-  const some = [...names.slice(0, 20), ...(names.length > 20 ? ["and more"] : [])].join(", ");
-  return `Left out as settings: ${count}${some && ` (${some})`}. Use --include-plain to include them.`;
+export function leftOutNote(count: number, markedByHand: readonly string[] = []): string {
+  const marked = markedByHand.length > 0 ? ` Marked by hand: ${markedByHand.join(", ")}.` : "";
+  return `Left out as settings: ${count}. Use --include-plain to include them.${marked}`;
 }

@@ -4,7 +4,16 @@
 import { isJson, plainValue } from "../base/json-object.ts";
 import { jsonTokens, tokenAt } from "../base/json-tokens.ts";
 import { addressIn, parametersIn } from "./connection-text.ts";
-import { looksGenerated, looksLikeSetting, suggestsCredential } from "./obvious-settings.ts";
+import { connectionIn } from "./logins/grammar.ts";
+import {
+  isDescription,
+  isHostName,
+  isPathOrConstant,
+  isPlainWords,
+  looksGenerated,
+  looksLikeSetting,
+  suggestsCredential,
+} from "./obvious-settings.ts";
 import type { Sensitivity } from "./sensitive.ts";
 
 export interface Part {
@@ -14,10 +23,23 @@ export interface Part {
   readonly kind: ReturnType<Sensitivity>;
   /** Whether a later part lies inside this one. */
   readonly hasParts: boolean;
+  /** Whether a parser found it in the place of a credential. Any other part is a guess. */
+  readonly isCredential: boolean;
+  /** Whether no parser can say where a credential in it begins and ends. */
+  readonly isOpaque: boolean;
 }
 
-type Inner = readonly [value: string, field?: string];
+interface Inner {
+  readonly value: string;
+  readonly field?: string | undefined;
+  readonly isCredential?: boolean;
+}
 
+/** Two values may share a shorter run by chance. */
+export const minSharedBytes = 8;
+/** Takes the place of a reference while a text is parsed. */
+const placeholder = "holdfastref";
+const joinedPlaceholder = new RegExp(`[+_.-]?${placeholder}[+_.-]?`, "g");
 const maxDepth = 6;
 const reference = /\{\{[ \t]*(?:holdfast|resolve:secretsmanager):[^\n}]*\}\}/g;
 const pemBlock = /-----BEGIN ([A-Z\d ]+)-----([^-]*(?:-(?!----)[^-]*)*)-----END \1-----/g;
@@ -25,21 +47,34 @@ const assignment = /^[ \t]*(?:export[ \t]+)?([\w.-]{1,256})[ \t]*(?:=|:[ \t])[ \
 
 /**
  * The value itself, and then what is inside it. `key` is the field that holds the value, if any.
- * A text with a reference is no part: it is known to whoever knows the rest of it.
+ * A text with a reference is no part, but what is written beside the reference can be.
  */
 export function partsOf(text: string, key: string | undefined, sensitivity: Sensitivity): Part[] {
   const parts: Part[] = [];
-  const visit = (part: Omit<Part, "hasParts">, depth: number): void => {
+  /** Returns whether a parser has found a credential in it, or a field that may be one. */
+  const visit = (part: Omit<Part, "hasParts" | "isOpaque">, depth: number): boolean => {
     const { value, field, kind } = part;
-    const inner = depth === maxDepth ? [] : innerParts(value).filter(([each]) => each !== value);
-    if (!hasReference(value)) parts.push({ ...part, hasParts: inner.length > 0 });
-    for (const [each, own] of inner) {
-      const next = { field: own ?? field, kind: own === undefined ? kind : sensitivity(own, each) };
-      visit({ value: each, ...next }, depth + 1);
+    const all = depth === maxDepth ? [] : innerParts(value);
+    const inner = all.filter((each) => each.value !== value);
+    const own = { ...part, hasParts: inner.length > 0, isOpaque: false };
+    if (!hasReference(value)) parts.push(own);
+    let isParsed = false;
+    for (const each of inner) {
+      const next = each.field === undefined ? kind : sensitivity(each.field, each.value);
+      const isField = each.field !== undefined && next !== "connection" && /^\s*[{[]/.test(value);
+      const found = { isCredential: false, ...each, field: each.field ?? field, kind: next };
+      if (visit(found, depth + 1) || isField) isParsed = true;
     }
+    // With a separator, what is named a credential may be a list that only contains one.
+    own.isOpaque = !isParsed && (!part.isCredential || /[\s,;:@|&]/.test(value));
+    return isParsed || (part.isCredential && kind !== "connection");
   };
-  visit({ value: text, field: key, kind: sensitivity(key, text) }, 0);
+  visit({ value: text, field: key, kind: sensitivity(key, text), isCredential: false }, 0);
   return parts;
+}
+
+function credential(value: string): Inner {
+  return { value, isCredential: true };
 }
 
 function hasReference(text: string): boolean {
@@ -53,19 +88,25 @@ function innerParts(value: string): readonly Inner[] {
   const blocks: Inner[] = [];
   const rest = text.replace(pemBlock, (_, label: string, body: string) => {
     // Line ends differ between copies, and a certificate is public.
-    if (!/CERTIFICATE|PUBLIC/.test(label)) blocks.push([body.replaceAll(/\s|\\[nr]/g, "")]);
+    if (!/CERTIFICATE|PUBLIC/.test(label)) {
+      blocks.push(credential(body.replaceAll(/\s|\\[nr]/g, "")));
+    }
     return "";
   });
   const lines = rest.split(/\r?\n/).filter((line) => line.trim() !== "");
-  const found = [...blocks, ...lines.flatMap((line) => partsOfLine(line.trim(), lines.length))];
-  return found.filter(([each]) => each.length > 1);
+  const isTemplate = hasReference(rest);
+  const found = lines.flatMap((line) => {
+    const parts = partsOfLine(line.trim(), lines.length);
+    return isTemplate && parts.length === 0 ? besideReferences(line, lines.length) : parts;
+  });
+  return [...blocks, ...found].filter((each) => each.value.length > 1);
 }
 
 /** HTTP's Basic authentication and Docker's logins hold `user:password` in base64. */
 function basicPassword(word: string): Inner[] {
   if (word.length % 4 !== 0 || !/^[A-Za-z\d+/]{14,1024}={0,2}$/.test(word)) return [];
   const [, password] = /^[\w.@-]{1,128}:([!-~]{8,})$/.exec(atob(word)) ?? [];
-  return password === undefined ? [] : [[password]];
+  return password === undefined ? [] : [credential(password)];
 }
 
 /** Its strings at any depth, and the numbers that are not obviously settings. */
@@ -79,7 +120,8 @@ function jsonFields(json: string): Inner[] {
     else if (mark === "}") key = outerKeys.pop() ?? "";
     else if (tokenAt(json, end).mark === ":") key = text;
     else if (text.length > 1 && (mark === '"' || isSensitiveNumber(key, text))) {
-      fields.push(key === "" ? [text] : [text, key]);
+      if (isPathOrConstant(key, text)) continue;
+      fields.push({ value: text, field: key || undefined, isCredential: isCredential(key, text) });
     }
   }
   return fields;
@@ -91,14 +133,19 @@ function isSensitiveNumber(key: string, text: string): boolean {
 
 function partsOfLine(line: string, lines: number): Inner[] {
   const [, name, written = ""] = assignment.exec(line) ?? [];
-  const isConnection = lines === 1 && parametersIn(line).length > 1 && !/^[A-Z\d_]+=/.test(line);
-  if (name === undefined || isConnection) return partsOfText(line);
+  if (name === undefined || (lines === 1 && isConnection(line))) return partsOfText(line);
   const value = unquoted(written);
   // What precedes the = of a single line may be the start of a password, so it is never shown.
-  const part: Inner = lines > 1 ? [value, name] : [value];
-  if (isCredential(name, value)) return [part];
+  const part: Inner = { value, field: lines > 1 ? name : undefined };
+  if (isCredential(name, value)) return [{ ...part, isCredential: true }];
   const isVariable = /^[A-Z][A-Z\d_]*$/.test(name) && !/(?:HOST|USER|USERNAME)$/.test(name);
-  return isVariable && !looksLikeSetting(name, value) ? [part] : partsOfText(value);
+  const isSetting = looksLikeSetting(name, value) || isPathOrConstant(name, value);
+  return isVariable && !isSetting ? [part] : partsOfText(value);
+}
+
+function isConnection(line: string): boolean {
+  if (parametersIn(line).length < 2) return false;
+  return !/^[A-Z\d_]+=/.test(line) || connectionIn(line)?.password !== undefined;
 }
 
 function unquoted(written: string): string {
@@ -107,25 +154,79 @@ function unquoted(written: string): string {
 }
 
 function isCredential(name: string, value: string): boolean {
-  const isSwitch = /^(?:true|false|yes|no|on|off|null|[|>][+-]?)$/i.test(value);
-  return suggestsCredential(name) && !isSwitch;
+  return suggestsCredential(name) && !isDescription(name, value);
 }
 
-/** The passwords of its URLs, its parameters that are credentials, and its long words. */
-function partsOfText(text: string): Inner[] {
-  const parameters = parametersIn(text).filter(([name, value]) => isCredential(name, value));
-  const words = text
-    .replace(reference, "{}")
-    .split(/[\s"'`<>]+/)
-    .flatMap((word) => {
-      const { password, query = "" } = addressIn(word) ?? {};
-      // The user and the database beside a password are no credentials.
-      const rest = password === undefined ? word : query;
-      const long = rest.split(/[^\w+.~=/-]|(?<!\/)\/\/|=(?=[^=])/).flatMap((each) => {
-        const pieces = word.includes("://") ? each.split("/") : [each];
-        return pieces.filter((piece) => looksGenerated(piece) || basicPassword(piece).length > 0);
-      });
-      return password === undefined || password.includes("{}") ? long : [password, ...long];
-    });
-  return [...new Set([...parameters.map(([, value]) => value), ...words])].map((each) => [each]);
+/** In a list with any separator, as Kafka and the .NET client of Redis take. */
+const listedParameter = /(?:^|[\s,;])([A-Za-z][\w.-]{0,40})=(?:"([^"]*)"|'([^']*)'|([^\s,;]*))/g;
+const parameterName = /(?<=^|[\s,;?&])-{0,2}[A-Za-z][\w.-]{0,60}=(?=[^\s=,;&])/g;
+/** Oracle's `user/password@host`, and the value of an Authorization header. */
+const otherLogin = /^(?:jdbc:oracle:\w+:\w+\/"?([^\s"@]+)"?@|(?:Bearer|Basic) (\S+)$)/;
+
+/** A credential that is only a reference is empty. */
+function partsOfText(written: string): Inner[] {
+  const text = written.replace(reference, placeholder);
+  const parameters = parametersIn(text);
+  const credentials = credentialsIn(text, parameters).flatMap((each) => each.split(placeholder));
+  const described = parameters.filter((each) => isDescription(...each)).map(([, value]) => value);
+  const known = new Set([...credentials, ...described]);
+  const guesses = [...longWords(text), ...(credentials.length > 0 ? [] : punctuatedWords(text))];
+  return [
+    ...[...new Set(credentials)].map(credential),
+    ...[...new Set(guesses)].filter((each) => !known.has(each)).map((value) => ({ value })),
+  ];
+}
+
+/** The strict grammar knows the escapes of a login. The lenient readers add what it rejects. */
+function credentialsIn(text: string, parameters: ReturnType<typeof parametersIn>): string[] {
+  const among = (pairs: typeof parameters): string[] =>
+    pairs.filter((each) => isCredential(...each)).map(([, value]) => value);
+  const found = [
+    connectionIn(text)?.password?.value,
+    ...among(parameters),
+    ...text.split(/[\s"'`<>]+/).map((word) => addressIn(word)?.password),
+    otherLogin.exec(text)?.slice(1).join(""),
+  ].flatMap((each) => (each ? [each] : []));
+  if (found.length > 0) return found;
+  const listed = [...text.matchAll(listedParameter)];
+  return among(listed.map(([, name = "", ...values]) => [name, values.join("")])).filter(Boolean);
+}
+
+function longWords(text: string): string[] {
+  return text.split(/[\s"'`<>]+/).flatMap((word) => {
+    const { password, query = "" } = addressIn(word) ?? {};
+    // The user and the database beside a password are no credentials.
+    return literalValues(password === undefined ? word : query)
+      .split(/[^\w+.~=/-]|(?<!\/)\/\/|=(?=[^=])/)
+      .flatMap((each) => (word.includes("://") ? each.split("/") : [each]))
+      .filter((each) => looksGenerated(each) || basicPassword(each).length > 0);
+  });
+}
+
+/** Generated passwords with symbols, at which `longWords` splits. */
+function punctuatedWords(text: string): string[] {
+  return wordsIn(text).filter((word) => {
+    const bare = word.replaceAll(/[!#$*^]/g, "");
+    return bare !== word && looksGenerated(bare);
+  });
+}
+
+/** Of a line in which nothing else was found: a short template's text, or else its odd words. */
+function besideReferences(line: string, lines: number): Inner[] {
+  const text = line.replace(reference, placeholder);
+  const isShort = lines === 1 && !/:\/\/|=[^=]|@tcp\(/.test(text);
+  const isOdd = (word: string): boolean => !isPlainWords(word) && !/^[A-Z_]+$/.test(word);
+  return (isShort ? text.split(placeholder) : wordsIn(text).filter(isOdd))
+    .filter((each) => !isPathOrConstant("", each.trim()))
+    .map((each) => ({ value: each.replaceAll(/^[\s:;,@/|+_.-]{1,3}|[\s:;,@/|+_.-]{1,3}$/g, "") }))
+    .filter(({ value }) => value.length >= minSharedBytes && !isHostName(value));
+}
+
+function wordsIn(text: string): string[] {
+  return literalValues(text).split(/[\s"'`<>(){}|,;:@/?&]+/);
+}
+
+/** Without references, the punctuation that joins them on, and the names of parameters. */
+function literalValues(text: string): string {
+  return text.replace(parameterName, " ").replace(joinedPlaceholder, " ");
 }

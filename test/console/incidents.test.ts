@@ -203,7 +203,10 @@ describeConsole(
 
       await harness.client.untagResource({ secretId, tagKeys: [key] });
       assert.equal(column(without, "Secrets", "Name")?.includes(secretId), false);
-      assert.match(JSON.stringify(without), /Left out as settings: 1 \(app\/direct\)/);
+      assert.match(
+        JSON.stringify(without),
+        /Left out as settings: 1\..*Marked by hand: app\/direct/,
+      );
       assert.ok(
         column(all, "Secrets", "Name", "Knows")?.includes(
           "app/direct: a setting that is marked as plain",
@@ -282,8 +285,10 @@ describeConsole(
       await submit("Suggest a policy", "user/bob", "Never used");
       await submit("Offboard", "user/bob", "app/unread");
       await screenshot(page, "incidents");
+      await page.getByRole("textbox", { name: "Accept" }).fill("app/unread, app/changed");
       await submitDialog(page, ["Offboard"], { "To confirm": "user/bob" });
       await shown(page, /^Revoked/);
+      await page.getByRole("table", { name: "Accepted" }).getByText("app/unread").waitFor();
       await assert.rejects(as("bob", second).whoAmI(), { code: "unrecognized_client" });
     });
 

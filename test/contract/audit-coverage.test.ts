@@ -10,7 +10,7 @@ describe("an archive in place of the audit log of a lost node", () => {
     coverage.addPage("us", { missingRecords } as never);
     const log = { region: "us", nodeId: "n1", from: 1_000, activities: [], gaps: [] };
     coverage.addArchived({ ...log, last: { chainId, seq } });
-    return coverage.gaps;
+    return coverage.gaps();
   };
 
   it("closes the gap if it reaches the last record that the region committed", () => {

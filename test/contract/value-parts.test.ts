@@ -30,6 +30,11 @@ const values: Readonly<Record<string, readonly string[]>> = {
     word + word,
   ],
   "pg://app:{{holdfast:./db#password}}@db/shop": [],
+  "{{holdfast:./USER}}:opensesame": ["opensesame"],
+  "Bearer {{holdfast:./TOKEN}}": [],
+  "https://{{holdfast:./HOST}}/accounts/callback": [],
+  "Server=localhost;Password=hunter2;TrustServerCertificate=true": ["hunter2"],
+  "host=localhost password=required sslkey=/run/client.key": ["required"],
 };
 
 describe("the parts of a value", () => {

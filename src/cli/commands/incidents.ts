@@ -57,6 +57,11 @@ export const incidentCommands = [
       "exit with 1 if a secret is listed, or a dry run finds access to revoke",
     )
     .option("--rotate", "start the rotation of each listed secret that has one")
+    .option(
+      "--accept <name>",
+      "acknowledge a row or a gap that you have checked; repeatable",
+      collect,
+    )
     .option("--include-plain", "also list the settings that the tag holdfast:plain marks")
     .addOptions([sinceOption("all records"), archive, localOnly])
     .call(

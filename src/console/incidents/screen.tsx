@@ -11,7 +11,7 @@ import { readers, suggest, whoCan } from "../../contract/incidents/questions.ts"
 import { call } from "../api.ts";
 import { useCan } from "../ui/can.ts";
 import { Dialog } from "../ui/dialog.tsx";
-import { Choice, IncludePlain } from "../ui/fields.tsx";
+import { Choice, IncludePlain, TextField } from "../ui/fields.tsx";
 import { WhoInput } from "../ui/holders.tsx";
 import { SecretInput } from "../ui/name-inputs.tsx";
 import { Actions, Page } from "../ui/page.tsx";
@@ -91,6 +91,8 @@ function Form({ id, about, choice: [label, options, initial], run }: Question): 
   const [typed, setTyped] = useState(useParameter("name")[0]);
   const [choice, setChoice] = useState(initial);
   const [includePlain, setIncludePlain] = useState(false);
+  const [accepted, setAccepted] = useState("");
+  const accept = accepted.split(",").flatMap((each) => each.trim() || []);
   const [progress, setProgress] = useState("");
   const report = useMutation({
     networkMode: "always",
@@ -116,7 +118,7 @@ function Form({ id, about, choice: [label, options, initial], run }: Question): 
         onSubmit={(event) => {
           event.preventDefault();
           if (name !== "" && !report.isPending) {
-            report.mutate((each) => run(each, name, choice, { includePlain }));
+            report.mutate((each) => run(each, name, choice, { includePlain, accept }));
           }
         }}
       >
@@ -128,6 +130,14 @@ function Form({ id, about, choice: [label, options, initial], run }: Question): 
             <Choice options={options} value={choice} onChange={setChoice} />
           </FormField>
           {id === "offboard" && <IncludePlain checked={includePlain} onChange={setIncludePlain} />}
+          {id === "offboard" && (
+            <TextField
+              label="Accept"
+              description="The names of rows and gaps that you have checked, separated by commas. The audit log records them."
+              value={accepted}
+              onChange={setAccepted}
+            />
+          )}
           <Actions>
             <Button variant="primary" disabled={name === ""} loading={report.isPending}>
               {id === "offboard" ? "Preview" : "Show"}
@@ -135,7 +145,7 @@ function Form({ id, about, choice: [label, options, initial], run }: Question): 
             {id === "offboard" && report.isSuccess && (
               <OffboardButton
                 who={name}
-                options={{ since: startOf(choice), includePlain }}
+                options={{ since: startOf(choice), includePlain, accept }}
                 start={report.mutate}
               />
             )}

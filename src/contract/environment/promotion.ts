@@ -1,5 +1,7 @@
 // What a promotion wants in the destination, for `changesFor`.
 import { addressIn } from "../connection-text.ts";
+import { looksLikeSetting } from "../obvious-settings.ts";
+import { autoMark } from "../sensitive.ts";
 import type { Wanted } from "./changes.ts";
 import { referencesInto, withRelativeReferences } from "./links.ts";
 import { isSetting, type Variable } from "./variables.ts";
@@ -11,8 +13,12 @@ export function promoted(variable: Variable, from: string): Wanted | { readonly 
   if (secret.isRotated === true) {
     return { reason: `it comes from ${secret.name}, which is rotated; a copy would soon be dead` };
   }
-  const common = { like: variable, isSetting: key === undefined && secret.mark === "true" };
-  if (typeof value !== "string") return { ...common, value };
+  // A mark that was made for a placeholder would leave the destination's real value unguarded.
+  const isMarkedByHand =
+    secret.mark !== undefined && secret.mark !== autoMark && isSetting(variable);
+  const isObvious = typeof value === "string" && looksLikeSetting(variable.name, value);
+  const unmarked = isMarkedByHand && !isObvious ? ["its mark as a setting is not promoted"] : [];
+  if (typeof value !== "string") return { like: variable, value, notes: unmarked };
   const relative = prefix === from ? withRelativeReferences(value, from) : value;
   const [left] = referencesInto(relative, from);
   if (left !== undefined) {
@@ -28,6 +34,7 @@ export function promoted(variable: Variable, from: string): Wanted | { readonly 
     );
   }
   // A host or a mode of the source is often wrong in the destination.
-  const shown = key === undefined && isSetting(variable) ? [`= ${relative.slice(0, 80)}`] : [];
-  return { ...common, value: relative, notes: [...shown, ...notes] };
+  const shown =
+    key === undefined && isObvious && isSetting(variable) ? [`= ${relative.slice(0, 80)}`] : [];
+  return { like: variable, value: relative, notes: [...unmarked, ...shown, ...notes] };
 }

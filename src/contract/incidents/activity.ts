@@ -25,6 +25,7 @@ export const exposedStates = {
   copy: "a credential that they saw in another secret",
   pending: "the pending value",
   previous: "the previous login, whose user may still work",
+  unverified: "changed, not verified",
   unknown: "a version that is lost or cannot be decrypted, and may be in use",
   denied: "a version that you may not check without DescribeSecret",
   plain: "a setting that is marked as plain",

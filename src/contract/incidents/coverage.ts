@@ -1,5 +1,6 @@
 // The period in which the audit records that an inquiry has read are complete.
 import type { MissingRecords, SummarizeAuditResponse } from "../../generated/public-contract.ts";
+import type { Acceptance } from "./acceptance.ts";
 import type { ArchivedLog } from "./activity.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 
@@ -49,13 +50,16 @@ export class Coverage {
     return { From: isoTime(Math.max(this.since, ...starts)), Until: isoTime(this.#startedAt) };
   }
 
-  get gaps(): readonly string[] {
+  gaps(acceptance?: Acceptance): readonly string[] {
     const remedy = this.#hasArchive
       ? "The archive lacks them too: add another copy"
       : "Run the command with --archive";
-    const lines = this.#gaps.map(({ region, nodeId, reason, untilDate }) => {
+    const lines = this.#gaps.flatMap(({ region, nodeId, reason, untilDate }) => {
       const subject = nodeId === "" ? region : `Node ${nodeId} of ${region}`;
-      return `${subject} ${causes[reason] ?? "lacks audit records"} up to ${isoTime(untilDate)}. ${remedy}, or choose a later period.`;
+      const gap = `${subject} ${causes[reason] ?? "lacks audit records"} up to ${isoTime(untilDate)}.`;
+      if (acceptance === undefined) return `${gap} ${remedy}, or choose a later period.`;
+      const name = nodeId === "" ? region : `${region}:${nodeId}`;
+      return acceptance.takes(name, gap) ? [] : `${gap} ${remedy}, or use --accept ${name}.`;
     });
     return [...new Set(lines)];
   }

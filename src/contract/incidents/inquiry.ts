@@ -11,6 +11,7 @@ import {
   type ArchivedLog,
   type ArchiveQuery,
 } from "./activity.ts";
+import type { Acceptance } from "./acceptance.ts";
 import { Coverage } from "./coverage.ts";
 import { pagesOf } from "../pages.ts";
 
@@ -142,13 +143,15 @@ export class Inquiry {
     return [...rows.values()].sort((one, other) => one.lastDate - other.lastDate);
   }
 
-  report(tables: Report["tables"], findings: number): Report {
+  report(tables: Report["tables"], findings: number, acceptance?: Acceptance): Report {
+    const gaps = [...this.problems, ...this.#coverage.gaps(acceptance)];
+    const accepted = { name: "Accepted", title: "Accepted", rows: acceptance?.rows ?? [] };
     return {
-      tables,
+      tables: acceptance?.names ? [...tables, accepted] : tables,
       regions: this.#regions.filter((each) => !this.#unreachable.has(each)),
       period: this.#coverage.period,
-      notes: [...this.notes],
-      verdict: { findings, gaps: [...this.problems, ...this.#coverage.gaps] },
+      notes: [...this.notes, ...(acceptance?.notes ?? [])],
+      verdict: { findings, gaps },
     };
   }
 

@@ -2,26 +2,27 @@
 // because a secret may have moved, a replica may be behind, and a copy may be anywhere.
 import type { ComparedVersion, ValuePart } from "../../generated/public-contract.ts";
 import { pagesOf } from "../pages.ts";
-import { maxDepth } from "../references.ts";
+import type { Acceptance } from "./acceptance.ts";
 import { exposedStates, valueReads, valueWrites } from "./activity.ts";
 import { someOf } from "./credentials.ts";
 import { batchesOf, type Inquiry, type RegionActivity } from "./inquiry.ts";
 
-/** A version that the person has seen. */
+/** A version that the person has seen. The target of a reference has an audit record of its own. */
 export interface Sighting {
   readonly name: string;
   readonly versionId: string;
-  readonly how: "read" | "written" | "read through a reference";
+  readonly how: "read" | "written";
   readonly at: number;
   readonly region: string;
-  /** A reference shows only this key. */
-  readonly field?: string | undefined;
 }
 
 export interface Exposure {
   readonly name: string;
   readonly state: keyof typeof exposedStates;
-  readonly secret: Pick<ComparedVersion, "primaryRegion" | "hasRotation" | "isDeleted">;
+  readonly secret: Pick<
+    ComparedVersion,
+    "primaryRegion" | "hasRotation" | "isDeleted" | "hasAlternatingUsers" | "hasAutoMark"
+  >;
   readonly seen: Sighting;
   readonly parts: readonly ValuePart[];
 }
@@ -40,12 +41,10 @@ const maxDigests = 25_000;
 export async function knownValues(
   inquiry: Inquiry,
   activities: readonly RegionActivity[],
+  acceptance: Acceptance,
 ): Promise<KnownValues> {
-  const search = new Search(inquiry);
-  let sightings = activities.flatMap(sightingIn);
-  for (let depth = 0; depth <= maxDepth && sightings.length > 0; depth += 1) {
-    sightings = await search.compare(sightings);
-  }
+  const search = new Search(inquiry, acceptance);
+  await search.compare(activities.flatMap(sightingIn));
   await search.findCopies();
   const { exposures, sources } = search;
   return {
@@ -69,20 +68,20 @@ class Search {
   readonly exposures = new Map<string, Exposure>();
   readonly sources = new Map<string, readonly [Sighting, ValuePart]>();
   readonly #inquiry: Inquiry;
+  readonly #acceptance: Acceptance;
   /** The key of each region's digests, and the digests under each key. */
   readonly #keys = new Map<string, string | undefined>();
   readonly #digests = new Map<string | undefined, Set<string>>();
   /** By digest and name. */
   readonly #seenIn = new Map<string, readonly [Sighting, ValuePart]>();
-  readonly #followed = new Set<string>();
   readonly #unopened = { gone: new Set<string>(), closed: new Set<string>() };
 
-  constructor(inquiry: Inquiry) {
+  constructor(inquiry: Inquiry, acceptance: Acceptance) {
+    this.#acceptance = acceptance;
     this.#inquiry = inquiry;
   }
 
-  /** Returns what the references in these versions showed. */
-  async compare(sightings: readonly Sighting[]): Promise<Sighting[]> {
+  async compare(sightings: readonly Sighting[]): Promise<void> {
     const results = new Map<Sighting, ComparedVersion[]>(sightings.map((each) => [each, []]));
     await this.#inquiry.inEachRegion(async (region) => {
       for (const batch of batchesOf(sightings, 100)) {
@@ -100,39 +99,22 @@ class Search {
         }
       }
     });
-    return [...results].flatMap(([seen, versions]) => {
-      const opened = versions.find(({ isOpened }) => isOpened);
-      const isGone = versions.every((each) => each.isGone);
-      if (opened === undefined) this.#unopened[isGone ? "gone" : "closed"].add(seen.name);
-      return seen.how === "written" ? [] : this.#referredTo(seen, opened);
-    });
-  }
-
-  #referredTo(seen: Sighting, version: ComparedVersion | undefined): Sighting[] {
-    return (version?.references ?? []).flatMap(({ name = "", versionId = "", field }) => {
-      const key = [name, versionId, field].join(" ");
-      if (this.#followed.has(key)) return [];
-      this.#followed.add(key);
-      return [{ ...seen, name, versionId, field, how: "read through a reference" } as const];
-    });
+    for (const [seen, versions] of results) {
+      if (versions.some(({ isOpened }) => isOpened)) continue;
+      this.#unopened[versions.every(({ isGone }) => isGone) ? "gone" : "closed"].add(seen.name);
+    }
   }
 
   #note(seen: Sighting, version: ComparedVersion, key: string | undefined): void {
     const digests = this.#digests.get(key) ?? new Set();
     this.#digests.set(key, digests);
     for (const part of version.parts) {
-      if (seen.field !== undefined && part.field !== seen.field) continue;
       digests.add(part.digest ?? "");
       const digest = part.digest ?? "";
       this.#seenIn.set(`${digest} ${seen.name}`, [seen, part]);
-      const [earlier] = this.sources.get(digest) ?? [];
-      if (earlier === undefined || seen.how !== "read through a reference") {
-        this.sources.set(digest, [seen, part]);
-      }
+      this.sources.set(digest, [seen, part]);
     }
-    // The state is that of the whole version, and the search for copies finds a single key.
-    if (seen.field !== undefined && version.state !== "previous") return;
-    const state = version.state as Exposure["state"];
+    const state = version.isUnverified ? "unverified" : (version.state as Exposure["state"]);
     this.#add({ name: seen.name, state, secret: version, seen, parts: [] });
   }
 
@@ -155,13 +137,14 @@ class Search {
 
   async findCopies(): Promise<void> {
     const { problems } = this.#inquiry;
-    const { gone, closed } = this.#unopened;
-    if (gone.size > 0) {
+    const gone = this.#acceptance.remaining(this.#unopened.gone, "a version that is gone");
+    const closed = this.#acceptance.remaining(this.#unopened.closed, "not searched for copies");
+    if (gone.length > 0) {
       problems.add(
-        `They saw a version that is gone or cannot be decrypted, so its value may still be in use: ${someOf(gone)}. If you have replaced it, choose a later start of the period.`,
+        `They saw a version that is gone or cannot be decrypted, so its value may still be in use: ${someOf(gone)}. If it is replaced or was no credential, use --accept with its name or folder.`,
       );
     }
-    if (closed.size > 0) {
+    if (closed.length > 0) {
       problems.add(`Copies were not searched, because you may not read ${someOf(closed)}.`);
     }
     if (new Set(this.#keys.values()).size > 1) {
@@ -189,7 +172,7 @@ class Search {
     );
     for await (const page of pages) {
       inquiry.advance("secrets", page.scanned ?? 0);
-      undecryptable.push(...page.undecryptable);
+      undecryptable.push(...this.#acceptance.remaining(page.undecryptable, "cannot be decrypted"));
       if (page.isPartial === true) {
         inquiry.problems.add("Copies were not searched in the secrets that you may not read.");
       }
@@ -198,7 +181,8 @@ class Search {
         const parts = sensitive.length > 0 ? sensitive : all;
         this.#preferSource(name, parts);
         const [seen] = this.sources.get(parts.at(-1)?.digest ?? "") ?? [];
-        const state = sensitive.length === 0 ? "plain" : seen?.name === name ? "partial" : "copy";
+        const held = secret.isPrevious ? "previous" : seen?.name === name ? "partial" : "copy";
+        const state = sensitive.length === 0 ? "plain" : held;
         if (seen !== undefined) this.#add({ name, state, secret, seen, parts });
       }
     }

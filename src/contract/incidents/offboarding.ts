@@ -2,6 +2,7 @@
 // have every value that they saw.
 import type { Holding } from "../../generated/public-contract.ts";
 import { leftOutNote } from "../sensitive.ts";
+import { Acceptance, unrecordedAcceptance } from "./acceptance.ts";
 import { exposedStates } from "./activity.ts";
 import {
   pause,
@@ -21,11 +22,15 @@ export interface OffboardOptions {
   readonly dryRun?: boolean | undefined;
   readonly rotate?: boolean | undefined;
   readonly since?: number | undefined;
+  readonly accept?: readonly string[] | undefined;
   readonly includePlain?: boolean | undefined;
 }
 
 /** How long a follower may take to receive the revocations, before it makes them itself. */
 const replication = { attempts: 12, intervalMs: 250 };
+
+/** How long the first of two rotations may take. */
+const firstRotation = { attempts: 120, intervalMs: 500 };
 
 interface Findings {
   /** The person's names. More are added while they are being offboarded. */
@@ -46,6 +51,7 @@ export async function offboard(
 ): Promise<Report> {
   const { dryRun, since } = options;
   const names = new Set([who]);
+  const acceptance = new Acceptance(options.accept);
   const found: Findings = {
     names,
     revoked: new Map(),
@@ -56,16 +62,17 @@ export async function offboard(
   };
   let activities: readonly RegionActivity[] = [];
   for (const name of names) {
-    await revoke(inquiry, found, { who: name, dryRun });
+    await revoke(inquiry, found, { who: name, dryRun, accepted: acceptance.names });
     const own = await inquiry.activities({ who: name, since, view: "exposure" });
     activities = activities.concat(own);
     if (name !== who || found.isRecorded) continue;
     for (const alias of await formerAliases(inquiry, who, own)) names.add(alias);
   }
   if (!found.isKnown && activities.length === 0) inquiry.problems.add(unknown(who, found, options));
-  const known = await knownValues(inquiry, activities);
+  const known = await knownValues(inquiry, activities, acceptance);
   const exposures: Rotated[] = [];
   for (const exposure of withoutSettings(inquiry, known.exposures, options)) {
+    if (acceptance.takes(exposure.name, exposedStates[exposure.state])) continue;
     exposures.push({ ...exposure, rotation: await rotation(inquiry, exposure, options) });
   }
   const logins = [...found.logins.values()];
@@ -74,7 +81,10 @@ export async function offboard(
     ...byCredential(exposures).map((each) => credentialRow(each, known)),
   ];
   const revoked = [...found.revoked.values()];
-  const remaining = [...found.remaining.values(), ...(await creations(inquiry, activities, names))];
+  const remaining = [
+    ...found.remaining.values(),
+    ...(await creations(inquiry, activities, names)),
+  ].filter(({ Name, Kind }) => !acceptance.takes(String(Name), String(Kind)));
   const tables = [
     { name: "Revoked", title: dryRun ? "Would be revoked" : "Revoked", rows: revoked },
     { name: "Remaining", title: "Created by them, and not removed", rows: remaining },
@@ -84,6 +94,7 @@ export async function offboard(
   return inquiry.report(
     tables,
     (dryRun ? revoked.length : 0) + remaining.length + credentials.length,
+    acceptance,
   );
 }
 
@@ -97,7 +108,11 @@ function unknown(who: string, { unmatched }: Findings, { dryRun }: OffboardOptio
 async function revoke(
   inquiry: Inquiry,
   found: Findings,
-  request: { readonly who: string; readonly dryRun: boolean | undefined },
+  request: {
+    readonly who: string;
+    readonly dryRun: boolean | undefined;
+    readonly accepted: Acceptance["names"];
+  },
 ): Promise<void> {
   const pending = new Set<string>();
   const send = async (named: string, more: { readonly withoutSource?: true } = {}) => {
@@ -112,6 +127,9 @@ async function revoke(
       inquiry.problems.add(`They still have access as ${name}. Run: ${command}`);
     }
     noteProblems(inquiry, Region, response);
+    if (request.accepted && Region === inquiry.nearest && !response.isAcknowledged) {
+      inquiry.problems.add(unrecordedAcceptance);
+    }
     if (response.isPending) pending.add(Region);
     else pending.delete(Region);
   };
@@ -202,7 +220,7 @@ async function formerAliases(
   return (isRecorded ? [subject] : [subject, address]).filter(isNew);
 }
 
-/** The settings are named, because the leaver may be the one who marked them. */
+/** Each mark that was made by hand is named, because the leaver may have made it. */
 function withoutSettings(
   inquiry: Inquiry,
   exposures: readonly Exposure[],
@@ -213,7 +231,7 @@ function withoutSettings(
   inquiry.notes.add(
     leftOutNote(
       plain.length,
-      plain.map(({ name }) => name),
+      plain.filter(({ secret }) => !secret.hasAutoMark).map(({ name }) => name),
     ),
   );
   return exposures.filter(({ state }) => state !== "plain");
@@ -226,7 +244,7 @@ function secretRow({ name, secret, state, seen, rotation: Rotation }: Rotated): 
     Name: name,
     Region: secret.primaryRegion ?? seen.region,
     Knows: exposedStates[state],
-    How: seen.how === "written" ? "written" : "read",
+    How: seen.how,
     When: isoTime(seen.at),
     Rotation,
     Seen: seen.name,
@@ -263,7 +281,7 @@ function loginRow({ Name = "", Knows = "", Rotation = "" }: Row): Row {
 
 async function rotation(
   inquiry: Inquiry,
-  { name: secretId, secret: version }: Exposure,
+  { name: secretId, secret: version, state }: Exposure,
   { rotate, dryRun }: OffboardOptions,
 ): Promise<string> {
   if (version.primaryRegion === undefined) {
@@ -273,12 +291,38 @@ async function rotation(
   if (version.isDeleted) return "scheduled for deletion";
   if (!version.hasRotation) return "none";
   if (!rotate || dryRun) return "available";
-  try {
+  const region = version.primaryRegion;
+  const start = async (): Promise<string> => {
     const clientRequestToken = crypto.randomUUID();
-    await inquiry.call(version.primaryRegion, "RotateSecret", { secretId, clientRequestToken });
+    await inquiry.call(region, "RotateSecret", { secretId, clientRequestToken });
+    return clientRequestToken;
+  };
+  try {
+    const versionId = await start();
+    // One rotation only makes the current login the previous one, which goes on working.
+    if (!version.hasAlternatingUsers || state === "previous") return "started";
+    if (await becomesCurrent(inquiry, region, { name: secretId, versionId })) await start();
+    else {
+      inquiry.problems.add(
+        `${secretId} needs a second rotation, but the first has not finished. See ${quotedCommand("rotation show", secretId)}, then offboard them again.`,
+      );
+    }
     return "started";
   } catch (error) {
     inquiry.fail(`Cannot rotate ${secretId}`, error);
     return "failed to start";
   }
+}
+
+async function becomesCurrent(
+  inquiry: Inquiry,
+  region: string,
+  version: { readonly name: string; readonly versionId: string },
+): Promise<boolean> {
+  for (let attempt = 0; attempt < firstRotation.attempts; attempt += 1) {
+    await pause(firstRotation.intervalMs);
+    const { versions } = await inquiry.call(region, "CompareVersions", { versions: [version] });
+    if (versions[0]?.state === "current") return true;
+  }
+  return false;
 }

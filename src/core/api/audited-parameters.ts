@@ -13,6 +13,7 @@ const listItems = 20;
 /** Fields that are recorded in a reduced form instead of verbatim. */
 const reductions: ReadonlyMap<string, (field: unknown) => unknown> = new Map([
   ["tags", tagKeys],
+  ["accepted", acceptedNames],
   ...["url", "keysUrl"].map((name) => [name, withoutQuery] as const),
   ...["authorities", "keys", "policy", "policyDocument", "resourcePolicy", "trustPolicy"].map(
     (name) => [name, digestOfText] as const,
@@ -49,6 +50,14 @@ function tagKeys(tags: unknown): unknown {
   return tags.slice(0, listItems).map(({ key }: { readonly key?: unknown }) => ({
     key: fitting(key),
   }));
+}
+
+/** Every name of a valid request, which may be more than other lists keep. */
+function acceptedNames(names: unknown): unknown {
+  if (!Array.isArray(names)) return null;
+  return names
+    .slice(0, 100)
+    .map((name) => (typeof name === "string" ? beginningOf(fittingText(name), 512) : null));
 }
 
 export function fittingText(text: string): string {

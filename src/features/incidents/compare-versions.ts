@@ -6,6 +6,7 @@ import type { VersionState } from "../../contract/incidents/activity.ts";
 import { parseLeaseVersion } from "../../contract/leases.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { absoluteId, folderOf } from "../../contract/references.ts";
+import { autoMark, markIn } from "../../contract/sensitive.ts";
 import { exactNameIn } from "../../base/arn.ts";
 import { historyOf } from "../../core/machine/history-records.ts";
 import { labelsBefore } from "../../core/secrets/history-entry.ts";
@@ -15,8 +16,16 @@ import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { trustedSessionKey } from "../../core/services/authorization/session-key.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import { currentValues } from "../../core/services/exposure/current-values.ts";
-import { mayRead, valueOf, type StoredPart } from "../../core/services/exposure/stored-parts.ts";
-import { versionState } from "../../core/services/exposure/version-state.ts";
+import {
+  mayRead,
+  valueOf,
+  type StoredPart,
+} from "../../core/services/exposure/stored-parts.ts";
+import {
+  hasAlternatingUsers,
+  otherLoginParts,
+  versionState,
+} from "../../core/services/exposure/version-state.ts";
 import { mayDescribe, nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
@@ -33,11 +42,14 @@ function digesterOf({ keys, group, identity }: ServiceDeps) {
   return Object.assign(digester, { keyId: shared?.id ?? identity.region });
 }
 
-function summaryOf(secret: SecretRecord) {
+function summaryOf(deps: ServiceDeps, secret: SecretRecord) {
+  const current = secret.rotation && valueOf(deps, secret, secret.labels.get(currentLabel));
   return {
     primaryRegion: homeRegionOf(secret),
     hasRotation: secret.rotation?.isEnabled === true,
     isDeleted: secret.deletion !== undefined,
+    hasAlternatingUsers: current && hasAlternatingUsers(secret, current),
+    hasAutoMark: markIn(secret.tags) === autoMark,
   };
 }
 
@@ -52,9 +64,11 @@ export const compareVersions: Handler<"CompareVersions"> = async (call, request)
     if (!mayDescribe(call, resource)) versions.push({ state: "denied" });
     else if (secret === undefined) versions.push({ state: "absent", isGone });
     else {
+      const state = stateOfSeen(call, secret, { versionId, seenDate });
       versions.push({
-        state: stateOfSeen(call.deps, secret, { versionId, seenDate }),
-        ...summaryOf(secret),
+        // An earlier command line takes a state that it does not know for clear.
+        ...(state === "unverified" ? { state: "unknown", isUnverified: true } : { state }),
+        ...summaryOf(call.deps, secret),
         ...(isGone ? { isGone } : contentOf(call, secret, { versionId, seenDate, digester })),
       });
     }
@@ -68,11 +82,15 @@ interface Seen {
 }
 
 /** A version that was lost probably had much in common with the one before it. */
-function stateOfSeen(deps: ServiceDeps, secret: SecretRecord, seen: Seen): VersionState {
+function stateOfSeen(call: OperationCall, secret: SecretRecord, seen: Seen): VersionState {
   const { versionId, seenDate } = seen;
-  if (secret.versions.has(versionId)) return versionState(deps, secret, versionId);
+  const stateOf = (id: string): VersionState => {
+    const isReadable = mayRead(call, secret, id) && mayRead(call, secret);
+    return versionState(call.deps, secret, id, isReadable ? "parts and runs" : "parts");
+  };
+  if (secret.versions.has(versionId)) return stateOf(versionId);
   const [before] = [...secret.versions].findLast(([, each]) => each.createdAt <= seenDate) ?? [];
-  const state = before === undefined ? "replaced" : versionState(deps, secret, before);
+  const state = before === undefined ? "replaced" : stateOf(before);
   return state === "replaced" || state === "plain" ? state : "unknown";
 }
 
@@ -127,10 +145,15 @@ export const findCopies: Handler<"FindCopies"> = async (call, request) => {
     if (value === "undecryptable" && isVisible(name)) undecryptable.push(name);
     else if (typeof value === "string") isPartial = true;
     else {
-      const all = value.parts.map((part) => viewOf(part, digester));
-      const parts = all.filter(({ digest }) => wanted.has(digest));
-      if (parts.length > 0) copies.push({ name, ...summaryOf(secret), parts });
-      found += parts.length;
+      const among = (all: readonly StoredPart[]) =>
+        all.map((part) => viewOf(part, digester)).filter(({ digest }) => wanted.has(digest));
+      const other = otherLoginParts(call.deps, secret, value, mayRead.bind(undefined, call));
+      const held = [{ parts: among(value.parts) }, { parts: among(other ?? []), isPrevious: true }];
+      for (const each of held.filter(({ parts }) => parts.length > 0)) {
+        copies.push({ name, ...summaryOf(call.deps, secret), ...each });
+        found += each.parts.length;
+      }
+      isPartial ||= other === undefined;
     }
     if (scanned === page.secrets || found > page.parts || clock.monotonicMs() > endMs) {
       nextToken = sealPosition(call, listing, order);

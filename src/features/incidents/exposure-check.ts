@@ -20,7 +20,11 @@ const secretsByChange: ExposureSource = async (deps, at, cursor) => {
   const range = { index: "changed", prefix: "", direction: "ascending", after } as const;
   const page = await deps.group.view.indexed({ ...range, limit: maxExamined });
   const last = page[maxExamined - 1];
-  const found = await exposedSecrets(deps, at, { names: page, isReadable: () => true });
+  const found = await exposedSecrets(deps, at, {
+    names: page,
+    isReadable: () => true,
+    comparison: "parts",
+  });
   const exposures = found.exposures.filter(({ kind }) => kind !== "plain");
   return { exposures, next: last && JSON.stringify(last) };
 };
@@ -32,7 +36,7 @@ export const exposureChecks: Checks<"exposure"> = async ({ deps }) => ({
     [await exposureProblem(deps)],
     revealedUntil(deps) === undefined
       ? "This region has its first keys, and knows of no theft."
-      : "No former key reveals a current value or credential.",
+      : "No former key is known to reveal a current value or credential.",
   ],
 });
 

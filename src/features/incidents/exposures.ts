@@ -1,6 +1,7 @@
 // What the keys from before `server restore --new-keys` reveal, and has not been changed since.
 // Nothing is stored for an item, so one that returns by a rollback or from a replica is listed too.
 import { optionalTime } from "../../base/ids.ts";
+import { autoMark, markIn } from "../../contract/sensitive.ts";
 import { someOf } from "../../contract/incidents/credentials.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { recordsIn, type RecordTable } from "../../core/storage/codecs/record-table.ts";
@@ -15,8 +16,17 @@ import {
   revealedUntil,
   wasRevealed,
 } from "../../core/services/exposure/key-replacement.ts";
-import { mayRead, valueOf, type StoredPart } from "../../core/services/exposure/stored-parts.ts";
-import { versionState } from "../../core/services/exposure/version-state.ts";
+import {
+  mayRead,
+  valueOf,
+  type OpenedValue,
+  type StoredPart,
+} from "../../core/services/exposure/stored-parts.ts";
+import {
+  otherLoginParts,
+  versionState,
+  type Comparison,
+} from "../../core/services/exposure/version-state.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { isBootstrapToken } from "../../core/access/principal.ts";
 import { kindOf } from "../../core/services/extensions.ts";
@@ -28,6 +38,8 @@ interface Exposure {
   readonly name: string;
   readonly principal?: string;
   readonly active?: boolean;
+  readonly isUnverified?: boolean;
+  readonly hasAutoMark?: boolean;
   readonly parts?: readonly { digest: string; field: string | undefined; hasParts: boolean }[];
 }
 
@@ -92,7 +104,7 @@ export const credentialSources: readonly ExposureSource[] = [
   }),
 ];
 
-function secretsByOrder(isReadable: (secret: SecretRecord) => boolean): ExposureSource {
+function secretsByOrder(isReadable: Examined["isReadable"]): ExposureSource {
   return async (deps, at, after) => {
     const range = {
       direction: "ascending",
@@ -101,20 +113,24 @@ function secretsByOrder(isReadable: (secret: SecretRecord) => boolean): Exposure
     } as const;
     const names = await deps.group.view.namesByOrder(range);
     const next = names[maxExamined - 1]?.order.toString();
-    return { ...(await exposedSecrets(deps, at, { names, isReadable })), next };
+    return {
+      ...(await exposedSecrets(deps, at, { names, isReadable, comparison: "parts and runs" })),
+      next,
+    };
   };
 }
 
 interface Examined {
   readonly names: readonly { readonly name: string }[];
   /** Only such a secret is compared with other secrets. */
-  readonly isReadable: (secret: SecretRecord) => boolean;
+  readonly isReadable: (secret: SecretRecord, versionId?: string) => boolean;
+  readonly comparison: Comparison;
 }
 
 export async function exposedSecrets(
   deps: ServiceDeps,
   at: number,
-  { names, isReadable }: Examined,
+  { names, isReadable, comparison }: Examined,
 ): Promise<Omit<ExposurePage, "next">> {
   const slices = new WorkSlices(deps.clock, Infinity);
   const [exposures, undecryptable] = [[] as Exposure[], [] as string[]];
@@ -134,10 +150,10 @@ export async function exposedSecrets(
       exposures.push({ kind: "secret", name });
       continue;
     }
-    const reach = { at: isRevealed ? at : never, isReadable: isReadable(secret) };
-    const exposure = await exposureOf(deps, secret, value.parts, reach);
+    const reach = { at: isRevealed ? at : never, isReadable, comparison };
+    const exposure = await exposureOf(deps, secret, value, reach);
     if (exposure !== undefined) exposures.push(exposure);
-    isPartial ||= !reach.isReadable && exposure?.kind !== "secret";
+    isPartial ||= exposure?.kind !== "secret" && !isReadable(secret);
   }
   return { exposures, undecryptable, isPartial };
 }
@@ -146,23 +162,32 @@ export async function exposedSecrets(
 async function exposureOf(
   deps: ServiceDeps,
   secret: SecretRecord,
-  parts: readonly StoredPart[],
-  { at, isReadable }: { readonly at: number; readonly isReadable: boolean },
+  value: OpenedValue,
+  { at, ...examined }: Omit<Examined, "names"> & { readonly at: number },
 ): Promise<Exposure | undefined> {
   const old = [...secret.versions].filter(([, { createdAt }]) => createdAt <= at).map(([id]) => id);
   const isOld = old.includes(secret.labels.get(currentLabel) ?? "");
+  const isReadable = examined.isReadable(secret);
+  const other = isOld ? [] : otherLoginParts(deps, secret, value, examined.isReadable);
   const known: StoredPart[] = [];
-  for (const part of parts) {
+  for (const part of [...value.parts, ...(other ?? [])]) {
     if (isOld || (isReadable && (await isExposedPart(deps, secret, part)))) known.push(part);
   }
-  // The records cover the current value. An old one may also be pending, or the other user's.
-  const states = isOld
-    ? []
-    : old.slice(isReadable ? -2 : 0).map((id) => versionState(deps, secret, id));
+  // The records cover whole parts. An old value may also be pending, or have been edited.
+  const compared = isOld ? [] : old.slice(examined.comparison === "parts" ? -2 : 0);
+  const states = compared.map((id) => {
+    const isOpen = isReadable && examined.isReadable(secret, id);
+    return versionState(deps, secret, id, isOpen ? examined.comparison : "parts");
+  });
   const sensitive = known.filter(({ kind }) => kind === "sensitive");
-  const isSecret =
-    sensitive.length > 0 || states.some((each) => !/^(?:replaced|plain)$/.test(each));
-  if (!isSecret && known.length === 0 && !states.includes("plain")) return undefined;
+  const isCertain =
+    sensitive.length > 0 || states.some((each) => !/^(?:replaced|plain|unverified)$/.test(each));
+  const { name, tags } = secret;
+  if (!isCertain) {
+    if (states.includes("unverified")) return { kind: "secret", name, parts: [], isUnverified: true };
+    if (known.length === 0 && !states.includes("plain")) return undefined;
+    return { kind: "plain", name, parts: [], ...(markIn(tags) === autoMark && { hasAutoMark: true }) };
+  }
   const shown = (isReadable ? sensitive.slice(0, maxShownParts) : []).map((part) => {
     const { field, hasParts } = part;
     return {
@@ -171,24 +196,29 @@ async function exposureOf(
       hasParts,
     };
   });
-  return { kind: isSecret ? "secret" : "plain", name: secret.name, parts: shown };
+  return { kind: "secret", name, parts: shown };
 }
 
 export const listExposures: Handler<"ListExposures"> = async (call, request) => {
-  const { nextToken: token, includePlain = false } = request;
+  const { nextToken: token, includePlain = false, accepted = [] } = request;
   const at = revealedUntil(call.deps);
   const listing = { operation: "ListExposures", query: "" } as const;
   // The cast is safe: only this function creates tokens for this listing.
   const [first, after] = (openPosition(call, listing, token) ?? [0]) as [number, string?];
   const gap = pendingRecordId(call.deps.group.view) && unrecordedValues;
-  const response = { keysReplacedAt: optionalTime(at), exposures: [] as Exposure[], gap };
+  const response = {
+    keysReplacedAt: optionalTime(at),
+    exposures: [] as Exposure[],
+    gap,
+    ...(accepted.length > 0 && { isAcknowledged: true }),
+  };
   if (at === undefined) return response;
-  const secrets = secretsByOrder((secret) => mayRead(call, secret));
+  const secrets = secretsByOrder((secret, versionId) => mayRead(call, secret, versionId));
   for (const [index, source] of [...credentialSources, secrets].entries()) {
     if (index < first) continue;
     const page = await source(call.deps, at, index === first ? after : undefined);
     const { exposures, next } = page;
-    response.gap ??= gapOf(page);
+    response.gap ??= gapOf(page, accepted);
     response.exposures.push(...exposures.filter(({ kind }) => includePlain || kind !== "plain"));
     if (next !== undefined) {
       return { ...response, nextToken: sealPosition(call, listing, [index, next]) };
@@ -197,7 +227,11 @@ export const listExposures: Handler<"ListExposures"> = async (call, request) => 
   return response;
 };
 
-function gapOf({ undecryptable = [], isPartial }: ExposurePage): string | undefined {
+function gapOf(
+  { undecryptable: all = [], isPartial }: ExposurePage,
+  accepted: readonly string[],
+): string | undefined {
+  const undecryptable = all.filter((name) => !accepted.includes(name));
   if (undecryptable.length > 0) {
     return `These cannot be decrypted, so they could not be compared: ${someOf(undecryptable)}.`;
   }

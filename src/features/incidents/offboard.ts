@@ -84,6 +84,7 @@ export const offboard: Handler<"Offboard"> = async (call, request) => {
     ],
     remaining: [...remaining, ...held.flatMap((each) => each.remaining ?? [])],
     isPartial,
+    ...(request.accepted?.length ? { isAcknowledged: true } : {}),
     isPending: !dryRun && revokeShared(new PlannedRecords(group.view), leaver).length > 0,
     ...(await identitiesOf(leaver)),
     regions: await allRegions(call),

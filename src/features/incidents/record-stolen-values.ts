@@ -1,6 +1,6 @@
 // A restore with new keys records the values that the former keys reveal. A region that only hears
 // of the theft has no such step, so its leader records them from its own copies. So does one that
-// was restored by release 0.4.0, which recorded fewer parts of each value.
+// was restored by an earlier release, which recorded fewer parts of each value.
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { RecordWrite } from "../../core/machine/change-records.ts";
 import { supports } from "../../core/machine/feature-level.ts";

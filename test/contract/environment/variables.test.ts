@@ -206,6 +206,8 @@ describe("obvious settings", () => {
   const secrets =
     "APP_SECRET=false PORT= DB_PASS=1234 ADMIN_PIN=1234 ADMIN=opensesame DB_URL=pg://a:b@localhost " +
     "SLACK_URL=https://hooks.example.com/services/T0A1B2C3/x9YqZk3Lm SLACK_WEBHOOK=https://a.example " +
+    "PW_MAIL_NAME=Spring25 PIN_OF_DOOR=7719 cardPin=7719 DB=app/Spring25@localhost " +
+    "FLOW=https://q7x2m9k4z1.localhost " +
     "API=https://a.example/?key=1 APP_NAME=x9YqZk3LmQ PING=https://a.example/0f8fad5b-d9cb-469f-a165";
 
   it("are ports, flags, levels and addresses without credentials", () => {

@@ -138,10 +138,8 @@ export class Team {
     return [other, versions.at(-1)];
   }
 
-  #learn(value: Value, depth = 0): Value {
+  #learn(value: Value): Value {
     for (const each of value.credentials) this.known.add(each);
-    const target = this.#secrets.get(value.target ?? "")?.versions.at(-1);
-    if (target !== undefined && depth < 6) this.#learn(target, depth + 1);
     return value;
   }
 
@@ -162,8 +160,6 @@ export class Team {
     else await client.putSecretValue({ secretId: name, ...request });
     secret.versions.push(value);
     this.#secrets.set(name, secret);
-    // A reference is resolved by the time of its read, which has a resolution of a millisecond.
-    await new Promise((resolve) => setTimeout(resolve, 2));
   }
 
   #fresh(kept?: string): Value {

@@ -8,7 +8,7 @@ import { until } from "../../support/waiting.ts";
 import { from, ProtectedFleet, to } from "../replication/protected-fleet.ts";
 
 const stolen = "a value that the thief has read";
-const fresh = "a value from after the theft";
+const fresh = "something newer";
 
 type DevNode = Awaited<ReturnType<typeof startDevNode>>;
 

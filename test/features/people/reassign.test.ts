@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import { activityFilterOf, parseWho } from "../../../src/core/services/prediction/who.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { team, type Team } from "../grants/team.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
@@ -48,6 +49,18 @@ describe("an address", () => {
     );
     assert.deepEqual(await reads("second"), development);
     assert.deepEqual(await t.readable(first), []);
+  });
+
+  it("whose new owner does not inherit the audit records of a leaver", async () => {
+    await signIn("first");
+    await t.node.call("Offboard", { who: dana });
+    await t.node.call("ReassignAddress", { who: dana, subject: "second" });
+    await signIn("second");
+
+    const call = { deps: t.node.parts };
+    const { person } = activityFilterOf(call, parseWho(call, dana));
+
+    assert.deepEqual([person?.subject, person?.name], ["second", "second"]);
   });
 
   it("whose rules and bindings stay with the former owner, and are listed", async () => {

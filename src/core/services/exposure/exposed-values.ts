@@ -42,9 +42,12 @@ export function partDigest(keyring: Keyring, { bytes, scope }: StoredPart): stri
   );
 }
 
-/** Of the record that says that the parts of all values which were stolen at `at` are recorded. */
+/**
+ * Of the record that says that the parts of all values which were stolen at `at` are recorded.
+ * Its number rises when the parser finds more parts, so that the values are recorded again.
+ */
 export function recordedId(at: number): string {
-  return `parts ${at}`;
+  return `parts-2 ${at}`;
 }
 
 function versionDigest(name: string, versionId: string): string {

@@ -3,9 +3,9 @@ import { textOf, utf8 } from "../../../base/bytes.ts";
 import type { Plaintext } from "../../../base/plaintext.ts";
 import { markFor } from "../../../contract/environment/variables.ts";
 import { RefusedError } from "../../../contract/errors/errors.ts";
-import { looksLikeSetting } from "../../../contract/obvious-settings.ts";
+import { isDescription } from "../../../contract/obvious-settings.ts";
 import { markIn, sensitivityOf } from "../../../contract/sensitive.ts";
-import { partsOf, type Part } from "../../../contract/value-parts.ts";
+import { minSharedBytes, partsOf, type Part } from "../../../contract/value-parts.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { requireKeyring, type ServiceDeps } from "../deps.ts";
 import { keySearch } from "../keys/find-key.ts";
@@ -23,9 +23,6 @@ export interface StoredPart extends Part {
 
 type Named = Pick<SecretRecord, "name" | "tags">;
 
-/** Two secrets may have the same shorter value by chance. */
-const minSharedBytes = 8;
-
 /** Without the fields that describe a connection. */
 export function partsIn({ name, tags }: Named, content: Uint8Array): StoredPart[] {
   // A final newline is an accident of how the value was stored.
@@ -41,15 +38,25 @@ export function partsIn({ name, tags }: Named, content: Uint8Array): StoredPart[
   const scoped = (part: Part, bytes: Uint8Array): StoredPart => {
     const word = part.field ?? variable;
     const shared = bytes.length < minSharedBytes ? word : "";
-    return { ...part, bytes, scope: looksLikeSetting(word, part.value) ? name : shared };
+    return {
+      ...part,
+      bytes,
+      scope: !part.isCredential && isDescription(word, part.value) ? name : shared,
+    };
   };
   if (text === undefined) {
     const value = Buffer.from(whole).toString("base64");
     const part = { value, field: undefined, kind: sensitivity(undefined), hasParts: false };
-    return [scoped(part, Uint8Array.from(whole))];
+    return [scoped({ ...part, isCredential: false, isOpaque: true }, Uint8Array.from(whole))];
   }
-  return partsOf(text, undefined, sensitivity)
-    .filter(({ kind, value }) => kind !== "connection" && value !== "")
+  const parts = partsOf(text, undefined, sensitivity).filter(
+    ({ kind, value }) => kind !== "connection" && value !== "",
+  );
+  const hasCredential = parts.some(({ isCredential }) => isCredential);
+  const describesIt = ({ field, value, kind, isCredential }: Part): boolean =>
+    kind === "sensitive" && !isCredential && field !== undefined && isDescription(field, value);
+  return parts
+    .filter((part) => !(hasCredential && describesIt(part)))
     .map((part) => scoped(part, utf8(part.value)));
 }
 

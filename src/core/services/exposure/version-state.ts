@@ -2,6 +2,8 @@
 // credential: an undo writes the old value again, and an edit changes one part of it.
 import { jsonFields } from "../../../base/json-object.ts";
 import type { VersionState } from "../../../contract/incidents/activity.ts";
+import { isPlainWords } from "../../../contract/obvious-settings.ts";
+import { minSharedBytes } from "../../../contract/value-parts.ts";
 import { hasStoredValue } from "../../secrets/owning-service.ts";
 import {
   currentLabel,
@@ -10,9 +12,17 @@ import {
   type SecretRecord,
 } from "../../secrets/secret.ts";
 import type { ServiceDeps } from "../deps.ts";
-import { valueOf, type OpenedValue } from "./stored-parts.ts";
+import { valueOf, type OpenedValue, type StoredPart } from "./stored-parts.ts";
 
-export function versionState(deps: ServiceDeps, secret: SecretRecord, seen: string): VersionState {
+/** Runs are only for a caller who may read both values: a writer could guess one byte by byte. */
+export type Comparison = "parts" | "parts and runs";
+
+export function versionState(
+  deps: ServiceDeps,
+  secret: SecretRecord,
+  seen: string,
+  comparison: Comparison,
+): VersionState {
   // Logins are revoked instead.
   if (!hasStoredValue(secret)) return "replaced";
   const labelled = (label: string) => valueOf(deps, secret, secret.labels.get(label));
@@ -22,14 +32,64 @@ export function versionState(deps: ServiceDeps, secret: SecretRecord, seen: stri
   }
   const kept = keptOf(before, current);
   if (kept === "current") return kept;
-  const isIn = (label: string): boolean => {
-    const other = labelled(label);
-    return other !== undefined && keptOf(before, other) === "current";
-  };
-  if (isIn(pendingLabel)) return "pending";
-  const [one, other] = [before, current].map(({ text = "" }) => jsonFields(text)?.get("username"));
-  const isOtherUser = kept !== "partial" && ![one, other].includes(undefined) && one !== other;
-  return isOtherUser && isIn(previousLabel) ? "previous" : kept;
+  const pending = labelled(pendingLabel);
+  if (pending !== undefined && keptOf(before, pending) === "current") return "pending";
+  if (kept === "partial") return kept;
+  const other = valueOf(deps, secret, otherLoginId(deps, secret, current));
+  if (other && ["current", "partial"].includes(keptOf(before, other))) return "previous";
+  return comparison === "parts and runs" && sharesRun(before, current) ? "unverified" : kept;
+}
+
+export function hasAlternatingUsers({ rotation }: SecretRecord, current: OpenedValue): boolean {
+  if (rotation === undefined || /single-?user/i.test(rotation.functionArn)) return false;
+  return jsonFields(current.text ?? "")?.has("masterarn") === true;
+}
+
+/** Undefined if that login may not be read, or cannot be decrypted. */
+export function otherLoginParts(
+  deps: ServiceDeps,
+  secret: SecretRecord,
+  current: OpenedValue,
+  isReadable: (secret: SecretRecord, versionId: string) => boolean,
+): readonly StoredPart[] | undefined {
+  const id = otherLoginId(deps, secret, current);
+  if (id === undefined) return [];
+  return isReadable(secret, id) ? valueOf(deps, secret, id)?.parts : undefined;
+}
+
+/** The version with the login of the user before the current one, which may still work. */
+function otherLoginId(
+  deps: ServiceDeps,
+  secret: SecretRecord,
+  current: OpenedValue,
+): string | undefined {
+  const userIn = (value: OpenedValue | undefined) => jsonFields(value?.text ?? "")?.get("username");
+  const previous = secret.labels.get(previousLabel);
+  const user = previous && userIn(current);
+  if (previous === undefined || user === undefined) return undefined;
+  // An edit after a rotation takes the label from the other user's login.
+  const ids = hasAlternatingUsers(secret, current) ? [...secret.versions.keys()] : [previous];
+  return ids
+    .slice(0, ids.indexOf(previous) + 1)
+    .findLast((id) => (userIn(valueOf(deps, secret, id)) ?? user) !== user);
+}
+
+/** Whether `after` has a run of an opaque part, or a credential where no parser finds it. */
+function sharesRun(before: OpenedValue, after: OpenedValue): boolean {
+  const sensitive = ({ parts }: OpenedValue) => parts.filter(({ kind }) => kind === "sensitive");
+  const runs = new Set(sensitive(after).flatMap(runsIn));
+  return sensitive(before).some((part) => {
+    if (part.isOpaque) return runsIn(part).some((run) => runs.has(run));
+    // A password such as `postgres` is also a scheme or a user.
+    if (!part.isCredential || isPlainWords(part.value)) return false;
+    return part.bytes.length >= minSharedBytes && after.text?.includes(part.value) === true;
+  });
+}
+
+function runsIn({ bytes }: StoredPart): string[] {
+  const text = Buffer.from(bytes).toString("latin1");
+  const length = text.length - minSharedBytes + 1;
+  return Array.from({ length }, (_, at) => text.slice(at, at + minSharedBytes));
 }
 
 /** The marks of the later value decide what is a setting. */

@@ -5,6 +5,7 @@ import { allOf } from "../all-records.ts";
 import {
   addressOf,
   isNamedBy,
+  namesakes,
   personHolder,
   personNamed,
   type NamedPerson,
@@ -46,8 +47,13 @@ export function activityFilterOf(
     persons: [first],
   } = person;
   const subject = first?.subject ?? name;
-  const address = first && addressOf(deps.access.known.records, first);
-  return { person: { issuer, subject, name: address ?? name } };
+  const { known } = deps.access;
+  const address = (first && addressOf(known.records, first)) ?? name;
+  // An address also finds a person's earlier accounts, but an offboarded owner was someone else.
+  const isInherited = namesakes(known.records, issuer, address).some(
+    (each) => each.subject !== subject && known.isPersonDisabled(each),
+  );
+  return { person: { issuer, subject, name: isInherited ? subject : address } };
 }
 
 /** Whether `who` is the principal, or began its chain of sessions. */
