@@ -75,8 +75,9 @@ interface Holder {
   readonly name: string;
   readonly isCurrent: boolean;
   readonly isNear: boolean;
-  /** Its text has the host and the user, possibly in a form that the grammar cannot read. */
-  readonly namesLogin: boolean;
+  /** Whether the rest of its text has them, possibly in a form that the grammar cannot read. */
+  readonly hasHost: boolean;
+  readonly hasUser: boolean;
 }
 
 class Search {
@@ -163,13 +164,15 @@ class Search {
       ) {
         continue;
       }
-      const namesLogin = [host, user].every((each) => text.includes(each));
-      this.#holders.set(nameOf({ secretId: name, key: field }), {
+      const rest = text.replace(value, "");
+      const holder = {
         name,
         isCurrent,
         isNear,
-        namesLogin,
-      });
+        hasHost: rest.includes(host),
+        hasUser: rest.includes(user),
+      };
+      this.#holders.set(nameOf({ secretId: name, key: field }), holder);
       this.#folders.add(folder);
     }
   }
@@ -198,9 +201,11 @@ class Search {
     for (const place of password) this.#uses.set(place, new Set(this.#uses.get(place)).add(use));
     // A set-up checks before it makes the variables of its own folder refer to the login.
     const isNear = (place: string): boolean => folderOf(place) === this.#home;
+    const givesUser = (place: string): boolean =>
+      isNear(place) && this.#holders.get(place)?.hasUser !== false;
     const isHalf = password.includes(`${secret.name}#password`)
       ? !user.includes(`${secret.name}#username`)
-      : use === "same" && password.some(isNear) && !user.some(isNear);
+      : use === "same" && password.some(isNear) && !user.some(givesUser);
     if (alternates && isHalf && user[0] !== undefined) this.#fixedUsers.add(user[0]);
   }
 }
@@ -237,13 +242,13 @@ function findingOf(
   uses: ReadonlySet<Use> = new Set(),
   rotated: Rotated,
 ): CopyFinding {
-  const { name, isCurrent, isNear, namesLogin } = holder;
+  const { name, isCurrent, isNear, hasHost, hasUser } = holder;
   if (uses.has("other") && !uses.has("same")) {
     // In the same folder, the other server may well be a connection pooler.
     const sentence = `${place} has the same password for another server or user, and will keep it.`;
     return { verdict: isNear ? "untried" : "works", sentence };
   }
-  if (!(uses.has("same") || isNear || namesLogin)) {
+  if (!(uses.has("same") || isNear || (hasHost && hasUser))) {
     const sentence = `${place} has the same password, for an unknown server. If it is this one, replace it with ${references(rotated)}.`;
     return { verdict: "untried", sentence };
   }
