@@ -88,7 +88,7 @@ export interface CommandTable {
   "access people": [[Word?], never, never];
   "access reassign": [[Word?, Word?], "provider", "samePerson" | "dryRun" | "yes"];
   "access who-can": [[Word?], "action", "localOnly"];
-  "access offboard": [[Word?], "since" | "archive", "dryRun" | "failIfAny" | "rotate" | "includePlain" | "localOnly"];
+  "access offboard": [[Word?], "accept" | "since" | "archive", "dryRun" | "failIfAny" | "rotate" | "includePlain" | "localOnly"];
   "access reinstate": [[...Word[]], never, never];
   "access suggest": [[Word?], "since" | "archive", "localOnly"];
   "access list": [[], never, never];
@@ -175,7 +175,7 @@ export interface CommandTable {
   "cluster inspect": [[], "dataDir", never];
   "cluster force-new-cluster": [[], "dataDir" | "peerDataDir" | "clusterId" | "yesITyped", never];
   "cluster resume": [[], never, "dryRun" | "yes"];
-  "cluster exposed": [[], "limit", "failIfAny" | "includePlain"];
+  "cluster exposed": [[], "limit" | "accept", "failIfAny" | "includePlain"];
   "cluster credentials": [[Word?], "clusterSecretFile" | "to", never];
   "cluster make-administrator": [[Word?], "account", never];
   "unseal": [[], "dataDir" | "config" | "socket" | "node" | "file", never];

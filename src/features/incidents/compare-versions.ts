@@ -16,11 +16,7 @@ import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { trustedSessionKey } from "../../core/services/authorization/session-key.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import { currentValues } from "../../core/services/exposure/current-values.ts";
-import {
-  mayRead,
-  valueOf,
-  type StoredPart,
-} from "../../core/services/exposure/stored-parts.ts";
+import { mayRead, valueOf, type StoredPart } from "../../core/services/exposure/stored-parts.ts";
 import {
   hasAlternatingUsers,
   otherLoginParts,

@@ -184,9 +184,16 @@ async function exposureOf(
     sensitive.length > 0 || states.some((each) => !/^(?:replaced|plain|unverified)$/.test(each));
   const { name, tags } = secret;
   if (!isCertain) {
-    if (states.includes("unverified")) return { kind: "secret", name, parts: [], isUnverified: true };
+    if (states.includes("unverified")) {
+      return { kind: "secret", name, parts: [], isUnverified: true };
+    }
     if (known.length === 0 && !states.includes("plain")) return undefined;
-    return { kind: "plain", name, parts: [], ...(markIn(tags) === autoMark && { hasAutoMark: true }) };
+    return {
+      kind: "plain",
+      name,
+      parts: [],
+      ...(markIn(tags) === autoMark && { hasAutoMark: true }),
+    };
   }
   const shown = (isReadable ? sensitive.slice(0, maxShownParts) : []).map((part) => {
     const { field, hasParts } = part;
