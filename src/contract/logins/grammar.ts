@@ -50,7 +50,7 @@ const redirections = ["socket", "socketpath", "unixsocket", "service", "instance
 
 /** Undefined unless the whole text has exactly one reading. */
 export function connectionIn(text: string): Connection | undefined {
-  if (text.length > maxLength || /\p{Cc}/u.test(text)) return undefined;
+  if (text.length > maxLength || /\p{Cc}|[^\S ]/u.test(text)) return undefined;
   const forms = [urlPairs, sqlServerPairs, goPairs, keywordPairs, dotNetPairs];
   const readings = forms.flatMap((form) => connectionOf(form(text)) ?? []);
   return readings.length === 1 ? readings[0] : undefined;
@@ -85,7 +85,7 @@ export function endpointsIn(hosts: string, port: string | undefined): Endpoint[]
 }
 
 const url =
-  /^(?:jdbc:|r2dbc:)?(?<scheme>[a-z][a-z\d+.-]*):\/\/(?:(?<user>[^\s:@/?#]*)(?::(?<password>[^\s@/?#]*))?@)?(?<host>[^@/?#]+)(?:\/(?<database>[^\s@/?#;]+)?)?(?:\?|$)/di;
+  /^(?:jdbc:|r2dbc:)?(?<scheme>[a-z][a-z\d+.-]*):\/\/(?:(?<user>[^\s:@/?#]*)(?::(?<password>[^\s@/?#]*))?@)?(?<host>[^@/?#]+)(?:\/(?<database>[^\s@/?#;%+]+)?)?(?:\?|$)/di;
 const parameter = /(?<key>[\w.-]+)=(?<bare>[^&#]*)(?:&|$)/dy;
 
 function urlPairs(text: string): readonly Pair[] {
@@ -133,7 +133,7 @@ function goPairs(text: string): readonly Pair[] {
 }
 
 const keyword =
-  / *(?<key>[a-z_]+|TimeZone) *= *(?:'(?<quoted>(?:[^'\\]|\\.)*)'|(?<bare>(?!')(?:[^ \\]|\\.)+))(?: +|$)/dy;
+  / *(?<key>[a-z_]+|TimeZone) *= *(?:'(?<quoted>(?:[^'\\]|\\.)*)'|(?<bare>(?!')(?:[^ \\]|\\\S)+))(?: +|$)/dy;
 
 /** libpq's `host=HOST user=USER`. */
 function keywordPairs(text: string): readonly Pair[] {

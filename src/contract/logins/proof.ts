@@ -154,7 +154,7 @@ class Prover {
   }
 
   #checkOther(login: Login): void {
-const { variable: name, user, password } = login;
+    const { variable: name, user, password } = login;
     for (const { logins } of [this.#after, this.#rotated]) {
       const now = logins.get(name);
       if (now?.user?.value === user?.value && now?.password?.value === password?.value) continue;
