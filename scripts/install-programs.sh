@@ -14,6 +14,15 @@ compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgres
 [ -x /usr/sbin/pgbouncer ] || missing+=(pgbouncer)
 [ -x /usr/sbin/mariadbd ] || missing+=(mariadb-server)
 [ -x /usr/bin/redis-server ] || missing+=(redis-server)
+# Their drivers in other languages, which read the connection strings.
+/usr/bin/python3 -c "import psycopg2" 2>/dev/null || missing+=(python3-psycopg2)
+[ -x /usr/bin/javac ] || missing+=(default-jdk-headless)
+[ -f /usr/share/java/postgresql.jar ] || missing+=(libpostgresql-jdbc-java)
+[ -f /usr/share/java/mariadb-java-client.jar ] || missing+=(libmariadb-java)
+[ -x /usr/bin/go ] || missing+=(golang-go)
+[ -d /usr/share/gocode/src/github.com/go-sql-driver/mysql ] || missing+=(golang-github-go-sql-driver-mysql-dev)
+[ -x /usr/bin/mcs ] || missing+=(mono-mcs)
+[ -f /usr/lib/mono/4.5/System.Data.dll ] || missing+=(libmono-system-data4.0-cil)
 # Hosts rotation functions as AWS Lambda does.
 [ -x /usr/bin/python3 ] || missing+=(python3)
 # gRPC clients of other makes.
