@@ -4,7 +4,7 @@
 import { isJson, plainValue } from "../base/json-object.ts";
 import { jsonTokens, tokenAt } from "../base/json-tokens.ts";
 import { addressIn, parametersIn } from "./connection-text.ts";
-import { connectionIn } from "./logins/grammar.ts";
+import { connectionIn } from "./login-grammar.ts";
 import {
   isDescription,
   isHostName,

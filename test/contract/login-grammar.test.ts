@@ -1,7 +1,7 @@
 // What the grammar of logins reads, where it finds the password, and what it rejects.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { connectionIn } from "../../src/contract/logins/grammar.ts";
+import { connectionIn } from "../../src/contract/login-grammar.ts";
 
 describe("the grammar of logins", () => {
   const accepted: [form: string, written: string, password?: string][] = [

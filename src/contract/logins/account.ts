@@ -4,7 +4,7 @@ import { isSameContent } from "../environment/changes.ts";
 import { engineOf, portOf, stemOf, type Engine } from "../environment/engines.ts";
 import { referencesIn } from "../environment/links.ts";
 import type { Content, Variable } from "../environment/variables.ts";
-import type { Endpoint } from "./grammar.ts";
+import type { Endpoint } from "../login-grammar.ts";
 import { loginsIn, type Login } from "./variables.ts";
 
 /** Why a rotation is not set up. The message names variables, and never quotes a value. */

@@ -1,7 +1,13 @@
 // Finds the logins among an environment's variables: URLs, connection strings, and siblings such as
 // DB_HOST, DB_USER and DB_PASSWORD, whose names differ only in the ending.
 import { engineAt, engineOf, namesPassword, stemOf, type Engine } from "../environment/engines.ts";
-import { connectionIn, endpointsIn, type Connection, type Endpoint, type Span } from "./grammar.ts";
+import {
+  connectionIn,
+  endpointsIn,
+  type Connection,
+  type Endpoint,
+  type Span,
+} from "../login-grammar.ts";
 
 export interface VariableSpan extends Span {
   readonly variable: string;

@@ -3,7 +3,7 @@
 import { jsonFields, plainValue } from "../../base/json-object.ts";
 import { parseDefinition, type Definition } from "../../contract/environment/definition.ts";
 import { engineAt } from "../../contract/environment/engines.ts";
-import { connectionIn } from "../../contract/logins/grammar.ts";
+import { connectionIn } from "../../contract/login-grammar.ts";
 import { folderOf, nameOf } from "../../contract/references.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import { currentLabel, previousLabel, type SecretRecord } from "../../core/secrets/secret.ts";

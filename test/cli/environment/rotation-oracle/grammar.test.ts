@@ -2,7 +2,7 @@
 // Nothing here connects. SEEDS=50 runs more seeds, and SEED=7 runs one.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
-import { connectionIn } from "../../../../src/contract/logins/grammar.ts";
+import { connectionIn } from "../../../../src/contract/login-grammar.ts";
 import { seeds } from "../../../features/environments/oracle/generator.ts";
 import { Random } from "../../../nemesis/random.ts";
 import { startDrivers, type Drivers, type Fields } from "./drivers.ts";
