@@ -9,7 +9,7 @@ export interface Form {
   readonly name: string;
   readonly engine: Engine;
   readonly driver: DriverName;
-  /** By the ending of the variable's name. `<user>` stands for that part. The set-up gets the first. */
+  /** By the name's ending. `<user>` stands for that part. The set-up gets the first. */
   readonly templates: Variables;
   /** The usual beginning of the names. */
   readonly stem: string;
