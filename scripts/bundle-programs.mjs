@@ -22,8 +22,6 @@ const { nodeOptionsFor } = await import(
   pathToFileURL("dist/src/contract/local/node-options.js").href
 );
 
-const generatedCode = /dist.src.generated./;
-
 /** Large libraries and generated code, which would otherwise not be minified. */
 const separateChunks = {
   cli: [{ name: "aws-sdk", test: /node_modules.@(aws-sdk|smithy)/ }],
@@ -31,7 +29,8 @@ const separateChunks = {
     { name: "x509", test: /node_modules.(@peculiar|reflect-metadata)/ },
     // The MySQL driver needs this one without the generated code.
     { name: "long", test: /node_modules.long\b/ },
-    { name: "generated", test: generatedCode },
+    // The settings must run before the codecs, which read them while they load.
+    { name: "generated", test: /dist.src.generated.|protobuf-settings/ },
     { name: "parsers", test: /node_modules.(yaml|zod)\b/ },
     { name: "grpc", test: /node_modules.@grpc/ },
   ],
@@ -185,15 +184,15 @@ function withSourceMaps() {
  * @returns {import("rolldown").Plugin}
  */
 function withMinifiedLibraries() {
-  const isOurs = (/** @type {string} */ id) =>
-    id.startsWith(resolve("dist")) && !generatedCode.test(id);
   return {
     name: "minified-libraries",
     async generateBundle(_options, files) {
       for (const chunk of Object.values(files).filter((file) => file.type === "chunk")) {
-        if (chunk.moduleIds.some(isOurs)) continue;
+        const isGenerated = chunk.name === "generated";
+        const isOurs = chunk.moduleIds.some((id) => id.startsWith(resolve("dist")));
+        if (isOurs && !isGenerated) continue;
         chunk.code = (
-          await transform(chunk.code, { minify: true, keepNames: true, target: "node20" })
+          await transform(chunk.code, { minify: true, keepNames: !isGenerated, target: "node20" })
         ).code;
       }
     },
