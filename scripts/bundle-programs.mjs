@@ -27,8 +27,9 @@ const separateChunks = {
   cli: [{ name: "aws-sdk", test: /node_modules.@(aws-sdk|smithy)/ }],
   node: [
     { name: "x509", test: /node_modules.(@peculiar|reflect-metadata)/ },
-    // The MySQL driver needs this one without the generated code.
+    // Drivers need these two without the generated code.
     { name: "long", test: /node_modules.long\b/ },
+    { name: "bytes", test: /dist.src.base.bytes\.js/ },
     // The settings must run before the codecs, which read them while they load.
     { name: "generated", test: /dist.src.generated.|protobuf-settings/ },
     { name: "parsers", test: /node_modules.(yaml|zod)\b/ },
@@ -92,13 +93,15 @@ async function bundleGroup(group, programs) {
 
 /**
  * Compiling every function in advance makes a cache four times as large. That pays off for a
- * command, but not for a node, nor for large libraries that few commands load.
+ * command, but not for a node, for administration, or for large libraries that few commands load.
  *
  * @param {import("rolldown").OutputChunk[]} chunks
  */
 function eagerChunks(chunks) {
   const isRare = (/** @type {string} */ id) =>
-    /node_modules.(@aws-sdk|@smithy|bowser|pino|yaml|zod)\b/.test(id);
+    /node_modules.(@aws-sdk|@smithy|bowser|pino|yaml|zod)\b/.test(id) ||
+    /cli.commands.(access|audit|backup|cluster|doctor|key|region|server|webhook)/.test(id) ||
+    /contract.(logins|incidents).|cli.transfer./.test(id);
   return chunks.filter(({ moduleIds }) => !moduleIds.some(isRare)).map(({ fileName }) => fileName);
 }
 
@@ -191,8 +194,11 @@ function withMinifiedLibraries() {
         const isGenerated = chunk.name === "generated";
         const isOurs = chunk.moduleIds.some((id) => id.startsWith(resolve("dist")));
         if (isOurs && !isGenerated) continue;
+        // With a format, the names at the top level are shortened too.
+        /** @type {import("esbuild").TransformOptions} */
+        const names = isGenerated ? { format: "cjs" } : { keepNames: true };
         chunk.code = (
-          await transform(chunk.code, { minify: true, keepNames: !isGenerated, target: "node20" })
+          await transform(chunk.code, { ...names, minify: true, target: "node20" })
         ).code;
       }
     },
