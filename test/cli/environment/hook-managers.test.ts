@@ -1,9 +1,10 @@
 // The commit hook beside the real Husky, Lefthook and pre-commit. A commit decides what is guarded.
 import assert from "node:assert/strict";
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { packageFolder } from "../../../src/base/package-folder.ts";
+import { requireProgram } from "../../support/private-server.ts";
 import { Background, holdfast } from "../background.ts";
 import { startDevNode, type DevNode } from "../dev-node.ts";
 
@@ -13,7 +14,7 @@ const guide = readFileSync(join(packageFolder(), "docs/guides/scan.md"), "utf8")
 const blocks = Array.from(guide.matchAll(/^```\w+\n(.*?)^```/gms), ([, block = ""]) => block);
 const managers = {
   Husky: { file: ".husky/pre-commit", install: `${tools}/husky` },
-  Lefthook: { file: "lefthook.yml", install: `${tools}/lefthook install` },
+  Lefthook: { file: "lefthook.yml", install: "/opt/lefthook/bin/lefthook install" },
   "pre-commit": { file: ".pre-commit-config.yaml", install: "/usr/bin/pre-commit install" },
 };
 const layouts = { checkout: ".", worktree: ".", workspace: "apps/my api" };
@@ -81,9 +82,7 @@ describe("the commit hook", () => {
     );
     for (const { layout, folder, order } of cases) {
       it(`guards a ${layout} in which ${name} is installed ${order} it`, async function () {
-        if (name === "pre-commit" && !existsSync("/usr/bin/pre-commit") && !process.env["CI"]) {
-          this.skip();
-        }
+        requireProgram(this, { places: install.split(" ", 1), install: "see .ci/run" });
         await ok(`mkdir -p $(dirname ${file}); touch ${file}`);
         await addProject(folder);
         if (order === "before") await ok(install);

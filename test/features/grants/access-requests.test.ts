@@ -272,6 +272,16 @@ describe("an access request", () => {
     assert.notEqual(await request(), id);
   });
 
+  it("is limited for each day, also if none is pending", async () => {
+    for (let count = 0; count < 100; count += 1) {
+      await t.node.call("EndAccessRequest", { id: await request() }, t.dana);
+    }
+
+    await assertRefused(request(), "access_limit", { what: "daily_requests", limit: 100 });
+    t.node.clock.advance(25 * hourMs);
+    assert.equal(await stateOf(await request()), "pending");
+  });
+
   it("is limited for each person", async () => {
     for (let count = 0; count < 10; count += 1) await request({ reason: `Case ${count}` });
 
