@@ -5,8 +5,6 @@ export interface Address {
   readonly scheme: string;
   readonly user: string | undefined;
   readonly password: string | undefined;
-  /** The user and the password as they are written, with the @. */
-  readonly written: string;
   /** With its port. There may be several, separated by commas. */
   readonly host: string;
   readonly path: string;
@@ -37,7 +35,6 @@ export function addressIn(word: string): Address | undefined {
     scheme: name.toLowerCase(),
     user: user && decode(user),
     password: password ? decode(password) : undefined,
-    written: user === undefined ? "" : `${[user, password ?? []].flat().join(":")}@`,
     host,
     path: decode(path),
     query,

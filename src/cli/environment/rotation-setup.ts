@@ -8,7 +8,7 @@ import {
   type RotationChoices,
   type RotationPlan,
   type SetupResult,
-} from "../../contract/environment/rotation-setup.ts";
+} from "../../contract/logins/rotation-setup.ts";
 import { SetupRejected } from "../../contract/logins/account.ts";
 import type { Sources } from "../../contract/logins/evaluation.ts";
 import { readSources } from "../../contract/logins/surroundings.ts";

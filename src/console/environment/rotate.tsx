@@ -8,7 +8,7 @@ import {
   type RotationChoices,
   type RotationPlan,
   type SetupResult,
-} from "../../contract/environment/rotation-setup.ts";
+} from "../../contract/logins/rotation-setup.ts";
 import { SetupRejected } from "../../contract/logins/account.ts";
 import { readSources, type Reader } from "../../contract/logins/surroundings.ts";
 import { call, type Operation, type RequestOf, type ResponseOf } from "../api.ts";

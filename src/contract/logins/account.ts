@@ -51,9 +51,13 @@ export function hasPasswordOf(account: Account, login: Login | undefined): boole
   return isSameContent(login?.password?.value, account.password);
 }
 
+/** The usual spellings of the loopback address are one host. */
+export function canonicalHost(host: string): string {
+  return ["127.0.0.1", "::1"].includes(host) ? "localhost" : host.toLowerCase();
+}
+
 function serverOf({ host, port }: Endpoint, engine: Engine | undefined): string {
-  const name = ["127.0.0.1", "::1"].includes(host) ? "localhost" : host.toLowerCase();
-  return `${name} ${port ?? portOf(engine)}`;
+  return `${canonicalHost(host)} ${port ?? portOf(engine)}`;
 }
 
 function isUser({ user, alternates }: Account, name: string): boolean {

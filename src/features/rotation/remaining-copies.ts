@@ -4,6 +4,7 @@ import { jsonFields, plainValue } from "../../base/json-object.ts";
 import { parseDefinition, type Definition } from "../../contract/environment/definition.ts";
 import { engineAt } from "../../contract/environment/engines.ts";
 import { connectionIn } from "../../contract/login-grammar.ts";
+import { canonicalHost } from "../../contract/logins/account.ts";
 import { folderOf, nameOf } from "../../contract/references.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import { currentLabel, previousLabel, type SecretRecord } from "../../core/secrets/secret.ts";
@@ -224,7 +225,9 @@ function useOf({ endpoints = [], user }: FolderLogin, rotated: Rotated): Use {
   if (endpoints.length === 0) return "unknown";
   const isSameServer = endpoints.some(({ host, port }) => {
     const isDefault = !(port && rotated.port) && engineAt(port ?? rotated.port) !== undefined;
-    return host === rotated.host.toLowerCase() && (port === rotated.port || isDefault);
+    return (
+      canonicalHost(host) === canonicalHost(rotated.host) && (port === rotated.port || isDefault)
+    );
   });
   return isSameServer && ["", rotated.user].includes(baseUser(user?.value ?? ""))
     ? "same"
@@ -244,9 +247,9 @@ function findingOf(
 ): CopyFinding {
   const { name, isCurrent, isNear, hasHost, hasUser } = holder;
   if (uses.has("other") && !uses.has("same")) {
-    // In the same folder, the other server may well be a connection pooler.
+    // The other server may be a connection pooler or a replica.
     const sentence = `${place} has the same password for another server or user, and will keep it.`;
-    return { verdict: isNear ? "untried" : "works", sentence };
+    return { verdict: isNear || isCurrent ? "untried" : "works", sentence };
   }
   if (!(uses.has("same") || isNear || (hasHost && hasUser))) {
     const sentence = `${place} has the same password, for an unknown server. If it is this one, replace it with ${references(rotated)}.`;

@@ -160,7 +160,7 @@ describe("CheckRotation", () => {
     it("finds a copy whose host and user are other variables, after any number of secrets", async () => {
       const { verdicts } = await check({
         ...Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`parts/A${at}`, "1"])),
-        ...inParts("parts", "127.0.0.1", "app"),
+        ...inParts("parts", "localhost", "app"),
         "built/KEY": password,
         "built/URL": url("app:{{holdfast:./KEY}}"),
         "shared/DB_PASSWORD": password,
@@ -185,8 +185,8 @@ describe("CheckRotation", () => {
 
       assert.deepEqual(verdicts, {
         "web/OTHER_URL": "untried",
-        "host/DB_PASSWORD": "works",
-        "user/DB_PASSWORD": "works",
+        "host/DB_PASSWORD": "untried",
+        "user/DB_PASSWORD": "untried",
         "alone/DB_PASSWORD": "untried",
       });
     });

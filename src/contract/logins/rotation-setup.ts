@@ -14,10 +14,10 @@ import {
   storedAccount,
   userOf,
   type Account,
-} from "../logins/account.ts";
-import { converted, replacementsFor } from "../logins/conversion.ts";
-import { Evaluation, unknownText, type Sources } from "../logins/evaluation.ts";
-import { prove, type Proof, type Proposal } from "../logins/proof.ts";
+} from "./account.ts";
+import { converted, replacementsFor } from "./conversion.ts";
+import { Evaluation, unknownText, type Sources } from "./evaluation.ts";
+import { prove, type Proof, type Proposal } from "./proof.ts";
 import {
   environmentsWith,
   protectionOf,
@@ -25,11 +25,11 @@ import {
   requireNoPolicy,
   type Reader,
   type Target,
-} from "../logins/surroundings.ts";
-import { loginsIn, type Login } from "../logins/variables.ts";
-import { changesFor, type Plan, type Step, type Wanted } from "./changes.ts";
-import { engineOf, stemOf, type Engine } from "./engines.ts";
-import { hasVariables, type FolderSecret } from "./variables.ts";
+} from "./surroundings.ts";
+import { loginsIn, type Login } from "./variables.ts";
+import { changesFor, type Plan, type Step, type Wanted } from "../environment/changes.ts";
+import { engineOf, stemOf, type Engine } from "../environment/engines.ts";
+import { hasVariables, type FolderSecret } from "../environment/variables.ts";
 
 export interface RotationChoices {
   /** Default: 30, or the schedule that the login has. */
