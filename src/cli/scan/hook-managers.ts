@@ -66,6 +66,19 @@ export function hasSettings(file: string, settings: object): boolean {
   );
 }
 
+/** Lefthook merges a personal file into the team's. Returns it if it may skip the scan. */
+export function overrideOf(file: string): string | undefined {
+  const local = file.replace(/(?<=lefthook)(?=\.\w+$)/, "-local");
+  const content =
+    local === file ? undefined : attempt(() => parseYaml(textIfRegular(local) ?? "").content);
+  let level: unknown = content;
+  for (const key of ["pre-commit", "commands", "holdfast"]) {
+    level = isObject(level) ? level[key] : undefined;
+    if (isObject(level) && (key === "holdfast" || !includes(level, {}))) return local;
+  }
+  return undefined;
+}
+
 const conditions = [
   "skip",
   "only",

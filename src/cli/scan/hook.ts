@@ -6,6 +6,8 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { unlessDenied } from "../core/errors.ts";
 import { definitionsOf } from "../core/list-definitions.ts";
 import { soleReference } from "../run/environment.ts";
+import { oneLine, printErr } from "../../base/terminal.ts";
+import { messageOf } from "../../base/errors.ts";
 import { attempt } from "../core/attempt.ts";
 import { nearestFile, projectFileName } from "../core/found-file.ts";
 import { findProject } from "../run/project.ts";
@@ -28,9 +30,11 @@ export async function projectFiles(): Promise<readonly string[]> {
       files.push(file);
     } catch (error) {
       // A node's configuration or a Kubernetes manifest may have the same name.
-      if (/^(?:application|environments):/m.test(attempt(() => textIfRegular(file)) ?? "")) {
-        throw error;
-      }
+      if (!/^(?:application|environments):/m.test(attempt(() => textIfRegular(file)) ?? ""))
+        continue;
+      // A template further down must not stop every commit.
+      if (file === nearestFile(root)) throw error;
+      printErr(`${oneLine(`Holdfast does not scan for this project: ${messageOf(error)}`)}\n`);
     }
   }
   return files;

@@ -24,7 +24,7 @@ import { projectFileName } from "../core/found-file.ts";
 import type { Output } from "../core/output.ts";
 import { findProject } from "../run/project.ts";
 import { gitPath } from "./git.ts";
-import { hasSettings, managersIn } from "./hook-managers.ts";
+import { hasSettings, managersIn, overrideOf } from "./hook-managers.ts";
 import { checkVariable, projectFiles } from "./hook.ts";
 
 type Result = "unchanged" | "created" | "added";
@@ -123,6 +123,15 @@ function managed(
     () =>
       (statSync(hook).mode & 0o100) !== 0 && textIfRegular(hook)?.includes(name.replace("-", "_")),
   );
+  const override = overrideOf(file);
+  if (override !== undefined) {
+    const message = `The hook is not installed: "${override}" may switch it off`;
+    throw new CommandFailure(
+      "command_failed",
+      message,
+      "Remove its conditions, and run this again.",
+    );
+  }
   if (isActive === true && hasSettings(file, settings)) return installed(file, "unchanged");
   const lines = yamlText(settings);
   return {

@@ -105,6 +105,9 @@ describe("the commit hook", () => {
           name === "Husky" && order === "before" && layout !== "worktree",
         );
         assert.match(await ok(ours(folder)), /already installed/);
+        if (name !== "Lefthook") return;
+        writeFileSync(join(root, "lefthook-local.yml"), "pre-commit:\n  skip: true\n");
+        assert.match((await shell(ours(folder))).printed, /not installed.*lefthook-local/);
       });
     }
   }
@@ -146,6 +149,7 @@ describe("the commit hook", () => {
     await ok(ours("apps/web"));
 
     await ok(`git mv apps/web 'apps/ä b'; echo 'kind: Service' > apps/holdfast.yaml
+      mkdir template; echo 'application: {{ name }}' > template/holdfast.yaml
       printf 'version: 3\napplication: other/\n' > holdfast.yaml`);
 
     await assertGuarded();
