@@ -44,7 +44,9 @@ export function suggestsCredential(name: string): boolean {
 /** A path or a well-known constant. Under the name of a password, only a switch is one. */
 export function isPathOrConstant(name: string, value: string): boolean {
   if (switchValue.test(value)) return true;
-  if (/(?:PASS(?:WORD|WD|PHRASE)?|PWD?|SECRET)$/i.test(name) || value.length > 1_024) return false;
+  if (/(?:PASS(?:WORD|WD|PHRASE)?|PWD?|SECRET)$|HOOK/i.test(name) || value.length > 1_024) {
+    return false;
+  }
   const isPath = pathStart.test(value) || fileEnding.test(value);
   const words = value.replace(pathStart, "").replaceAll("\\", "/");
   return constant.test(value) || (isPath && !value.includes("@") && isPlainWords(snakeCase(words)));

@@ -163,6 +163,9 @@ const parameterName = /(?<=^|[\s,;?&])-{0,2}[A-Za-z][\w.-]{0,60}=(?=[^\s=,;&])/g
 /** Oracle's `user/password@host`, and the value of an Authorization header. */
 const otherLogin = /^(?:jdbc:oracle:\w+:\w+\/"?([^\s"@]+)"?@|(?:Bearer|Basic) (\S+)$)/;
 
+/** Also between the URLs of a list. */
+const addressSeparator = /[\s"'`<>]+|[,;|=](?=[a-z][a-z\d+.:-]{0,30}:\/\/)/i;
+
 /** A credential that is only a reference is empty. */
 function partsOfText(written: string): Inner[] {
   const text = written.replace(reference, placeholder);
@@ -184,7 +187,7 @@ function credentialsIn(text: string, parameters: ReturnType<typeof parametersIn>
   const found = [
     connectionIn(text)?.password?.value,
     ...among(parameters),
-    ...text.split(/[\s"'`<>]+/).map((word) => addressIn(word)?.password),
+    ...text.split(addressSeparator).map((word) => addressIn(word)?.password),
     otherLogin.exec(text)?.slice(1).join(""),
   ].flatMap((each) => (each ? [each] : []));
   if (found.length > 0) return found;
@@ -193,10 +196,11 @@ function credentialsIn(text: string, parameters: ReturnType<typeof parametersIn>
 }
 
 function longWords(text: string): string[] {
-  return text.split(/[\s"'`<>]+/).flatMap((word) => {
-    const { password, query = "" } = addressIn(word) ?? {};
-    // The user and the database beside a password are no credentials.
-    return literalValues(password === undefined ? word : query)
+  return text.split(addressSeparator).flatMap((word) => {
+    const { password, scheme = "", path = "", query = "" } = addressIn(word) ?? {};
+    // The user and the database beside a password are no credentials, but a web path may be one.
+    const rest = /^(?:http|ws)/.test(scheme) ? `${path}?${query}` : query;
+    return literalValues(password === undefined ? word : rest)
       .split(/[^\w+.~=/-]|(?<!\/)\/\/|=(?=[^=])/)
       .flatMap((each) => (word.includes("://") ? each.split("/") : [each]))
       .filter((each) => looksGenerated(each) || basicPassword(each).length > 0);

@@ -31,6 +31,8 @@ const values: Readonly<Record<string, readonly string[]>> = {
   ],
   "pg://app:{{holdfast:./db#password}}@db/shop": [],
   "{{holdfast:./USER}}:opensesame": ["opensesame"],
+  "redis://:first@localhost:1,redis://:second@localhost:2": ["first", "second"],
+  "https://u:first@localhost/in/Qw83Hd72Ks91Lp04": ["first", "Qw83Hd72Ks91Lp04"],
   "Bearer {{holdfast:./TOKEN}}": [],
   "https://{{holdfast:./HOST}}/accounts/callback": [],
   "Server=localhost;Password=hunter2;TrustServerCertificate=true": ["hunter2"],

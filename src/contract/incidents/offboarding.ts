@@ -301,6 +301,9 @@ async function rotation(
     const versionId = await start();
     // One rotation only makes the current login the previous one, which goes on working.
     if (!version.hasAlternatingUsers || state === "previous") return "started";
+    inquiry.notes.add(
+      `${secretId} is rotated twice, because both of its users' passwords work. Theirs works until the second rotation ends, and running programs must then fetch the new login.`,
+    );
     if (await becomesCurrent(inquiry, region, { name: secretId, versionId })) await start();
     else {
       inquiry.problems.add(

@@ -45,7 +45,7 @@ function summaryOf(deps: ServiceDeps, secret: SecretRecord) {
     hasRotation: secret.rotation?.isEnabled === true,
     isDeleted: secret.deletion !== undefined,
     hasAlternatingUsers: current && hasAlternatingUsers(secret, current),
-    hasAutoMark: markIn(secret.tags) === autoMark,
+    hasAutoMark: (markIn(secret.tags) ?? autoMark) === autoMark,
   };
 }
 

@@ -192,7 +192,7 @@ async function exposureOf(
       kind: "plain",
       name,
       parts: [],
-      ...(markIn(tags) === autoMark && { hasAutoMark: true }),
+      ...((markIn(tags) ?? autoMark) === autoMark && { hasAutoMark: true }),
     };
   }
   const shown = (isReadable ? sensitive.slice(0, maxShownParts) : []).map((part) => {
