@@ -349,6 +349,6 @@ function surprisesIn({ secrets }: Contents, prefix = ""): string[] {
   const unresolved =
     places.length === 0
       ? undefined
-      : `The references in ${places.join(", ")} stay text. For a program, export with -e ${prefix || "FOLDER"} instead.`;
+      : `The references in ${places.join(", ")} stay text. For a program, export with -e and its environment instead.`;
   return [sibling, unresolved].filter((warning) => warning !== undefined);
 }

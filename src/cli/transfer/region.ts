@@ -219,7 +219,7 @@ function withDefinitionTag({ secret, notes }: Fitted): Fitted {
   if (sources === undefined) return { secret, notes };
   const reads = sources.length === 0 ? "" : ` that reads ${sources.join(", ")}`;
   return {
-    secret: { ...secret, tags: { [definitionTag]: "", ...secret.tags } },
+    secret: { ...secret, tags: { [definitionTag]: "true", ...secret.tags } },
     notes: [...notes, `it defines an environment${reads}`],
   };
 }
