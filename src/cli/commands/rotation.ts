@@ -5,7 +5,14 @@ import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { engineNames } from "../../contract/environment/engines.ts";
 import type { DescribeRotationResponse, RotationMoment } from "../../generated/public-contract.ts";
-import { command, group, secretArgument, wholeNumber, type CliCommand } from "../core/command.ts";
+import {
+  collect,
+  command,
+  group,
+  secretArgument,
+  wholeNumber,
+  type CliCommand,
+} from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { isCallError, UsageError } from "../core/errors.ts";
 import { environmentOption, planOptions, readText } from "../core/input.ts";
@@ -48,6 +55,7 @@ export const commands = [
     )
     .option("--trust <file>", "the CA certificates for the database, in PEM")
     .option("--no-tls", "the database has no TLS")
+    .option("--same-server <variable>", "a login through a pooler or replica; repeatable", collect)
     .addOptions([environmentOption, ...planOptions])
     .details(
       "It stores the login as one secret, and turns the variables that hold its user or password into\nreferences. It checks the rotation first, and does not rotate now.",

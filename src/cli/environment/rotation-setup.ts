@@ -117,7 +117,11 @@ async function planOf(
     },
   }).catch((error: unknown) => {
     if (!(error instanceof SetupRejected)) throw error;
-    const hint = error.missing ? "Add --engine." : error.advice;
+    const hints = {
+      engine: "Add --engine.",
+      sameServer: `${error.advice} Use --same-server VARIABLE.`,
+    };
+    const hint = error.missing ? hints[error.missing] : error.advice;
     throw new CommandFailure("variable_rejected", `Nothing was changed. ${error.message}`, hint);
   });
 }
@@ -143,13 +147,13 @@ function outcomeLines(
 ): string[] {
   if (outcome === "unchanged") {
     const isOfTls = findings.some(({ sentence = "" }) => /TLS|SSL|certificate/i.test(sentence));
-    const advice = isOfTls ? " For a private CA, add --trust FILE; without TLS, add --no-tls." : "";
+    const advice = isOfTls
+      ? " For a private CA, add --trust FILE; without TLS, add --no-tls. A superuser's secret needs its own field ssl or sslrootcert."
+      : "";
     return [`The check failed, so no variable was changed.${advice}`];
   }
   if (outcome === "has copies") {
-    return [
-      `No rotation is scheduled while a copy is left, and nothing was changed. Replace the copy and its user with references to the variables of ${prefix}, and run this again.`,
-    ];
+    return ["No rotation is scheduled while a copy is left, and nothing was changed."];
   }
   const undo = [
     commandLine("rotation cancel", login),

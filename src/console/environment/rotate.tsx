@@ -42,6 +42,11 @@ const fields = {
       ...engineNames.map((value) => ({ value, label: value })),
     ],
   },
+  sameServer: {
+    label: "Variables for the same server",
+    description: "Logins through a connection pooler or a replica, separated by commas.",
+    optional: true,
+  },
   withoutTls: { label: "The database has no TLS", kind: "checkbox" },
   trust: {
     label: "The database's CA certificates",
@@ -57,17 +62,18 @@ export function RotateDialog({ prefix, name, onClose }: Props): ReactNode {
   const { run, ...state } = useSetup(onClose, () => {
     setReader(rememberingReader());
   });
-  const { days, superuser, engine, trust, withoutTls } = values;
+  const { days, superuser, engine, trust, withoutTls, sameServer } = values;
   const request = useMemo(() => {
     const choices = {
       days: Number(days),
       superuser: unlessEmpty(superuser.trim()),
       engine: engineOf(engine),
+      sameServer: sameServer.split(/[\s,]+/).filter(Boolean),
       trust: withoutTls === "" ? unlessEmpty(trust) : undefined,
       withoutTls: withoutTls !== "",
     };
     return { reader, prefix, name, choices };
-  }, [reader, prefix, name, days, superuser, engine, trust, withoutTls]);
+  }, [reader, prefix, name, days, superuser, engine, trust, withoutTls, sameServer]);
   const planned = usePlan(request);
   const { plan: ready, error } = planned ?? {};
   return (

@@ -47,7 +47,7 @@ export interface CommandTable {
   "copy": [[Word?, Word?], "key" | "kmsKey", "overwrite" | "withTags" | "dryRun" | "yes" | "atomic"];
   "restore": [[], "prefix" | "at", "skipRotated" | "deleteNew" | "dryRun" | "yes" | "atomic"];
   "scan": [[...Word[]], "commit" | "exclude" | "prefix" | "secret" | "ignoreField", "staged" | "history" | "includePlain" | "readableOnly" | "reuse" | "installHook" | "hook"];
-  "rotation setup": [[Word?], "every" | "superuser" | "engine" | "trust" | "environment", "noTls" | "dryRun" | "yes"];
+  "rotation setup": [[Word?], "every" | "superuser" | "engine" | "trust" | "sameServer" | "environment", "noTls" | "dryRun" | "yes"];
   "rotation list": [[], "limit" | "nextToken", "failed" | "overdue"];
   "rotation show": [[Word?], never, never];
   "rotation preview": [[Word?], "schedule" | "duration", never];

@@ -12,9 +12,9 @@ export class SetupRejected extends Error {
   override readonly name = "SetupRejected";
   readonly advice: string;
   /** The choice that would help. */
-  readonly missing: "engine" | undefined;
+  readonly missing: "engine" | "sameServer" | undefined;
 
-  constructor(message: string, advice: string, missing?: "engine") {
+  constructor(message: string, advice: string, missing?: SetupRejected["missing"]) {
     super(message);
     this.advice = advice;
     this.missing = missing;
@@ -30,6 +30,8 @@ export interface Account extends Endpoint {
   readonly user: string;
   readonly password: string;
   readonly alternates: boolean;
+  /** Other addresses of the server, such as those of a connection pooler. */
+  readonly aliases?: readonly Endpoint[];
 }
 
 /** Undefined unless the value is a login in the JSON form that rotation functions take. */
@@ -74,9 +76,12 @@ export function isSameAccount(one: Account, other: Account): boolean {
 export function isLoginOf(account: Account, login: Login): boolean {
   const hasPassword = hasPasswordOf(account, login);
   const engine = login.engine ?? (hasPassword ? account.engine : undefined);
-  const server = serverOf(account, account.engine ?? engine);
+  const servers = [account, ...(account.aliases ?? [])].map((each) =>
+    serverOf(each, account.engine ?? engine),
+  );
   const user = userOf(login, engine);
-  const isThere = login.endpoints?.some((each) => serverOf(each, engine) === server) === true;
+  const isThere =
+    login.endpoints?.some((each) => servers.includes(serverOf(each, engine))) === true;
   return isThere && (user === undefined ? hasPassword : isUser(account, user));
 }
 
@@ -112,9 +117,13 @@ export function sortedLogins(
   return { own, others };
 }
 
+/** Spring's migration tools take the data source's URL. */
 function isNamedAfter({ variable, engine }: Login, name: string): boolean {
-  const stems = [stemOf(variable), "DB_", "DATABASE_"];
-  return stems.includes(stemOf(name)) || (engine !== undefined && engineOf(name) === engine);
+  const stem = stemOf(name);
+  const isOfDatabase = /(?:^|_)(?:DB|DATABASE|FLYWAY|LIQUIBASE)_$/.test(stem);
+  return (
+    isOfDatabase || stem === stemOf(variable) || (engine !== undefined && engineOf(name) === engine)
+  );
 }
 
 /** Whether `from` is `to`, or refers to it through any number of variables. */

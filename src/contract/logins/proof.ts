@@ -154,7 +154,21 @@ class Prover {
   }
 
   #checkOther(login: Login): void {
-    const { variable: name, user, password } = login;
+    const { variable: name, user, password, database, endpoints = [] } = login;
+    const isTwin = (own: Login): boolean =>
+      own.user?.value === user?.value &&
+      own.password?.value === password?.value &&
+      own.database === database;
+    if (
+      endpoints.length > 0 &&
+      this.#own.some((own) => own.endpoints?.length !== 0 && isTwin(own))
+    ) {
+      throw new SetupRejected(
+        `${name} in ${this.#folder} has the same user, password and database at another address`,
+        "If that is an independent server, give it a password of its own. If it is a connection pooler or a replica, name the variable as one for the same server.",
+        "sameServer",
+      );
+    }
     for (const { logins } of [this.#after, this.#rotated]) {
       const now = logins.get(name);
       if (now?.user?.value === user?.value && now?.password?.value === password?.value) continue;
@@ -175,8 +189,14 @@ class Prover {
       this.#reject(name, "has the password, but does not say for which server and user", advice);
     }
     const rest = value.replace(host, "");
-    const hasPassword = [password, textFilters.url(password)].some((each) => rest.includes(each));
-    const hasUser = alternates && rest.split(/[^\w.-]/).includes(user);
+    const words = rest.split(/[^\w.-]/);
+    // A password that is a plain word may be a part of any other.
+    const hasPassword = [password, textFilters.url(password)].some((each) =>
+      /^[a-z]{1,11}$/i.test(each)
+        ? words.includes(each) || words.includes(`-p${each}`)
+        : rest.includes(each),
+    );
+    const hasUser = alternates && words.includes(user);
     const isCopy =
       rest === value ? hasPassword && password.length >= minDistinctLength : hasPassword || hasUser;
     if (isCopy) {

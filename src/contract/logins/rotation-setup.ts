@@ -27,6 +27,7 @@ import {
   type Target,
 } from "./surroundings.ts";
 import { loginsIn, type Login } from "./variables.ts";
+import { nameOf } from "../references.ts";
 import { changesFor, type Plan, type Step, type Wanted } from "../environment/changes.ts";
 import { engineOf, stemOf, type Engine } from "../environment/engines.ts";
 import { hasVariables, type FolderSecret } from "../environment/variables.ts";
@@ -39,6 +40,8 @@ export interface RotationChoices {
   readonly engine?: Engine | undefined;
   /** The database's CA certificates. */
   readonly trust?: string | undefined;
+  /** Variables whose logins reach the same server by another address. */
+  readonly sameServer?: readonly string[] | undefined;
   readonly withoutTls?: boolean | undefined;
 }
 
@@ -53,6 +56,8 @@ export interface RotationPlan {
   readonly notes: readonly string[];
   readonly ofLogin: readonly SecretChange[];
   readonly ofVariables: readonly SecretChange[];
+  /** A reference to the variable that was named, which a copy elsewhere can become. */
+  readonly reference: string;
   /** Takes `ofLogin` back. */
   readonly undo: SecretChange;
   /** Secrets in which the password is no copy that a rotation would leave behind. */
@@ -110,11 +115,17 @@ export async function rotationPlan(
     notes,
     ofLogin,
     ofVariables,
+    reference: referenceTo(before, name),
     undo: existing
       ? updateOf(login.name, String(existing.value))
       : { name: login.name, action: "delete", forceDeleteWithoutRecovery: true },
     explained: new Set(proofs.flatMap((proof) => proof.explained)),
   };
+}
+
+function referenceTo({ variables }: Evaluation, name: string): string {
+  const { secret, key } = variables.get(name) ?? {};
+  return `{{holdfast:${nameOf({ secretId: secret?.name ?? name, key })}}}`;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -145,6 +156,9 @@ function loginSecretFor(
   const stored = existing && (JSON.parse(String(existing.value)) as Fields);
   const fields = fieldsOf(stored, found, choices);
   const text = JSON.stringify(fields);
+  const aliases = (choices.sameServer ?? []).flatMap(
+    (each) => loginNamed(before, each, prefix).endpoints ?? [],
+  );
   const account = storedAccount(text);
   if (account === undefined) {
     throw new SetupRejected(`${variable} lacks a user or a password`, formAdvice);
@@ -170,7 +184,7 @@ function loginSecretFor(
     text,
     existing,
     update,
-    account,
+    account: { ...account, aliases },
     rotation,
     next: { ...account, user, password },
   };
@@ -178,7 +192,7 @@ function loginSecretFor(
 
 /** For a password without a host, the login that has that password. */
 function loginNamed({ values, variables }: Evaluation, name: string, prefix: string): Login {
-  const source = variables.get(name)?.prefix;
+  const source = variables.get(name)?.prefix ?? prefix;
   if (source !== prefix) {
     throw new SetupRejected(`${name} comes from the shared folder ${source}`, "Set it up there.");
   }
@@ -350,11 +364,15 @@ export async function setUp(plan: RotationPlan, calls: SetupCalls): Promise<Setu
       await undo();
       throw error;
     });
-  const findings = all.filter(({ verdict, copy }) => verdict !== "works" && copy === undefined);
+  const open = all.filter(
+    ({ verdict, copy = "" }) => verdict !== "works" && !plan.explained.has(copy),
+  );
+  const findings = open.filter(({ verdict, copy }) => copy === undefined || verdict !== "fails");
   // The server's own sentence advises a reference to the login, which is about to be taken back.
-  const copies = all
-    .filter(({ copy }) => copy !== undefined && !plan.explained.has(copy))
-    .map((each) => ({ ...each, sentence: `${each.copy} holds a copy of the password.` }));
+  const advice = `Replace the password and the user with references, such as ${plan.reference}.`;
+  const copies = open
+    .filter((each) => !findings.includes(each))
+    .map((each) => ({ ...each, sentence: `${each.copy} holds a copy of the login. ${advice}` }));
   const hasFailed = findings.some(({ verdict }) => verdict === "fails");
   if (hasFailed || copies.length > 0) {
     await undo();

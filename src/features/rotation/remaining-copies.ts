@@ -249,7 +249,9 @@ function findingOf(
   if (uses.has("other") && !uses.has("same")) {
     // The other server may be a connection pooler or a replica.
     const sentence = `${place} has the same password for another server or user, and will keep it.`;
-    return { verdict: isNear || isCurrent ? "untried" : "works", sentence };
+    return isCurrent
+      ? { verdict: "untried", copy: name, sentence }
+      : { verdict: "works", sentence };
   }
   if (!(uses.has("same") || isNear || (hasHost && hasUser))) {
     const sentence = `${place} has the same password, for an unknown server. If it is this one, replace it with ${references(rotated)}.`;

@@ -227,11 +227,30 @@ describe("the proof of a rotation setup", () => {
   });
 
   it("leaves the login to another server alone, and names it", async () => {
-    const other = url.replace(at, "127.0.0.1:9");
+    const other = url.replace(`${at}/postgres`, "127.0.0.1:9/reports");
     await store(home, { DB_URL: url, REPORTS_URL: other });
 
     assert.match(await node.says(0, line()), /REPORTS_URL .* for another server/);
     assert.equal(await stored("REPORTS_URL"), other);
+  });
+
+  it("stops at a login that differs only in its address, until it is named as a pooler", async () => {
+    await store(home, { DB_URL: url, POOLED_URL: url.replace(at, "127.0.0.1:9") });
+
+    await isRejected(/POOLED_URL .* at another address[^]*--same-server/);
+    assert.doesNotMatch(await node.says(0, line(" --same-server POOLED_URL")), /another server/);
+    assert.equal(await stored("POOLED_URL"), (await stored("DB_URL")).replace(at, "127.0.0.1:9"));
+    await node.says(0, line());
+  });
+
+  it("converts the passwords of Rails and Flyway, but no word that contains one", async () => {
+    const RESET_URL = `http://${server.place.host}/reset-password`;
+    const passwords = { SHOP_DATABASE_PASSWORD: "password", SPRING_FLYWAY_PASSWORD: "password" };
+    await store(home, { DB_URL: url.replace(secret, "password"), RESET_URL, ...passwords });
+
+    const plan = await node.says(0, line(" --dry-run"));
+
+    assert.deepEqual(plan.match(/\w+(?= +refers to)/g), ["DB_URL", ...Object.keys(passwords)]);
   });
 
   it("rejects a copy in a form that it cannot read", async () => {
