@@ -48,6 +48,7 @@ export const commands = [
     .option("--remove-include <environment>", "stop inheriting from it; repeatable", collect)
     .option("--remove-use <secret>", "undo a --use; repeatable", collect)
     .option("--remove-allow <variable>", "undo an --allow; repeatable", collect)
+    .option("--offline <duration>", "how long run may use an offline copy: up to 30d, or off")
     .addOptions(batchOptions)
     .details("Including an environment also includes the folders that it includes at that time.")
     .run(async (name: string, options: DefineOptions, self: Command) =>

@@ -2,7 +2,11 @@
 import { isOutage } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { oneLine } from "../../base/terminal.ts";
-import { definitionName, type Definition } from "../../contract/environment/definition.ts";
+import {
+  defaultOffline,
+  definitionName,
+  type Definition,
+} from "../../contract/environment/definition.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
 import { variablesOf, type Variable } from "../../contract/environment/variables.ts";
@@ -76,7 +80,11 @@ export async function planConversion(
     const include = folders.filter((each, at) => folders.lastIndexOf(each) === at).slice(0, -1);
     const stored = defined?.get(home);
     if (stored && (stored.include.length > 0 || include.length === 0)) continue;
-    wanted.set(home, { ...emptyDefinition, ...stored, include });
+    wanted.set(home, {
+      ...emptyDefinition,
+      ...(stored ?? { offline: defaultOffline(name) }),
+      include,
+    });
   }
   const changes = await planDefinitions(application, wanted);
   if (typeof changes === "string") return changes;

@@ -28,9 +28,10 @@ import { copiedIncludes, includesOf, lossesAround, unlessMissing } from "./side-
 
 type Flag = "include" | "use" | "allow";
 
-export type DefineOptions = PlanOptions & { readonly force?: true } & Readonly<
-    Partial<Record<Flag | `remove${Capitalize<Flag>}`, readonly string[]>>
-  >;
+export type DefineOptions = PlanOptions & {
+  readonly force?: true;
+  readonly offline?: string;
+} & Readonly<Partial<Record<Flag | `remove${Capitalize<Flag>}`, readonly string[]>>>;
 
 const fields = ["include", "uses", "allow"] as const;
 
@@ -47,11 +48,14 @@ export async function create(name: string, options: DefineOptions, self: Command
 export async function update(name: string, options: DefineOptions, self: Command): Promise<Output> {
   const added = await named(options.include, options.use, options.allow);
   const removed = await named(options.removeInclude, options.removeUse, options.removeAllow);
-  if (fields.every((field) => added[field].length + removed[field].length === 0)) {
+  const { offline } = options;
+  const entries = fields.flatMap((field) => [...added[field], ...removed[field]]);
+  if (entries.length === 0 && offline === undefined) {
     throw new UsageError("Expected a change, such as --include FOLDER or --use SECRET");
   }
   using session = await openEnvironment(await definable(name, "required"), "write", self);
   const kept = { ...(session.definition ?? emptyDefinition) };
+  if (offline !== undefined) kept.offline = offline === "off" ? undefined : offline;
   for (const field of fields) {
     const absent = removed[field].find((each) => !kept[field].includes(each));
     if (absent !== undefined) {
@@ -156,8 +160,10 @@ function storedDefinition({ home, folders }: Session): Pick<Change, "name" | "ex
 
 function differences(before: Definition, after: Definition): readonly string[] {
   return planLines(
-    fields.flatMap((action) => {
-      const [was, now] = [before[action].join(", "), after[action].join(", ")];
+    [...fields, "offline" as const].flatMap((action) => {
+      const [was = "", now = ""] = [before, after].map((each) =>
+        [each[action] ?? "off"].flat().join(", "),
+      );
       return was === now ? [] : { action, name: now || "nothing", detail: was && `(was ${was})` };
     }),
   );

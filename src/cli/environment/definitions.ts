@@ -22,8 +22,8 @@ export async function definable(
 }
 
 export function viewOf(folder: string, definition: Definition): Record<string, unknown> {
-  const { include, uses, allow } = definition;
-  return { Folder: folder, Include: include, Uses: uses, Allow: allow };
+  const { include, uses, allow, offline } = definition;
+  return { Folder: folder, Include: include, Uses: uses, Allow: allow, Offline: offline };
 }
 
 export async function list(

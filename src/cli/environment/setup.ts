@@ -6,6 +6,7 @@ import { readFailure, TextError } from "../../base/text-file.ts";
 import { writeWholeFile } from "../../base/whole-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { defaultOffline } from "../../contract/environment/definition.ts";
 import {
   isDevelopment,
   isUsualEnvironment,
@@ -98,7 +99,12 @@ async function defineMissing(task: Setup): Promise<Defined> {
   );
   const missing = names.filter((name) => !present.includes(name));
   if (missing.length === 0) return { names, notes: [] };
-  const wanted = new Map(missing.map((name) => [`${prefix}${name}/`, emptyDefinition]));
+  const wanted = new Map(
+    missing.map((name) => [
+      `${prefix}${name}/`,
+      { ...emptyDefinition, offline: defaultOffline(name) },
+    ]),
+  );
   const changes = await planDefinitions(task, wanted);
   if (typeof changes === "string") {
     const notes = [`No definition was made for ${missing.join(", ")}. ${changes}`];

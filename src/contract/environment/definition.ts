@@ -1,6 +1,8 @@
 // The definition of an environment, as the value of its secret. docs/reference/formats.md has it.
 import { isObject, jsonIfAny, repeatedKeys } from "../../base/json-object.ts";
+import { durationMs } from "../../base/time-text.ts";
 import type { EnvironmentDefinition } from "../../generated/public-contract.ts";
+import { isDevelopment } from "./stages.ts";
 
 export type Definition = EnvironmentDefinition;
 
@@ -46,9 +48,24 @@ const lists = {
   allow: { max: 100, form: /^[\w.-]{1,256}$/, of: "names of variables" },
 } as const;
 
-export function definitionText({ include, uses, allow }: Partial<Definition>): string {
-  const fields = Object.entries({ include, uses, allow });
-  return JSON.stringify(Object.fromEntries(fields.filter(([, list]) => Boolean(list?.length))));
+const maxOffline = "30d";
+const keys = [...Object.keys(lists), "offline"];
+
+/** The `offline` of an application's environment of this name, when it is set up. */
+export function defaultOffline(name: string): string | undefined {
+  return isDevelopment(name) ? "7d" : undefined;
+}
+
+function isOfflinePeriod(value: unknown): boolean {
+  const ms = typeof value === "string" ? durationMs(value) : NaN;
+  return ms > 0 && ms <= durationMs(maxOffline);
+}
+
+export function definitionText({ include, uses, allow, offline }: Partial<Definition>): string {
+  const fields = Object.entries({ include, uses, allow }).filter(([, list]) =>
+    Boolean(list?.length),
+  );
+  return JSON.stringify({ ...Object.fromEntries(fields), offline });
 }
 
 /** Returns why it is malformed instead, without quoting it. */
@@ -57,8 +74,8 @@ export function parseDefinition(folder: string, text: string): Definition | stri
   if (!lists.include.form.test(folder)) return "its folder does not have a valid name";
   if (!isObject(content)) return "it is not a JSON object";
   if (repeatedKeys(text).next().done !== true) return "it has a key twice";
-  if (!Object.keys(content).every((key) => Object.hasOwn(lists, key))) {
-    return `it has a key other than ${Object.keys(lists).join(", ")}`;
+  if (!Object.keys(content).every((key) => keys.includes(key))) {
+    return `it has a key other than ${keys.join(", ")}`;
   }
   const definition = { include: [], uses: [], allow: [], ...content } as Definition;
   for (const [key, { max, form, of }] of Object.entries(lists)) {
@@ -69,6 +86,9 @@ export function parseDefinition(folder: string, text: string): Definition | stri
       new Set(list).size === list.length &&
       list.every((each) => typeof each === "string" && form.test(each));
     if (!isValid) return `"${key}" must be a list of at most ${max} different ${of}`;
+  }
+  if ("offline" in content && !isOfflinePeriod(content["offline"])) {
+    return `"offline" must be a duration such as 12h or 7d, of at most ${maxOffline}`;
   }
   return definition.include.includes(folder) ? "it includes its own folder" : definition;
 }

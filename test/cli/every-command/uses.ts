@@ -81,7 +81,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "env update": use(
     [
       "shop/preview/ --remove-include shop/dev/ --remove-use shop/json --remove-allow NODE_OPTIONS",
-      "shop/preview/ --include shop/stage/ --use shop/json --yes",
+      "shop/preview/ --include shop/stage/ --use shop/json --offline 7d --yes",
     ],
     { unmatched: { "--use": future, "--allow": future, "--remove-allow": "it is in no list" } },
   ),
