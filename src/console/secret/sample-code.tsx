@@ -9,6 +9,23 @@ import { Code } from "../values/view.tsx";
 import type { Secret, SecretProps } from "./secret.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
+export function boto3Client(region: string): string {
+  return `import boto3
+
+client = boto3.client("secretsmanager", endpoint_url="${location.origin}", region_name="${region}")`;
+}
+
+export function CopyCode({ code }: { readonly code: string }): ReactNode {
+  return (
+    <CopyToClipboard
+      textToCopy={code}
+      copyButtonText="Copy"
+      copySuccessText="Copied"
+      copyErrorText="The browser did not allow copying"
+    />
+  );
+}
+
 function samplesOf({ name, region }: Secret): Readonly<Record<string, string>> {
   const endpoint = location.origin;
   return {
@@ -21,9 +38,7 @@ ${commandLine("run", "your-program", { from: name })}`,
 const client = new HoldfastClient(optionsFromEnvironment(process.env));
 const { secretString } = await client.getSecretValue({ secretId: "${name}" });
 client.close();`,
-    Python: `import boto3
-
-client = boto3.client("secretsmanager", endpoint_url="${endpoint}", region_name="${region}")
+    Python: `${boto3Client(region)}
 secret = client.get_secret_value(SecretId="${name}")["SecretString"]`,
     Go: `cfg, err := config.LoadDefaultConfig(ctx, config.WithRegion("${region}"))
 if err != nil {
@@ -50,20 +65,12 @@ export function CodeTab({ secret }: SecretProps): ReactNode {
   const [language, setLanguage] = useState("Shell");
   const samples = samplesOf(secret);
   const code = samples[language] ?? "";
-  const copy = (
-    <CopyToClipboard
-      textToCopy={code}
-      copyButtonText="Copy"
-      copySuccessText="Copied"
-      copyErrorText="The browser did not allow copying"
-    />
-  );
   const description =
     "The Holdfast tools need a token, and the AWS SDKs an access key. Both must trust this region's CA.";
   return (
     <Container
       header={
-        <Header actions={copy} description={description}>
+        <Header actions={<CopyCode code={code} />} description={description}>
           Code to read it
         </Header>
       }
