@@ -2,11 +2,13 @@
 import Box from "@cloudscape-design/components/box";
 import Modal from "@cloudscape-design/components/modal";
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import Tabs from "@cloudscape-design/components/tabs";
+import Tabs, { type TabsProps } from "@cloudscape-design/components/tabs";
 import type { ReactNode } from "react";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import { boto3Client, CopyCode } from "../secret/sample-code.tsx";
-import { useCall } from "../ui/calls.ts";
+import type { Session } from "../sign-in/session.ts";
+import { useSession } from "../ui/holders.tsx";
+import { Loaded } from "../ui/states.tsx";
 import { Code } from "../values/view.tsx";
 
 interface Sample {
@@ -18,7 +20,10 @@ interface Sample {
 
 function externalSecret(prefix: string): string {
   // Kubernetes allows fewer characters in a name than a folder may have.
-  const words = prefix.toLowerCase().slice(0, 63).match(/[a-z\d]+/g);
+  const words = prefix
+    .toLowerCase()
+    .slice(0, 63)
+    .match(/[a-z\d]+/g);
   const name = words?.join("-") ?? "variables";
   return `apiVersion: external-secrets.io/v1
 kind: ExternalSecret
@@ -32,14 +37,14 @@ spec:
 #   envFrom: [{ secretRef: { name: "${name}" } }]`;
 }
 
-function workflow(prefix: string): string {
+function workflow(prefix: string, grpcPort: number): string {
   return `name: Deploy
 on: { push: { branches: [main] } }
 permissions: { contents: read, id-token: write }
 jobs:
   deploy:
     runs-on: self-hosted
-    env: { HOLDFAST_ENDPOINT: "${location.hostname}:7400", HOLDFAST_CA_FILE: holdfast-ca.pem }
+    env: { HOLDFAST_ENDPOINT: "${location.hostname}:${grpcPort}", HOLDFAST_CA_FILE: holdfast-ca.pem }
     steps:
       - uses: actions/checkout@v5
       - run: |
@@ -48,7 +53,7 @@ jobs:
             ${commandLine("run", "./deploy.sh", { environment: prefix })}`;
 }
 
-function samplesOf(prefix: string, region: string): readonly Sample[] {
+function samplesOf(prefix: string, { region = "", grpcPort = 7400 }: Session): readonly Sample[] {
   return [
     {
       label: "Command line",
@@ -64,7 +69,7 @@ function samplesOf(prefix: string, region: string): readonly Sample[] {
       label: "GitHub Actions",
       needs:
         "Bind the repository and branch to a role, and commit this region's CA certificate, as in the guide Secrets in GitHub Actions and GitLab CI.",
-      code: workflow(prefix),
+      code: workflow(prefix, grpcPort),
     },
     {
       label: "AWS SDK",
@@ -83,25 +88,25 @@ interface Props {
 }
 
 export function UseDialog({ prefix, onClose }: Props): ReactNode {
-  const region = useCall("Status", {}).data?.region ?? "";
-  const tabs = samplesOf(prefix, region).map(({ label, needs, code }, index) => ({
-    id: String(index),
-    label,
-    content: (
-      <SpaceBetween size="s">
-        <Box>{needs}</Box>
-        <Code>{code}</Code>
-        <CopyCode code={code} />
-      </SpaceBetween>
-    ),
-  }));
+  const tabsOf = (session: Session): TabsProps.Tab[] =>
+    samplesOf(prefix, session).map(({ label, needs, code }, index) => ({
+      id: String(index),
+      label,
+      content: (
+        <SpaceBetween size="s">
+          <Box>{needs}</Box>
+          <Code>{code}</Code>
+          <CopyCode code={code} />
+        </SpaceBetween>
+      ),
+    }));
   return (
     <Modal visible header="Use this environment" size="large" onDismiss={onClose}>
       <Box variant="p">
         A program needs read access to <span className="wrap mono">{prefix}</span> and to what it
         includes or uses.
       </Box>
-      <Tabs tabs={tabs} />
+      <Loaded query={useSession()}>{(session) => <Tabs tabs={tabsOf(session)} />}</Loaded>
     </Modal>
   );
 }

@@ -4,6 +4,7 @@ import { ApiError, post } from "../api.ts";
 export interface Session {
   readonly state: "signed_in" | "signed_out" | "sealed" | "unreachable";
   readonly region?: string;
+  readonly grpcPort?: number;
   readonly hasLeader?: boolean;
   /** The browser has the cookie of another region that shares identities with this one. */
   readonly hasOtherSession?: true;

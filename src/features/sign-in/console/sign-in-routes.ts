@@ -115,7 +115,7 @@ export class SignInRoutes {
       ...session,
       ...(state === "signed_out" && this.#hasOtherSession(http) && { hasOtherSession: true }),
       ...(state === "signed_in" && { sso: sso.settings(), tested: tested() }),
-      ...(http.headers[consoleHeader] === "login" && access?.()),
+      ...((state === "signed_in" || http.headers[consoleHeader] === "login") && access?.()),
     });
   }
 
