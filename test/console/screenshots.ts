@@ -6,6 +6,7 @@ import type { Page } from "playwright-core";
 import { describeConsole, screenshot, type Harness } from "./browser.ts";
 import { importFile, typeInto } from "./grid-steps.ts";
 import { seedOperations } from "./sample-operations.ts";
+import { seedEnvironments } from "./sample-environments.ts";
 import { seedSecrets } from "./sample-secrets.ts";
 
 interface Shot {
@@ -25,6 +26,9 @@ const shots: Readonly<Record<string, Shot>> = {
   // Secrets
   applications: { path: "/secrets", text: "staging" },
   application: { path: "/secrets?folder=shop/", text: "checkout-v2", prepare: stageEdits },
+  // At 1280 pixels and light, this one is docs/images/console-grid.png.
+  "inheritance-small": { path: "/secrets?folder=cafe/", text: "eu.mail.example.com" },
+  "inheritance-large": { path: "/secrets?folder=market/", text: "analytics.prod.internal" },
   review: { path: "/secrets?folder=shop/", text: "checkout-v2", prepare: (page) => stageEdits(page).then(() => press(page, "Review 2 changes", "Discard all")) },
   environment: { path: "/secrets?folder=shop/prod/", text: "checkout-v2", prepare: (page) => press(page, "Reveal values", "2 lines") },
   import: { path: "/secrets?folder=shop/", text: "checkout-v2", prepare: (page) => importFile(page, "A=1").then(() => page.getByText("Into").waitFor()) },
@@ -53,6 +57,8 @@ const shots: Readonly<Record<string, Shot>> = {
   "rotation-wizard": { path: "/rotation/configure/shop/prod/session-key", text: "random-value", prepare: (page) => page.getByRole("button", { name: "Next" }).click().then(() => page.getByText(/in 1\d hours/).waitFor()) },
   regions: { path: "/regions", text: "to take over", prepare: (page) => page.getByRole("application").waitFor() },
   failover: { path: "/regions/failover", text: "Unavailable region", prepare: (page) => page.getByRole("button", { name: "Next" }).click().then(() => page.getByText("Last contact with").waitFor()) },
+  requests: { path: "/requests", text: "a grant that expires" },
+  team: { path: "/team", text: "Create CI token" },
   principals: { path: "/access", text: "user/storefront" },
   principal: { path: "/access/principal?name=user/storefront", text: "Preview deployments" },
   policy: { path: "/access/policy?name=read-shop-prod", text: "no mistakes" },
@@ -107,6 +113,7 @@ describeConsole(
   (harness) => {
     before(() => seedSecrets(harness));
     before(() => seedOperations(harness));
+    before(() => seedEnvironments(harness));
 
     for (const [name, { path, text, prepare }] of Object.entries(shots)) {
       it(name, async () => {
