@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "mocha";
 import { button } from "./actions.ts";
-import { dialogOf, shown, submitDialog } from "./steps.ts";
+import { dialogOf, navigate, shown, submitDialog } from "./steps.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";
 
 const policyOf = (Action: string) =>
@@ -25,12 +25,12 @@ describeConsole("the access and key screens", (harness) => {
     await shown(page, "A change applies immediately");
     await screenshot(page, "policy");
 
-    await page.getByRole("link", { name: "Access", exact: true }).first().click();
+    await page.getByRole("link", { name: "People and access", exact: true }).first().click();
     await page.getByRole("tab", { name: "Groups" }).click();
     await submitDialog(page, ["Create group"], { Name: "billing" });
     await submitDialog(page, ["Attach policy"], { "Managed policy": "read-billing" });
     await page.getByRole("link", { name: "read-billing" }).waitFor();
-    await page.getByRole("link", { name: "Access", exact: true }).first().click();
+    await page.getByRole("link", { name: "People and access", exact: true }).first().click();
     await page.getByRole("tab", { name: "Principals" }).click();
     await submitDialog(page, ["Create principal"], { Name: "invoicer" });
     await submitDialog(page, ["Add to group"], { Group: "group/billing" });
@@ -91,7 +91,7 @@ describeConsole("the access and key screens", (harness) => {
     const token = await harness.createUser("viewer", [{ Effect: "Allow", Action, Resource: "*" }]);
     const page = await harness.open("/access", { token });
     await page.getByRole("link", { name: "user/viewer" }).waitFor();
-    assert.deepEqual(await page.getByRole("tab").allTextContents(), ["Principals"]);
+    assert.deepEqual(await page.getByRole("tab").allTextContents(), ["Requests", "Principals"]);
     await page.getByRole("link", { name: "user/viewer" }).click();
     await page.getByRole("link", { name: "viewer", exact: true }).last().waitFor();
     assert.equal(await page.getByRole("button", { name: /Delete|Create|Attach|Add/ }).count(), 0);
@@ -109,6 +109,62 @@ describeConsole("the access and key screens", (harness) => {
     const administrator = await harness.open(page.url().replace(/^.*\/console/, ""));
     await shown(administrator, /user\/viewer may not call kms:ListKeys/);
     await checkAccessibility(administrator);
+  });
+
+  it("has one entry for people and access, and an address for each of its main tabs", async () => {
+    const page = await harness.open("/secrets");
+    const entry = page
+      .getByRole("navigation", { name: "Screens" })
+      .getByRole("link", { name: /people|access|team/i });
+    await entry.click();
+    await page.getByRole("tab", { name: "Requests", selected: true }).waitFor();
+
+    const tabs = {
+      "/people": "People",
+      "/team": "Team",
+      "/access": "Principals",
+      "/requests?id=unknown": "Requests",
+    };
+    for (const [path, name] of Object.entries(tabs)) {
+      await navigate(page, path);
+      await page.getByRole("tab", { name, selected: true }).waitFor();
+      assert.equal(await entry.getAttribute("aria-current"), "page");
+    }
+    await shown(page, "Request unknown");
+    await checkAccessibility(page);
+    await page.goBack();
+    await shown(page, "Page not found");
+  });
+
+  it("keeps the name that a request for access came from", async () => {
+    const token = await harness.createUser("requester");
+    await harness.createUser("approver");
+    for (const prefix of ["till/prod/", "till/staging/"]) {
+      await harness.client.createSecret({ name: `${prefix}KEY`, secretString: "x" });
+      await harness.client.putApprovalRule({
+        prefix,
+        level: "read",
+        approvers: ["user/approver"],
+        requesters: ["user/requester"],
+      });
+    }
+    const page = await harness.open("/secret/till/staging/KEY", { token });
+
+    await page.getByRole("link", { name: "Request access" }).click();
+    await submitDialog(page, ["Request access"], { Reason: "From a secret" });
+    await shown(page.getByRole("row", { name: "From a secret" }), "read till/staging/");
+    assert.deepEqual(await page.getByRole("tab").allTextContents(), ["Requests"]);
+
+    await navigate(page, "/secrets?folder=till/prod/&tab=secrets");
+    await page.getByRole("link", { name: "Request access" }).click();
+    await button(page, "Request access").click();
+    assert.equal(
+      await dialogOf(page).getByLabel("Folder or secret").first().inputValue(),
+      "till/prod/",
+    );
+    await dialogOf(page).getByLabel("Reason").fill("From a folder");
+    await button(dialogOf(page), "Request access").click();
+    await shown(page.getByRole("row", { name: "From a folder" }), "read till/prod/ for");
   });
 
   it("binds the identities of a provider", async () => {

@@ -57,19 +57,23 @@ export function screensOf(folder: string, otherRegion: string): readonly Screen[
   const read: Call = ["read", "GetSecretValue", { secretId }];
   const history: Call = ["list", "GetSecretHistory", { secretId }];
   const tag: Call = ["write", "TagResource", { secretId, tags: [{ key: "team", value: "shop" }] }];
+  const requests: Call = ["list", "ListAccessRequests", {}];
   const audit: Call = ["policy", "SearchAudit", {}];
   const resourcePolicy = policyText({ Effect: "Allow", Principal: { AWS: "000000000000" }, Action: "secretsmanager:DescribeSecret", Resource: "*" });
   return [
     { path: "/secrets", text: folder, controls: [
       ["link", "Create secret", create],
-      ["link", "Access requests", ["list", "ListAccessRequests", {}]],
-      ["link", "People", ["manage", "ListPeople", {}]],
+      ["link", "People and access", requests],
       ["link", "Rotation", ["list", "ListRotations", {}]],
       ["link", "Overview", ["policy", "ListMembers", {}]],
-      ["link", "Access", ["policy", "ListPrincipals", {}]],
       ["link", "Regions and cluster", ["policy", "ListRegions", {}]],
       ["link", "Keys", ["policy", "ListKeys", {}]],
       ["link", "Audit", audit],
+    ] },
+    { path: "/access", text: "a grant that expires", controls: [
+      ["tab", "Requests", requests],
+      ["tab", "People", ["manage", "ListPeople", {}]],
+      ["tab", "Principals", ["policy", "ListPrincipals", {}]],
     ] },
     { path: `/secrets?folder=${folder}`, text: "rolled-back", controls: [
       ["textbox", "New variable", importing],

@@ -8,7 +8,9 @@ import { clientSecret, startIdentityProvider, type IdentityProvider } from "./id
 import { signOn } from "./sign-on.ts";
 import { dialogOf, shown, submitDialog } from "./steps.ts";
 
-const accounts = { dana: ["developers"], lee: ["leads"], quinn: ["qa"], ada: ["platform"] };
+/** A group, although it is named like an address. */
+const platform = "platform@example.com";
+const accounts = { dana: ["developers"], lee: ["leads"], quinn: ["qa"], ada: [platform] };
 const five = ["A_KEY", "B_KEY", "C_KEY", "D_KEY", "E_KEY"];
 
 describeConsole(
@@ -60,16 +62,22 @@ describeConsole(
       await test();
 
       await shown(page, "The test of company signed in ada@example.com");
-      await shown(page, "Groups: platform.");
+      await shown(page, `Groups: ${platform}.`);
       await page.getByRole("button", { name: /^Signed in as .*user\/admin/ }).waitFor();
       await harness.client.createPrincipal({ principal: "role/team-administrator" });
-      await submitDialog(page, ["Add administrator"], { "Group or address": "platform" });
+      const add = async (name: string, who: string) => {
+        await button(page, "Add administrator").click();
+        await dialogOf(page).getByLabel("Group or address").fill(who);
+        await page.getByRole("radio", { name }).check();
+        await button(dialogOf(page), "Add administrator").click();
+      };
+      await add("Group", platform);
       await shown(page, "exists for another purpose");
       await harness.client.deletePrincipal({ principal: "role/team-administrator" });
       await confirm(page, "Add administrator");
-      await submitDialog(page, ["Add administrator"], { "Group or address": "sam@example.com" });
-      await page.getByRole("rowheader", { name: "sam@example.com" }).waitFor();
-      await page.getByRole("rowheader", { name: "platform" }).waitFor();
+      await add("Person", "sam@example.com");
+      await page.getByRole("row", { name: "sam@example.com Person" }).waitFor();
+      await page.getByRole("row", { name: `${platform} Group` }).waitFor();
       await checkAccessibility(page);
       await screenshot(page, "team");
     });
@@ -222,7 +230,7 @@ describeConsole(
       const lee = await as("lee", `/requests?id=${id}`);
       await lee.getByRole("button", { name: /^Approve the request of dana@example.com/ }).click();
       await confirm(lee, "Approve");
-      await link(lee, "People").click();
+      await lee.getByRole("tab", { name: "People" }).click();
       await shown(lee.getByRole("row", { name: /dana@/ }), /read shop\/prod\/ until /);
       await page.goto(await harness.url("/secrets?folder=shop/"));
       await button(page, "Reveal shop/prod/LIVE_KEY").click();

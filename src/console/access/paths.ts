@@ -11,5 +11,5 @@ export function policyPath(name: string, holder?: string): string {
 }
 
 export function accessCrumbs(tab: string): Crumb[] {
-  return [{ text: "Access", path: `/access?tab=${tab}` }];
+  return [{ text: "People and access", path: `/access?tab=${tab}` }];
 }

@@ -1,7 +1,13 @@
-// Access: principals, groups, policies and identity providers, the simulator, and denials.
+// People and access: one page of tabs, and the pages that they link to.
 import type { ReactNode } from "react";
-import { Navigate, Route, Routes } from "react-router";
-import { Page } from "../ui/page.tsx";
+import { Navigate, Route, Routes, useLocation } from "react-router";
+import { Requests } from "../grants/requests.tsx";
+import { PersonPage } from "../people/person.tsx";
+import { People } from "../people/tab.tsx";
+import { Team } from "../team/tab.tsx";
+import { useCan } from "../ui/can.ts";
+import { withQuery } from "../ui/links.ts";
+import { Page, PermittedPage } from "../ui/page.tsx";
 import { PermittedTabs } from "../ui/permitted-tabs.tsx";
 import { DecisionPage, Simulator } from "./decisions.tsx";
 import { GroupPage, Groups } from "./groups.tsx";
@@ -10,6 +16,9 @@ import { PrincipalPage, Principals } from "./principals.tsx";
 import { Providers } from "./providers.tsx";
 
 const tabs = [
+  { id: "requests", label: "Requests", needs: "ListAccessRequests", content: <Requests /> },
+  { id: "people", label: "People", needs: "ListPeople", content: <People /> },
+  { id: "team", label: "Team", needs: "SetSingleSignOn", content: <Team /> },
   { id: "principals", label: "Principals", needs: "ListPrincipals", content: <Principals /> },
   { id: "groups", label: "Groups", needs: "ListGroups", content: <Groups /> },
   { id: "policies", label: "Policies", needs: "ListPolicies", content: <Policies /> },
@@ -23,9 +32,24 @@ const tabs = [
 ] as const;
 
 export function Screen(): ReactNode {
+  const { pathname, search } = useLocation();
+  const [, first] = pathname.split("/");
+  const query = Object.fromEntries(new URLSearchParams(search));
+  const mayListPeople = useCan("ListPeople");
+  if (first === "people" && query["who"]) {
+    return (
+      <PermittedPage title="People" if={mayListPeople} to="list people">
+        <PersonPage who={query["who"]} />
+      </PermittedPage>
+    );
+  }
+  // Three tabs also have an address of their own, which webhooks and bookmarks use.
+  if (first !== "access") {
+    return <Navigate to={withQuery("/access", { ...query, tab: first })} replace />;
+  }
   const lists = (
-    <Page title="Access" description="Who can sign in, and what their policies allow.">
-      <PermittedTabs tabs={tabs} />
+    <Page title="People and access">
+      <PermittedTabs tabs={tabs} initial="principals" />
     </Page>
   );
   return (

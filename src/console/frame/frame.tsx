@@ -142,24 +142,29 @@ function TopBar({
 const icons: Readonly<Record<string, IconProps.Name>> = {
   "/": "grid-view",
   "/secrets": "lock-private",
-  "/team": "settings",
   "/incidents": "security",
   "/scan": "search",
   "/rotation": "refresh",
   "/regions": "globe",
-  "/access": "user-profile",
-  "/people": "group",
+  "/requests": "group",
   "/keys": "key",
   "/audit": "history",
   "/usage": "list-view",
 };
 
+/** The entry that is marked for a screen which has none. */
+const entryOf: Readonly<Record<string, string>> = {
+  "/secret": "/secrets",
+  "/access": "/requests",
+  "/people": "/requests",
+};
+
 function Navigation({ offered }: { readonly offered: readonly ScreenRow[] }): ReactNode {
   const [, first = ""] = useLocation().pathname.split("/");
-  const waiting = useRequestsToDecide(offered);
+  const waiting = useRequestsToDecide();
   return (
     <SideNavigation
-      activeHref={href(first === "secret" ? "/secrets" : `/${first}`)}
+      activeHref={href(entryOf[`/${first}`] ?? `/${first}`)}
       items={offered.map((row) => ({
         type: "link",
         text: row.title ?? "",
@@ -176,8 +181,8 @@ function Navigation({ offered }: { readonly offered: readonly ScreenRow[] }): Re
   );
 }
 
-function useRequestsToDecide(offered: readonly ScreenRow[]): number {
-  const enabled = offered.some(({ path }) => path === "/requests");
+function useRequestsToDecide(): number {
+  const enabled = useCan("ListAccessRequests") === true;
   const request = { state: "pending" } as const;
   const pending = useWholeList("ListAccessRequests", { enabled, request, refetchMs: 30_000 });
   const checks = (pending.data?.items ?? []).map(({ id }) => ["ApproveAccessRequest", id] as const);

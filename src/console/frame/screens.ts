@@ -22,14 +22,14 @@ export const screens: readonly ScreenRow[] = [
   { path: "/secret/*", load: () => import("../secret/screen.tsx") },
   { path: "/compare", load: () => import("../compare/screen.tsx") },
   { path: "/scan", title: "Scan", needs: ["ListSecrets"], load: () => import("../scan/screen.tsx") },
-  { path: "/requests", title: "Access requests", needs: ["ListAccessRequests"], load: () => import("../grants/screen.tsx") },
-  { path: "/people", title: "People", needs: ["ListPeople"], load: () => import("../people/screen.tsx") },
-  { path: "/team", title: "Team", needs: ["SetSingleSignOn"], load: () => import("../team/screen.tsx") },
+
+  // People and access. The entry opens the first tab that the user may see.
+  { path: "/requests", title: "People and access", needs: ["ListAccessRequests", "ListPeople", "SetSingleSignOn", "ListPrincipals", "ListGroups", "ListPolicies", "ListIdentityProviders", "TestAccess"], load: () => import("../access/screen.tsx") },
+  ...["/people", "/team", "/access/*"].map((path) => ({ path, load: () => import("../access/screen.tsx") })),
 
   // Operations
   { path: "/rotation/*", title: "Rotation", needs: ["ListRotations", "RotateSecret"], load: () => import("../rotation/screen.tsx") },
   { path: "/regions/*", title: "Regions and cluster", needs: ["ListRegions", "ListMembers"], load: () => import("../regions/screen.tsx") },
-  { path: "/access/*", title: "Access", needs: ["ListPrincipals", "ListGroups", "ListPolicies", "ListIdentityProviders", "TestAccess"], load: () => import("../access/screen.tsx") },
   { path: "/keys/*", title: "Keys", needs: ["ListKeys"], load: () => import("../keys/screen.tsx") },
 
   // Records

@@ -2,6 +2,7 @@
 import Button from "@cloudscape-design/components/button";
 import type { ReactNode } from "react";
 import type { PersonDescription } from "../../generated/public-contract.ts";
+import { accessCrumbs } from "../access/paths.ts";
 import { GrantButton } from "../grants/grant-button.tsx";
 import { GrantsPanel } from "../grants/grants-panel.tsx";
 import { useCall } from "../ui/calls.ts";
@@ -13,7 +14,7 @@ import { Panel, Properties } from "../ui/panels.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 
-const parents = [{ text: "People", path: "/people" }];
+const parents = accessCrumbs("people");
 
 export function groupNames({ groups }: PersonDescription): readonly string[] {
   return groups.map((each) => each.slice(each.indexOf("/") + 1));

@@ -109,7 +109,7 @@ function Folder(props: {
     >
       {alerts}
       {mayList === false && !hasUnsaved() ? (
-        <OpenByName />
+        <OpenByName folder={folder} />
       ) : (
         <PermittedTabs tabs={tabs} initial={initial} />
       )}
@@ -118,7 +118,7 @@ function Folder(props: {
 }
 
 /** For a user who may use some secrets, but not list them. */
-function OpenByName(): ReactNode {
+function OpenByName({ folder }: { readonly folder: string }): ReactNode {
   const navigate = useNavigate();
   const [name, setName] = useState("");
   const form = (
@@ -141,7 +141,7 @@ function OpenByName(): ReactNode {
   return (
     <Empty title="You may not list secrets" action={form}>
       Ask an administrator for access to a folder. If you may use a secret, open it by its name.{" "}
-      <RequestAccessLink />
+      <RequestAccessLink prefix={folder} />
     </Empty>
   );
 }

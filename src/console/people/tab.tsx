@@ -4,51 +4,39 @@ import type { ReactNode } from "react";
 import type { PersonDescription } from "../../generated/public-contract.ts";
 import { useCan } from "../ui/can.ts";
 import { personPath, withQuery } from "../ui/links.ts";
-import { PermittedPage, Page } from "../ui/page.tsx";
 import { ListPanel } from "../ui/panels.tsx";
 import { PageLink, Secondary } from "../ui/text.tsx";
-import { useParameter } from "../ui/search.ts";
 import { Loaded } from "../ui/states.tsx";
 import { formatTime, Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
-import { addressNote, groupNames, PersonPage } from "./person.tsx";
+import { addressNote, groupNames } from "./person.tsx";
 
-export function Screen(): ReactNode {
-  const [who] = useParameter("who");
+export function People(): ReactNode {
   return (
-    <PermittedPage title="People" if={useCan("ListPeople")} to="list people">
-      {who === "" ? <People /> : <PersonPage who={who} />}
-    </PermittedPage>
-  );
-}
-
-function People(): ReactNode {
-  return (
-    <Page title="People" description="Everyone who has signed in through an identity provider.">
-      <Loaded query={useWholeList("ListPeople")}>
-        {(list) => (
-          <ListPanel
-            {...list}
-            items={list.items.toSorted((one, other) => textOf(one).localeCompare(textOf(other)))}
-            title="People"
-            textOf={textOf}
-            empty="Nobody has signed in yet. People appear here after their first single sign-on."
-            columns={{
-              Person: (each) => <Name {...each} />,
-              Groups: (each) => <Few of={groupNames(each)} />,
-              Access: ({ grants, isOffboarded }) =>
-                isOffboarded === true ? (
-                  <StatusIndicator type="stopped">Offboarded</StatusIndicator>
-                ) : (
-                  <Few of={[...new Set(grants.map(accessOf))]} />
-                ),
-              "Last sign-in": ({ lastSignInDate }) => <Time at={lastSignInDate} />,
-              Actions: (each) => <Steps {...each} />,
-            }}
-          />
-        )}
-      </Loaded>
-    </Page>
+    <Loaded query={useWholeList("ListPeople")}>
+      {(list) => (
+        <ListPanel
+          {...list}
+          items={list.items.toSorted((one, other) => textOf(one).localeCompare(textOf(other)))}
+          title="People"
+          description="Everyone who has signed in through an identity provider."
+          textOf={textOf}
+          empty="Nobody has signed in yet. People appear here after their first single sign-on."
+          columns={{
+            Person: (each) => <Name {...each} />,
+            Groups: (each) => <Few of={groupNames(each)} />,
+            Access: ({ grants, isOffboarded }) =>
+              isOffboarded === true ? (
+                <StatusIndicator type="stopped">Offboarded</StatusIndicator>
+              ) : (
+                <Few of={[...new Set(grants.map(accessOf))]} />
+              ),
+            "Last sign-in": ({ lastSignInDate }) => <Time at={lastSignInDate} />,
+            Actions: (each) => <Steps {...each} />,
+          }}
+        />
+      )}
+    </Loaded>
   );
 }
 

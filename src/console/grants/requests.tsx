@@ -1,4 +1,5 @@
 // Access requests: one's own, and those that one may decide. A webhook's link names one.
+import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator, {
   type StatusIndicatorProps,
 } from "@cloudscape-design/components/status-indicator";
@@ -7,7 +8,6 @@ import type { AccessRequestDescription } from "../../generated/public-contract.t
 import { useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { shownName } from "../ui/links.ts";
-import { Page } from "../ui/page.tsx";
 import { ListPanel } from "../ui/panels.tsx";
 import { PageLink, Secondary } from "../ui/text.tsx";
 import { useParameter } from "../ui/search.ts";
@@ -20,7 +20,7 @@ import { accessOf, RequestButton } from "./request-button.tsx";
 
 type Request = AccessRequestDescription;
 
-export function Screen(): ReactNode {
+export function Requests(): ReactNode {
   const [id] = useParameter("id");
   const [prefix] = useParameter("prefix");
   const [who] = useParameter("who");
@@ -28,11 +28,7 @@ export function Screen(): ReactNode {
   const query = useWholeList("ListAccessRequests", { request, refetchMs: 5_000 });
   const [alerts, onWarnings] = useWarnings();
   return (
-    <Page
-      title="Access requests"
-      description="An approved request is a grant that expires."
-      actions={<RequestButton prefix={prefix} variant="primary" />}
-    >
+    <SpaceBetween size="l">
       {alerts}
       <Loaded query={query}>
         {(list) => (
@@ -40,7 +36,14 @@ export function Screen(): ReactNode {
             {...list}
             items={list.items.filter((each) => id === "" || each.id === id).sort(byUrgency)}
             title={id === "" ? `Requests${who && ` of ${shownName(who)}`}` : `Request ${id}`}
-            description={id + who !== "" && <PageLink to="/requests">Show all requests</PageLink>}
+            description={
+              id + who === "" ? (
+                "An approved request is a grant that expires."
+              ) : (
+                <PageLink to="/requests">Show all requests</PageLink>
+              )
+            }
+            actions={<RequestButton prefix={prefix} variant="primary" />}
             textOf={(each) => [each.id, each.requester, each.prefix, each.state].join(" ")}
             empty={
               id === ""
@@ -75,7 +78,7 @@ export function Screen(): ReactNode {
           />
         )}
       </Loaded>
-    </Page>
+    </SpaceBetween>
   );
 }
 

@@ -10,7 +10,6 @@ import { codeOf } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { ChangeButton, ShownOnce } from "../ui/change-button.tsx";
 import { useSession } from "../ui/holders.tsx";
-import { Page, PermittedPage } from "../ui/page.tsx";
 import { ListPanel, Panel } from "../ui/panels.tsx";
 import { PageLink } from "../ui/text.tsx";
 import { Loaded } from "../ui/states.tsx";
@@ -20,17 +19,7 @@ import { holderPath } from "../access/paths.ts";
 import { SignOnPanel } from "./sign-on.tsx";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
-export function Screen(): ReactNode {
-  return (
-    <PermittedPage title="Team" if={useCan("SetSingleSignOn")} to="set up a team">
-      <Page title="Team" description="How people sign in, and who may use which environment.">
-        <Team />
-      </Page>
-    </PermittedPage>
-  );
-}
-
-function Team(): ReactNode {
+export function Team(): ReactNode {
   const mayGrant = useCan("ListGrants");
   return (
     <Loaded query={useSession()}>
@@ -66,16 +55,35 @@ async function prepareRole(): Promise<void> {
   await call("PutPolicy", { holder: role, policyName: "administer", policyDocument });
 }
 
-function Administrators({ session: { sso = [] } }: { readonly session: Session }): ReactNode {
+/** It has no default, because some providers name their groups like addresses. */
+const kindField = {
+  label: "Kind",
+  kind: "radio",
+  initial: "",
+  choices: ["Group", "Person"].map((label) => ({ value: label, label })),
+} as const;
+
+interface Administrator {
+  readonly binding: Readonly<Record<"provider" | "identityId" | "principal", string>>;
+  readonly who: string;
+  readonly kind: "Group" | "Person";
+}
+
+function useAdministrators(): readonly Administrator[] {
   const providers = useWholeList("ListIdentityProviders").data?.items ?? [];
-  const items = providers.flatMap(({ provider = "", identities }) =>
+  return providers.flatMap(({ provider = "", identities }) =>
     identities
       .filter(({ principal }) => principal === role)
       .map(({ identityId = "", claims }) => ({
         binding: { provider, identityId, principal: role },
         who: claims.map(({ value }) => value).join(", "),
+        kind: claims.some(({ key }) => key === "email") ? "Person" : "Group",
       })),
   );
+}
+
+function Administrators({ session: { sso = [] } }: { readonly session: Session }): ReactNode {
+  const items = useAdministrators();
   const choices = sso.map(({ provider: value, label }) => ({ value, label }));
   const add = (
     <ChangeButton
@@ -84,15 +92,17 @@ function Administrators({ session: { sso = [] } }: { readonly session: Session }
       fields={{
         name: { label: "Provider", choices, when: () => choices.length > 1 },
         who: { label: "Group or address", placeholder: "leads" },
+        kind: kindField,
       }}
-      request={async ({ name, who }) => {
+      request={async ({ name, who, kind }) => {
         const [provider, value] = [`provider/${name}`, who.trim()];
-        if (items.some((each) => each.who === value && each.binding.provider === provider)) {
+        const alike = items.filter((each) => each.who === value && each.kind === kind);
+        if (alike.some(({ binding }) => binding.provider === provider)) {
           throw new Error(`${value} is already an administrator.`);
         }
         await prepareRole();
         const { groupsClaim = "groups" } = sso.find((each) => each.provider === name) ?? {};
-        const key = value.includes("@") ? "email" : groupsClaim;
+        const key = kind === "Person" ? "email" : groupsClaim;
         return { provider, principal: role, claims: [{ key, value }] };
       }}
       success="Added. It applies from their next sign-in."
@@ -116,6 +126,7 @@ function Administrators({ session: { sso = [] } }: { readonly session: Session }
       empty="No group or person has been made an administrator here."
       columns={{
         "Group or address": ({ who }) => <span className="wrap">{who}</span>,
+        Kind: ({ kind }) => kind,
         Provider: ({ binding }) => binding.provider.replace("provider/", ""),
         Actions: ({ binding, who }) => (
           <ChangeButton
