@@ -3,6 +3,8 @@
 
 /** Its value is the mark: `true`, or the keys of a JSON value, separated by spaces. */
 export const plainTag = "holdfast:plain";
+/** Its value is the date on which the secret's value stops working. */
+export const expiryTag = "holdfast:expires-at";
 /** A tag outlives a value, so this mark holds only while `markFor` finds the value a setting. */
 export const autoMark = "auto";
 

@@ -4,13 +4,14 @@ import { parseDotenv } from "../../base/dotenv.ts";
 import { printErr } from "../../base/terminal.ts";
 import { decodeText, readFailure, TextError } from "../../base/text-file.ts";
 import { isSameContent, type Wanted } from "../../contract/environment/changes.ts";
+import { renamedFrom } from "../../contract/environment/protection.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { CommandFailure, reportFailure, SilentExit, UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { editBytes, wantsAnotherEdit } from "../local/editor.ts";
 import { environmentOf } from "../run/project.ts";
 import { DraftFile, draftIn, editableValues, editorText, type Draft } from "./draft.ts";
-import { idsIn, planFor, save } from "./save.ts";
+import { idsIn, planFor, requirePossible, save } from "./save.ts";
 import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 
@@ -101,9 +102,25 @@ async function store(
       "The next edit shows their value beside yours.",
     );
   }
+  await protectRenamed(latest, wanted);
   const stored = new Set([...before.values()].flatMap(idsIn));
   const plan = await planFor(latest, wanted, { ...options, isTyped: (id) => !stored.has(id) });
   return save(latest, plan, options, self);
+}
+
+/** A new variable that has the value of a removed one is a rename. Throws `CommandFailure`. */
+async function protectRenamed(session: Session, wanted: Map<string, Wanted>): Promise<void> {
+  const removed = [...wanted].flatMap(([name, { value }]) =>
+    value === undefined ? (session.variables.get(name) ?? []) : [],
+  );
+  for (const [name, { value }] of wanted) {
+    const former = removed.filter((each) => isSameContent(each.value, value));
+    if (former.length === 0 || session.variables.get(name)?.prefix === session.home) continue;
+    const wish = await renamedFrom(session.client, former);
+    if ("reason" in wish)
+      {requirePossible(session, [{ name, action: "cannot", notes: [wish.reason] }]);}
+    else wanted.set(name, { ...wish, value });
+  }
 }
 
 /** Throws `UsageError`. */

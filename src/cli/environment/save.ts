@@ -146,6 +146,12 @@ export async function save(
 ): Promise<Output> {
   const { steps, changes } = plan;
   const { skipped = [], dryRun = false, yes = false } = options;
+  if (session.definition && steps.some(({ obstacle }) => obstacle === "reference")) {
+    // The rejection advises --force, so a dry run first names every environment that would break.
+    await prepared(session, plan, { force: true, isEarly: true }, self).catch((error: unknown) => {
+      if (!isCallError(error)) throw error;
+    });
+  }
   requirePossible(session, steps);
   if (session.isBareFolder && session.folders.at(-1)?.secrets.length === 0) {
     await (await import("../guesses/names.ts")).warnIfMistyped(session.client, session.home, self);

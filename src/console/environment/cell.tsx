@@ -2,6 +2,7 @@
 import Button from "@cloudscape-design/components/button";
 import {
   memo,
+  useId,
   useLayoutEffect,
   useRef,
   useState,
@@ -15,6 +16,7 @@ import { notifyError } from "../ui/notifications.tsx";
 import { useUnsaved } from "../ui/unsaved.tsx";
 import { withLineEnds } from "../values/draft.ts";
 import { copyValue } from "../values/reveal.ts";
+import { Details } from "./details.tsx";
 import type { Cell } from "./rows.ts";
 import type { Sheet } from "./sheet.ts";
 
@@ -28,21 +30,20 @@ function keepFocus(event: MouseEvent): void {
 const mask = "••••••••";
 
 export const GridCell = memo((props: Props): ReactNode => {
-  const { prefix, name, state, staged, mayEdit, sheet, secretName = "" } = props;
+  const { prefix, name, state, staged, mayEdit, isMasked = false, sheet, secretName = "" } = props;
   const [isOpen, setOpen] = useState(false);
   const open = (): void => {
     setOpen(true);
   };
   const isEditor = state === "value" || mayEdit === true;
-  const isMasked = state === "value" && props.text === undefined && staged !== "removed";
   const reveal = async (): Promise<void> => {
     if (state === "closed") return sheet.read((secret) => secret.name === secretName);
-    await sheet.valueOf(prefix, name);
+    await sheet.resolve(prefix, name);
     sheet.reveal([...(sheet.store.get().revealed ?? []), prefix + name]);
   };
   const verb = state === "closed" ? "Read" : "Reveal";
   return (
-    <td className={staged ?? (state === "missing" ? "missing" : undefined)}>
+    <td className={staged ?? (state === "missing" ? "missing" : props.source && "inherited")}>
       <div className="grid-cell">
         <span className="shown">
           <Content {...props} />
@@ -52,6 +53,7 @@ export const GridCell = memo((props: Props): ReactNode => {
             type="button"
             className="cover"
             aria-label={`${mayEdit ? "Edit" : "View"} ${prefix}${name}`}
+            data-cell={prefix + name}
             tabIndex={isOpen ? -1 : 0}
             onFocus={open}
             onClick={open}
@@ -77,12 +79,31 @@ export const GridCell = memo((props: Props): ReactNode => {
         )}
         {isOpen && isEditor && <Editor {...props} onOpen={setOpen} />}
       </div>
-      {props.problem !== undefined && <div className="note">{props.problem}</div>}
+      <Notes {...props} />
     </td>
   );
 });
 
-function Content({ state, text, tag, staged }: Cell): ReactNode {
+function Notes({ source, overrides, staged, note, expiry, problem }: Cell): ReactNode {
+  const isExpired = Date.parse(expiry ?? "") <= Date.now();
+  return (
+    <>
+      {source !== undefined && <div className="note line">from {source}</div>}
+      {overrides !== undefined && (
+        <div className="note line">
+          {staged === "removed" ? "again from" : "overrides"} {overrides}
+        </div>
+      )}
+      {note !== undefined && <div className="note line">{note}</div>}
+      {expiry !== undefined && (
+        <div className="note line">{isExpired ? <b>Expired {expiry}</b> : `Expires ${expiry}`}</div>
+      )}
+      {problem !== undefined && <div className="note">{problem}</div>}
+    </>
+  );
+}
+
+function Content({ state, text: stored, resolved: text = stored, tag, staged }: Cell): ReactNode {
   const words = { missing: "Missing", unknown: "Not known", other: text, closed: "Not read" };
   const word = staged === "removed" ? "Removed" : state === "value" ? undefined : words[state];
   return (
@@ -108,7 +129,10 @@ function neighbour(from: HTMLElement, step: 1 | -1): HTMLElement | undefined {
 }
 
 function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): ReactNode {
-  const { prefix, name, text, mayEdit, sheet, onOpen } = props;
+  const { prefix, name, text, sheet, onOpen } = props;
+  const [isOverriding, setOverriding] = useState(false);
+  const source = isOverriding ? undefined : props.source;
+  const mayEdit = props.mayEdit === true && source === undefined;
   const [typed, setTyped] = useState<string>();
   useUnsaved(typed === undefined ? "none" : "unsaved");
   const area = useSelected(typed === undefined ? text : null);
@@ -119,6 +143,20 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
       sheet.stage(prefix, [[name, { value: typed, isTyped: true }]]);
     }
     setTyped(undefined);
+  };
+  const detailsId = useId();
+  // The pressed button goes away, so the focus moves first.
+  const onOverride = (): void => {
+    area.current?.focus();
+    area.current?.select();
+    setOverriding(true);
+    setTyped(text);
+  };
+  const onRemove = (): void => {
+    area.current?.focus();
+    setOverriding(false);
+    setTyped(undefined);
+    sheet.stage(prefix, [[name, { value: undefined }]]);
   };
   const value = typed ?? text ?? "";
   const onKeyDown = (event: KeyboardEvent<HTMLTextAreaElement>): void => {
@@ -146,10 +184,11 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
         autoFocus
         className="mono"
         aria-label={`Value of ${prefix}${name}`}
+        aria-describedby={detailsId}
         value={value.replace(/\r\n?/g, "\n")}
         placeholder={mayEdit ? name : mask}
         rows={Math.min(12, value.split("\n").length + Math.floor(value.length / 44))}
-        readOnly={mayEdit !== true}
+        readOnly={!mayEdit}
         autoComplete="off"
         autoCapitalize="off"
         spellCheck={false}
@@ -159,6 +198,9 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
         }}
       />
       <Tools {...props} />
+      <div className="details" id={detailsId} onMouseDown={keepFocus}>
+        <Details {...props} {...{ source, onOverride, onRemove }} />
+      </div>
     </div>
   );
 }
@@ -197,6 +239,7 @@ function Tools({ prefix, name, state, staged, secretName, sheet, ...cell }: Prop
         })}
       {staged === undefined &&
         cell.mayRemove &&
+        cell.overrides === undefined &&
         tool("Remove", "remove", () => {
           sheet.stage(prefix, [[name, { value: undefined }]]);
         })}

@@ -1,6 +1,7 @@
 // What the grid needs before it reads a value: its folders, their secrets and the user's rights.
 import { isUsualEnvironment } from "../../contract/environment/stages.ts";
-import { foldersIn, type LoadedFolder } from "../../contract/environment/load.ts";
+import { foldersIn, secretIn, type LoadedFolder } from "../../contract/environment/load.ts";
+import type { FolderSecret } from "../../contract/environment/variables.ts";
 import { codeOf, read } from "../ui/calls.ts";
 import { allowedAmong } from "../ui/can.ts";
 import { inOrder, insideOf, lastPart, maxColumns } from "./inside.ts";
@@ -8,6 +9,8 @@ import { inOrder, insideOf, lastPart, maxColumns } from "./inside.ts";
 export interface Column extends LoadedFolder {
   /** The folders that its definition includes. */
   readonly included: readonly LoadedFolder[];
+  /** The secrets elsewhere that its definition, or an included one, uses. */
+  readonly used: readonly FolderSecret[];
   /** Whether the region can check a change against the environments that it reaches. */
   readonly isUpgraded: boolean;
   /** Set if all of its secrets are replicas. A variable added here would never get there. */
@@ -24,7 +27,12 @@ async function columnOf(prefix: string, region: string): Promise<Column | undefi
   const checks = ["GetSecretValue", "PutSecretValue", "DeleteSecret", "TagResource"].map(
     (action) => ({ action: `holdfast:${action}`, resource: `${prefix}NEW_VARIABLE` }),
   );
-  const loading = read("GetEnvironment", { name: prefix, folders: [prefix], view: "secrets" });
+  const loading = read("GetEnvironment", {
+    name: prefix,
+    folders: [prefix],
+    view: "secrets",
+    withDetails: true,
+  });
   const [environment, { allowed }] = await Promise.all([
     loading.catch((error: unknown) => {
       // The folder is too large, or has a name that no environment can have.
@@ -47,6 +55,8 @@ async function columnOf(prefix: string, region: string): Promise<Column | undefi
   return {
     ...folder,
     included,
+    used: environment?.used.map(secretIn) ?? [],
+    requestablePrefix: isPartial || !mayRead ? folder.requestablePrefix : undefined,
     own,
     primaryRegion,
     may,

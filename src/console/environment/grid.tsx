@@ -5,6 +5,7 @@ import FileInput from "@cloudscape-design/components/file-input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useQuery } from "@tanstack/react-query";
 import { useDeferredValue, useId, useLayoutEffect, useMemo, useState, type ReactNode } from "react";
+import { useSearchParams } from "react-router";
 import { folderPath } from "../ui/folders.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
@@ -18,10 +19,10 @@ import { Changes, type Stage } from "./changes.tsx";
 import { layoutOf } from "./columns.ts";
 import { maxColumns } from "./inside.ts";
 import { folderProblem, NameButton } from "./name-button.tsx";
-import { rowsOf, type Row } from "./rows.ts";
+import { isUncompared, rowsOf, type Row } from "./rows.ts";
 import { Sheet } from "./sheet.ts";
 import { isLocked, Table } from "./table.tsx";
-import { AddVariable, ReadButton, SelectionActions } from "./toolbar.tsx";
+import { AddVariable, ReadButton, SelectionActions, Uncompared } from "./toolbar.tsx";
 
 export interface GridProps {
   /** An application or an environment. Absent: only `prefixes`. */
@@ -100,11 +101,17 @@ interface EditingProps {
 function Editing({ sheet, folder, region, more }: EditingProps): ReactNode {
   const state = sheet.store.use();
   const { sides } = state;
-  const [view, setView] = useState(everything);
+  const [view, setView] = useState({
+    ...everything,
+    text: useSearchParams()[0].get("variable") ?? "",
+  });
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
   const [stage, setStage] = useState<Stage>();
   const all = useMemo(() => rowsOf(state, region), [state, region]);
   const rows = rowsIn(useDeferredValue(view), all);
+  const doubts = view.onlyDifferences
+    ? rowsIn({ ...everything, text: view.text }, all).filter(isUncompared)
+    : [];
   // Only what is on screen can be selected, so that nothing out of sight is changed.
   const names = rows
     .filter((row) => row.isVariable && chosen.has(row.name))
@@ -154,12 +161,13 @@ function Editing({ sheet, folder, region, more }: EditingProps): ReactNode {
           )}
         </Changes>
       )}
+      {doubts.length > 0 && <Uncompared sheet={sheet} rows={doubts} />}
       <Table
         {...{ sheet, sides, folder, rows }}
         selected={first === undefined ? undefined : chosen}
         onSelect={setChosen}
       />
-      {!sides.every(isLocked) && (
+      {!sides.every(isLocked) && doubts.length === 0 && (
         <Hint shown={rows.length} all={all.length} isWriter={first !== undefined} />
       )}
     </SpaceBetween>

@@ -1,4 +1,5 @@
 // Reads the current values of many secrets. The caller alone keeps them.
+import { contentOf } from "../../contract/environment/evaluator.ts";
 import type { Content } from "../../contract/environment/variables.ts";
 import { call } from "../api.ts";
 import { read } from "../ui/calls.ts";
@@ -10,15 +11,6 @@ export type Outcome =
   | { readonly problem: string };
 
 const [maxChecks, maxInBatch] = [100, 20];
-
-/** Bytes that are UTF-8 are text to a program too. */
-function contentOf(bytes: Uint8Array): Content {
-  try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    return bytes;
-  }
-}
 
 function outcomeOf({ versionId, secretString, secretBinary = new Uint8Array() }: Value): Outcome {
   return { versionId, value: secretString ?? contentOf(secretBinary) };

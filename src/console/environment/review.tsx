@@ -9,6 +9,7 @@ import { changesFor, type Plan, type Step } from "../../contract/environment/cha
 import {
   outsideReferences,
   withOutsideChecked,
+  withUses,
   type Presence,
 } from "../../contract/environment/outside.ts";
 import { isSetting } from "../../contract/environment/variables.ts";
@@ -19,6 +20,7 @@ import { Dialog } from "../ui/dialog.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
 import { plural } from "../ui/time.tsx";
 import { describeIfFound } from "../values/reveal.ts";
+import { Reach } from "./reach.tsx";
 import { useRisks } from "./risks.tsx";
 import { isOpen } from "./rows.ts";
 import type { Edit, Sheet, Side } from "./sheet.ts";
@@ -30,7 +32,12 @@ async function presenceOf(secretId: string): Promise<Presence> {
   return found === undefined || found.deletedDate !== undefined ? "missing" : "found";
 }
 
-function planOf(side: Side, presences: ReadonlyMap<string, Presence | undefined>): Plan {
+/** `stored` has the secrets that stored values refer to, which the user thus has not typed. */
+function planOf(
+  side: Side,
+  presences: ReadonlyMap<string, Presence | undefined>,
+  stored: readonly string[],
+): Plan {
   const { may, own, variables, primaryRegion } = side;
   const lost =
     primaryRegion === undefined
@@ -50,10 +57,13 @@ function planOf(side: Side, presences: ReadonlyMap<string, Presence | undefined>
   const checked = steps.map((step) =>
     withOutsideChecked(step, wanted.get(step.name)?.value, presences),
   );
-  return {
-    steps: [...refused, ...checked].filter(({ action }) => action !== "unchanged"),
-    changes,
-  };
+  const folders = [...side.included, side].map(({ prefix }) => prefix);
+  const typed = Array.from(wanted, ([name, { value, isTyped }]): [string, string[]] => [
+    name,
+    isTyped ? outsideReferences(value, folders).filter((id) => !stored.includes(id)) : [],
+  ]);
+  const shown = [...refused, ...checked].filter(({ action }) => action !== "unchanged");
+  return withUses({ steps: shown, changes }, side, new Map(typed));
 }
 
 function usePlans(sides: readonly Side[]): { plans: (Plan & Side)[]; isChecking: boolean } {
@@ -68,7 +78,10 @@ function usePlans(sides: readonly Side[]): { plans: (Plan & Side)[]; isChecking:
   const presences = new Map(
     ids.map((id, at) => [id, found[at]?.isError ? "hidden" : found[at]?.data] as const),
   );
-  const plans = edited.map((side) => ({ ...side, ...planOf(side, presences) }));
+  const stored = sides.flatMap(({ variables }) =>
+    [...variables.values()].flatMap(({ value }) => outsideReferences(value, [])),
+  );
+  const plans = edited.map((side) => ({ ...side, ...planOf(side, presences, stored) }));
   return { plans, isChecking: found.some(({ isPending }) => isPending) };
 }
 
@@ -174,6 +187,7 @@ function Planned({
   return (
     <div>
       <Box variant="h3">{prefix}</Box>
+      {plan.isUpgraded && <Reach source={prefix} />}
       <PlanTable items={items.toSorted((one, other) => isFirst(other) - isFirst(one))} />
     </div>
   );

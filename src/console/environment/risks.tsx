@@ -3,10 +3,10 @@ import Alert from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import { useState, type ReactNode } from "react";
-import type { Plan, Step } from "../../contract/environment/changes.ts";
-import { hasVariables } from "../../contract/environment/variables.ts";
+import type { Plan } from "../../contract/environment/changes.ts";
+import { hasVariables, isClosed } from "../../contract/environment/variables.ts";
 import { plural } from "../ui/time.tsx";
-import { isClosed, stampOf, type Sheet, type Side } from "./sheet.ts";
+import { stampOf, type Sheet, type Side } from "./sheet.ts";
 
 /** What its variable has become since the user began the edit. */
 function conflictsIn({ prefix, edits, variables, steps }: Plan & Side): string[] {
@@ -16,9 +16,15 @@ function conflictsIn({ prefix, edits, variables, steps }: Plan & Side): string[]
     .map(([name]) => `${prefix}${name} ${stampOf(variables.get(name)) ?? ""}`);
 }
 
+/** The server checks a removal from an environment that has a definition. */
+function removesUnchecked({ steps, definitionVersionId }: Plan & Side): boolean {
+  return definitionVersionId === undefined && steps.some(({ action }) => action === "delete");
+}
+
 /** The secrets whose values could change the plan: by a reference, or by a key of the same name. */
-function unreadIn({ prefix, secrets, steps }: Plan & Side): string[] {
-  const has = (action: Step["action"]): boolean => steps.some((step) => step.action === action);
+function unreadIn(plan: Plan & Side): string[] {
+  const { prefix, secrets, steps } = plan;
+  const creates = steps.some(({ action }) => action === "create");
   const removed = steps
     .filter(({ action }) => action === "delete")
     .map(({ source }) => source?.secret);
@@ -26,7 +32,7 @@ function unreadIn({ prefix, secrets, steps }: Plan & Side): string[] {
     .filter(
       (secret) => hasVariables(secret) && secret.value === undefined && !removed.includes(secret),
     )
-    .filter((secret) => has("delete") || (has("create") && isClosed(prefix, secret)))
+    .filter((secret) => removesUnchecked(plan) || (creates && isClosed(prefix, secret)))
     .map(({ name }) => name);
 }
 
@@ -37,7 +43,7 @@ export function useRisks(
   const [accepted, setAccepted] = useState<readonly string[]>([]);
   const conflicts = plans.flatMap(conflictsIn);
   const unread = plans.flatMap(unreadIn).filter((name) => !sheet.store.get().problems.has(name));
-  const removes = plans.some(({ steps }) => steps.some(({ action }) => action === "delete"));
+  const removes = plans.some(removesUnchecked);
   const isAccepted = (risks: readonly string[]): boolean =>
     risks.every((each) => accepted.includes(each));
   const waiver = (label: string, risks: readonly string[]): ReactNode => (

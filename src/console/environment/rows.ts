@@ -5,13 +5,16 @@ import { referencesIn } from "../../contract/environment/links.ts";
 import { looksLikeSetting } from "../../contract/obvious-settings.ts";
 import {
   hasVariables,
+  isClosed,
   isSetting,
+  markFor,
   type Content,
   type FolderSecret,
   type Variable,
 } from "../../contract/environment/variables.ts";
+import type { Result } from "../../contract/environment/results.ts";
 import { plural } from "../ui/time.tsx";
-import { isClosed, type Edit, type Side, type State } from "./sheet.ts";
+import { secretsOf, type Edit, type Side, type State } from "./sheet.ts";
 
 export interface Cell {
   readonly prefix: string;
@@ -20,6 +23,16 @@ export interface Cell {
   readonly state: "value" | "missing" | "unknown" | "closed" | "other";
   /** Absent while it is masked. */
   readonly text?: string | undefined;
+  /** What a program gets, if that is known, may be shown and is not `text`. */
+  readonly resolved?: string | undefined;
+  /** The folder from which it is inherited. */
+  readonly source?: string | undefined;
+  /** The folder from which it would otherwise be inherited. */
+  readonly overrides?: string | undefined;
+  readonly note?: string | undefined;
+  readonly expiry?: string | undefined;
+  /** Revealing it would show more. */
+  readonly isMasked?: boolean;
   /** What kind of value it is, such as `rotated`. */
   readonly tag?: string | undefined;
   readonly staged?: "added" | "changed" | "removed" | undefined;
@@ -40,43 +53,58 @@ export interface Row {
   readonly verdict: "Missing" | "Differs" | "Same" | "Same text" | undefined;
 }
 
+/** Whether the environments may differ in it, although its verdict does not say so. */
+export function isUncompared({ verdict, cells }: Row): boolean {
+  if (verdict === "Differs" || verdict === "Missing") return false;
+  const open = verdict === "Same" ? ["unknown"] : ["unknown", "closed", "value"];
+  return cells.some(({ state, staged }) => open.includes(state) && staged !== "removed");
+}
+
+interface Member {
+  readonly prefix: string;
+  readonly secret: FolderSecret;
+  readonly isUnread: boolean;
+}
+
+/** By their names within their folders. Of namesakes, the last one that is not read counts. */
+function membersOf(side: Side): ReadonlyMap<string, Member> {
+  const all = [...side.included, side].flatMap(({ prefix, secrets }) =>
+    secrets
+      .filter(({ isDeleted }) => isDeleted !== true)
+      .map((secret) => ({ prefix, secret, isUnread: isClosed(prefix, secret) })),
+  );
+  all.sort((one, other) => Number(one.isUnread) - Number(other.isUnread));
+  return new Map(all.map((each) => [suffixOf(each), each]));
+}
+
+function suffixOf({ prefix, secret }: Member | Variable): string {
+  return secret.name.slice(prefix.length);
+}
+
 export function rowsOf(state: State, region: string): Row[] {
   const { sides, added } = state;
   const names = new Set([
     ...added,
     ...sides.flatMap(({ variables, edits }) => [...variables.keys(), ...edits.keys()]),
   ]);
-  const bySuffix = sides.map(
-    ({ prefix, secrets }) =>
-      new Map(
-        secrets
-          .filter(({ isDeleted }) => isDeleted !== true)
-          .map((secret) => [secret.name.slice(prefix.length), secret]),
-      ),
-  );
-  const isRow = (prefix: string, secret: FolderSecret): boolean =>
-    !hasVariables(secret) || isClosed(prefix, secret);
+  const bySuffix = sides.map(membersOf);
   const others = new Set(
-    sides.flatMap(({ prefix }, at) =>
-      [...(bySuffix[at] ?? [])].filter(([, secret]) => isRow(prefix, secret)).map(([name]) => name),
-    ),
+    bySuffix
+      .flatMap((members) => [...members.values()])
+      .filter(({ secret, isUnread }) => isUnread || !hasVariables(secret))
+      .map(suffixOf),
   );
   const variableRows = Array.from(names, (name): Row => {
-    const homes = sides.flatMap(({ variables, prefix }) => {
-      return variables.get(name)?.secret.name.slice(prefix.length) ?? [];
-    });
+    const homes = sides.flatMap(({ variables }) => variables.get(name) ?? []).map(suffixOf);
     const cells = sides.map((side, at) => {
       const holders = homes.flatMap((suffix) => bySuffix[at]?.get(suffix) ?? []);
-      const isHidden = holders.some((secret) => isClosed(side.prefix, secret));
+      const isHidden = holders.some(({ isUnread }) => isUnread);
       const cell = variableCell(side, name, state, region);
       return cell.state === "missing" && isHidden
         ? { ...blank(side, name), state: "unknown" as const }
         : cell;
     });
-    const values = sides.map(
-      ({ edits, variables }) => (edits.get(name) ?? variables.get(name))?.value,
-    );
-    return { name, isVariable: true, cells, verdict: verdictOf(cells, values) };
+    return { name, isVariable: true, cells, verdict: variableVerdict(cells, sides, name) };
   });
   const secretRows = Array.from(others, (name): Row => {
     const cells = sides.map((side, at) => secretCell(side, name, bySuffix[at]?.get(name), state));
@@ -90,38 +118,52 @@ export function rowsOf(state: State, region: string): Row[] {
     .map(([, row]) => row);
 }
 
-function blank({ prefix, isPartial }: Side, name: string): Cell {
-  return { prefix, name, state: isPartial ? "unknown" : "missing" };
+function blank(side: Side, name: string): Cell {
+  const isPartial = [...side.included, side].some((each) => each.isPartial);
+  return { prefix: side.prefix, name, state: isPartial ? "unknown" : "missing" };
+}
+
+/** By what programs get. While that is not known, by the stored texts. */
+function variableVerdict(
+  cells: readonly Cell[],
+  sides: readonly Side[],
+  name: string,
+): Row["verdict"] {
+  const texts = sides.map(
+    ({ edits, variables }) => (edits.get(name) ?? variables.get(name))?.value,
+  );
+  const results = sides.map(({ edits, variables }, at) => {
+    if (!edits.has(name)) return variables.get(name)?.resolved;
+    return isReference(texts[at]) ? undefined : texts[at];
+  });
+  const byText = verdictOf(cells, texts);
+  return verdictOf(cells, results) ?? (byText === "Same" ? "Same text" : byText);
 }
 
 function verdictOf(
   cells: readonly Cell[],
   values: readonly (Content | undefined)[],
 ): Row["verdict"] {
-  const isMissing = ({ state, staged }: Cell): boolean =>
-    state === "missing" || staged === "removed";
+  const isMissing = ({ state, staged, overrides }: Cell): boolean =>
+    state === "missing" || (staged === "removed" && overrides === undefined);
   if (cells.length < 2 || cells.every(isMissing)) return undefined;
   const [first, ...rest] = values.filter((value) => value !== undefined);
   if (rest.some((value) => !isSameContent(first, value))) return "Differs";
   if (cells.some(isMissing)) return "Missing";
   const isComplete = rest.length + 1 === cells.filter(({ state }) => state !== "unknown").length;
-  if (rest.length === 0 || !isComplete) return undefined;
-  return isReference(first) ? "Same text" : "Same";
+  return rest.length > 0 && isComplete ? "Same" : undefined;
 }
 
 function isReference(value: Content | undefined): boolean {
   return typeof value === "string" && referencesIn(value).length > 0;
 }
 
-function secretCell(
-  side: Side,
-  name: string,
-  secret: FolderSecret | undefined,
-  state: State,
-): Cell {
-  if (secret === undefined) return blank(side, name);
-  const common = { prefix: side.prefix, name, secretName: secret.name };
-  if (!isClosed(side.prefix, secret)) {
+function secretCell(side: Side, name: string, member: Member | undefined, state: State): Cell {
+  if (member === undefined) return blank(side, name);
+  const { secret, prefix, isUnread } = member;
+  const source = prefix === side.prefix ? undefined : prefix;
+  const common = { prefix: side.prefix, name, source, ...notesOn(secret) };
+  if (!isUnread) {
     const unread = secret.isLeased === true ? "Leased login" : "No value";
     return {
       ...common,
@@ -140,6 +182,11 @@ function secretCell(
   };
 }
 
+function notesOn({ name, details }: FolderSecret): Partial<Cell> {
+  const { description, expiry } = details ?? {};
+  return { secretName: name, note: description === "" ? undefined : description, expiry };
+}
+
 /** Whether a staged value may be shown without being revealed. */
 export function isOpen(name: string, { value, isTyped, isSetting: isChosen }: Edit): boolean {
   return (typeof value === "string" && (isTyped ?? isChosen ?? false)) || isObvious(name, value);
@@ -150,30 +197,60 @@ function isObvious(name: string, value: Content | undefined): boolean {
 }
 
 function variableCell(side: Side, name: string, state: State, region: string): Cell {
-  const { prefix, may } = side;
-  const [variable, edit] = [side.variables.get(name), side.edits.get(name)];
-  if (variable === undefined && edit?.value === undefined) {
-    return { ...blank(side, name), mayEdit: may.write };
-  }
-  const { secret } = variable ?? {};
-  const isEdited = edit !== undefined && edit.reason === undefined;
-  const { value } = (isEdited ? edit : variable) ?? {};
-  const isPlain = isEdited ? isOpen(name, edit) : variable !== undefined && isSetting(variable);
-  const isShown = isPlain || value === "" || state.revealed?.has(prefix + name) === true;
-  const change = value === undefined ? "removed" : variable === undefined ? "added" : "changed";
+  const [variable, staged] = [side.variables.get(name), side.edits.get(name)];
+  const edit = staged?.reason === undefined ? staged : undefined;
+  const stored = variable
+    ? storedCell(side, variable, state, region)
+    : { ...blank(side, name), mayEdit: side.may.write };
+  if (edit === undefined || (variable ?? edit.value) === undefined) return stored;
+  const { value } = edit;
+  const isShown = isOpen(name, edit) || value === "" || state.revealed?.has(side.prefix + name);
+  const own = stored.source === undefined ? variable : undefined;
+  return {
+    ...stored,
+    state: "value",
+    text: typeof value === "string" && isShown ? value : undefined,
+    isMasked: !isShown && value !== undefined,
+    resolved: undefined,
+    source: undefined,
+    overrides: stored.source ?? stored.overrides,
+    tag: tagOf(value, own),
+    staged: value === undefined ? "removed" : variable === undefined ? "added" : "changed",
+    ...rightsIn(side, own?.secret, value, region),
+  };
+}
+
+function storedCell(side: Side, variable: Result, state: State, region: string): Cell {
+  const { prefix } = side;
+  const { name, secret, value, resolved, covered } = variable;
+  const isRevealed = state.revealed?.has(prefix + name) === true;
+  const isShown = isRevealed || isSetting(variable) || value === "";
+  const isWhole = isRevealed || (isShown && refersToSettings(side, variable));
   return {
     prefix,
     name,
     state: "value",
     text: typeof value === "string" && isShown ? value : undefined,
+    resolved: typeof resolved === "string" && isWhole && resolved !== value ? resolved : undefined,
+    isMasked: !isWhole || value === undefined,
     tag: tagOf(value, variable),
-    staged: isEdited ? change : undefined,
-    ...(secret && {
-      secretName: secret.name,
-      problem: state.problems.get(secret.name) ?? side.broken.get(name),
-    }),
-    ...rightsIn(side, secret, value, region),
+    problem: state.problems.get(secret.name) ?? variable.problem,
+    ...notesOn(secret),
+    ...(variable.prefix === prefix
+      ? {
+          ...rightsIn(side, secret, value, region),
+          overrides: covered.find((each) => each.prefix !== prefix)?.prefix,
+        }
+      : { ...rightsIn(side, undefined, value, region), source: variable.prefix, mayRemove: false }),
   };
+}
+
+function refersToSettings(side: Side, { sources }: Result): boolean {
+  const names = new Set(sources.slice(1).map(({ secretId }) => secretId));
+  return (
+    names.size === 0 ||
+    secretsOf(side).every((each) => !names.has(each.name) || markFor(each) === "true")
+  );
 }
 
 function rightsIn(

@@ -1,16 +1,17 @@
 // The state of a grid: the values that were read, those that are revealed, and the staged edits.
 // It lives as long as its page, and is in no cache.
 import { isSameContent, type Wanted } from "../../contract/environment/changes.ts";
-import { brokenReferences } from "../../contract/environment/links.ts";
 import { promoted } from "../../contract/environment/promotion.ts";
+import { renamedFrom, type Describer } from "../../contract/environment/protection.ts";
+import { resultsOf, type Result } from "../../contract/environment/results.ts";
 import {
   hasVariables,
   isNamedByValue,
-  variablesOf,
   type FolderSecret,
   type Variable,
 } from "../../contract/environment/variables.ts";
 import { autoMark } from "../../contract/sensitive.ts";
+import { read } from "../ui/calls.ts";
 import { createStore } from "../ui/store.ts";
 import type { Column } from "./columns.ts";
 import { lastPart } from "./inside.ts";
@@ -29,10 +30,8 @@ export interface Edit extends Wanted {
 
 /** A column whose secrets have the values that were read. */
 export interface Side extends Column {
-  readonly variables: ReadonlyMap<string, Variable>;
+  readonly variables: ReadonlyMap<string, Result>;
   readonly edits: ReadonlyMap<string, Edit>;
-  /** The references that lead nowhere, by variable, as far as values were read. */
-  readonly broken: ReadonlyMap<string, string>;
 }
 
 export interface State {
@@ -52,10 +51,21 @@ export function stampOf(variable: Variable | undefined): string | undefined {
   return variable?.key === undefined ? variable?.secret.versionId : `=${String(variable.value)}`;
 }
 
-/** It may hold variables that are not on screen. */
-export function isClosed(prefix: string, secret: FolderSecret): boolean {
-  return hasVariables(secret) && secret.value === undefined && isNamedByValue(prefix, secret);
+/** Undefined if the variable is inherited. */
+export function ownVariable(side: Side | undefined, name: string): Result | undefined {
+  const variable = side?.variables.get(name);
+  return variable?.prefix === side?.prefix ? variable : undefined;
 }
+
+/** Those from which its variables can get their values. */
+export function secretsOf({ included, secrets, used }: Column): FolderSecret[] {
+  return [...included.flatMap((each) => each.secrets), ...secrets, ...used].filter(hasVariables);
+}
+
+const describer: Describer = {
+  describeSecret: (request) => read("DescribeSecret", request),
+  getResourcePolicy: (request) => read("GetResourcePolicy", request),
+};
 
 function isPlain({ mark }: FolderSecret): boolean {
   return mark === "true" || mark === autoMark;
@@ -92,10 +102,12 @@ export class Sheet {
     this.#columns = columns;
     this.prefixes = columns.map(({ prefix }) => prefix);
     this.#rebuild();
-    for (const { may, isPartial, prefix } of columns) {
+    for (const column of columns) {
+      const { may, isPartial, prefix } = column;
+      const secrets = new Set(secretsOf(column));
       const needed = Array.from(this.#edits.get(prefix)?.values() ?? [], ({ needs }) => needs);
       const isWanted = (secret: FolderSecret): boolean =>
-        secret.name.startsWith(prefix) && (isPlain(secret) || needed.includes(secret.name));
+        secrets.has(secret) && (isPlain(secret) || needed.includes(secret.name));
       if (may.read || isPartial) void this.#read(isWanted);
     }
   }
@@ -116,7 +128,7 @@ export class Sheet {
   }
 
   async #read(isWanted: (secret: FolderSecret) => boolean): Promise<void> {
-    const all = this.#columns.flatMap(({ secrets }) => secrets.filter(hasVariables));
+    const all = this.#columns.flatMap(secretsOf);
     const wanted = all.filter((secret) => !this.#values.has(keyOf(secret)) && isWanted(secret));
     const fresh = wanted.filter((secret) => !this.#reading.has(keyOf(secret)));
     if (fresh.length > 0) {
@@ -154,9 +166,7 @@ export class Sheet {
         this.#forgetLater();
         return;
       }
-      const kept = new Set(
-        this.#columns.flatMap(({ secrets }) => secrets.filter(isPlain).map(keyOf)),
-      );
+      const kept = new Set(this.#columns.flatMap(secretsOf).filter(isPlain).map(keyOf));
       for (const key of this.#values.keys()) if (!kept.has(key)) this.#values.delete(key);
       this.#rebuild();
     }, keptMs);
@@ -169,6 +179,17 @@ export class Sheet {
     const secretName = this.side(prefix)?.variables.get(name)?.secret.name;
     await this.read((secret) => secret.name === secretName);
     return this.side(prefix)?.variables.get(name)?.value;
+  }
+
+  /** Reads the variable, and then the secrets that its references lead to. */
+  async resolve(prefix: string, name: string): Promise<void> {
+    if (this.side(prefix)?.edits.has(name) === true) return;
+    for (const needed = new Set<string>(); ;) {
+      const { sources = [] } = this.side(prefix)?.variables.get(name) ?? {};
+      if (sources.every(({ secretId }) => needed.has(secretId))) return;
+      for (const { secretId } of sources) needed.add(secretId);
+      await this.read((secret) => needed.has(secret.name));
+    }
   }
 
   reveal(cells: Iterable<string> | undefined): void {
@@ -184,15 +205,18 @@ export class Sheet {
     const edits = new Map(this.#edits.get(prefix));
     for (const [name, edit] of wishes) {
       const current = this.side(prefix)?.variables.get(name);
+      const own = ownVariable(this.side(prefix), name);
+      // Only a typed value overrides an inherited one that is the same.
       const isSame =
         edit?.value === undefined
-          ? current === undefined
-          : isSameContent(current?.value, edit.value);
+          ? own === undefined
+          : isSameContent((edit.isTyped ? own : current)?.value, edit.value);
       if (edit === undefined || (isSame && edit.reason === undefined)) edits.delete(name);
       else {
-        const isShared = current !== undefined && isNamedByValue(prefix, current.secret);
-        const { base } = edits.get(name) ?? { base: stampOf(current) };
-        edits.set(name, { ...edit, base, needs: isShared ? current.secret.name : edit.needs });
+        const needs = own && isNamedByValue(prefix, own.secret) ? own.secret.name : edit.needs;
+        const earlier: Partial<Edit> = edits.get(name) ?? { base: stampOf(current) };
+        const { base, protection, notes = [] } = earlier;
+        edits.set(name, { ...(protection && { protection, notes }), ...edit, base, needs });
       }
     }
     this.#edits.set(prefix, edits);
@@ -209,20 +233,22 @@ export class Sheet {
   /** Reads the values in `from`, and the secrets in `to` that would get one as a key. */
   async promote(names: readonly string[], from: string, to: string): Promise<void> {
     const namesake = (name: string): string | undefined => {
-      const source = this.side(from)?.variables.get(name);
+      const source = ownVariable(this.side(from), name);
       return source?.isOwn === false ? to + source.secret.name.slice(from.length) : undefined;
     };
-    const sources = names.map((name) => this.side(from)?.variables.get(name)?.secret.name);
+    const sources = names.map((name) => ownVariable(this.side(from), name)?.secret.name);
     const needed = new Set([...sources, ...names.map(namesake)]);
     await this.read(({ name }) => needed.has(name));
     const wishes = names.map((name) => {
-      const stored = this.side(from)?.variables.get(name);
+      const stored = ownVariable(this.side(from), name);
+      const { prefix: origin = from } = this.side(from)?.variables.get(name) ?? {};
+      const lack = origin === from ? "does not have it" : `inherits it from ${origin}`;
       const edit = this.side(from)?.edits.get(name);
       const own = { name, prefix: from, secret: { name: from + name }, isOwn: true };
       const source = { ...own, covered: [], rivals: [], ...stored, value: (edit ?? stored)?.value };
       const isMissing = edit === undefined ? stored === undefined : edit.value === undefined;
       const wish = isMissing
-        ? { reason: `${lastPart(from)} does not have it` }
+        ? { reason: `${lastPart(from)} ${lack}` }
         : promoted(edit ? { ...source, secret: { ...source.secret, mark: "" } } : source, from);
       return [name, { value: undefined, ...wish, needs: namesake(name) }] as const;
     });
@@ -231,17 +257,20 @@ export class Sheet {
 
   /** In each environment that the user may change. It reads the values. */
   async rename(name: string, next: string): Promise<void> {
-    for (const { prefix, may, variables } of this.store.get().sides) {
-      const value = may.write ? await this.valueOf(prefix, name) : undefined;
-      const { secret, key } = variables.get(name) ?? {};
-      if (value === undefined && (!may.write || secret === undefined)) continue;
-      const isSetting = secret?.mark === "true" && key === undefined;
-      const notes = [`was ${name}`];
-      const reason = `${name} has no value that you can read`;
-      this.stage(prefix, [
-        [next, value === undefined ? { value, reason } : { value, isSetting, notes }],
-        ...(value === undefined ? [] : [[name, { value: undefined }] as const]),
-      ]);
+    for (const side of this.store.get().sides.filter(({ may }) => may.write)) {
+      const [own, edit] = [ownVariable(side, name), side.edits.get(name)];
+      if (own === undefined && edit?.value === undefined) continue;
+      const value = await this.valueOf(side.prefix, name);
+      let wish: Partial<Edit> = edit ?? {};
+      if (value === undefined) wish = { reason: `${name} has no value that you can read` };
+      else if (own !== undefined) {
+        wish = await renamedFrom(describer, [own]).catch((error: unknown) => ({
+          reason: `the protection of ${name} cannot be checked: ${(error as Error).message}`,
+        }));
+      }
+      const isMoved = wish.reason === undefined;
+      this.stage(side.prefix, [[next, { ...wish, value: isMoved ? value : undefined }]]);
+      if (isMoved) this.stage(side.prefix, [[name, { value: undefined }]]);
     }
   }
 
@@ -256,12 +285,13 @@ export class Sheet {
     const sides = this.#columns.map((column): Side => {
       const folder = { ...column, secrets: column.secrets.map(withValue) };
       const edits = this.#edits.get(column.prefix) ?? new Map<string, Edit>();
-      return {
-        ...folder,
-        variables: variablesOf([folder]),
-        edits,
-        broken: brokenReferences([...column.included, folder]),
-      };
+      const included = column.included.map((each) => ({
+        ...each,
+        secrets: each.secrets.map(withValue),
+      }));
+      const used = column.used.map(withValue);
+      const variables = resultsOf([...included, folder], used);
+      return { ...folder, included, used, variables, edits };
     });
     this.#set({ sides, problems });
   }

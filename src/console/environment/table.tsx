@@ -1,6 +1,7 @@
 // The grid itself. It is a plain table, because a thousand cells of Cloudscape's would lag.
 import Icon from "@cloudscape-design/components/icon";
 import { useDeferredValue, type ReactNode } from "react";
+import { doubtfulFolders } from "../../contract/environment/results.ts";
 import { RequestButton } from "../grants/request-button.tsx";
 import { folderPath } from "../ui/folders.ts";
 import { breakable } from "../ui/breakable.tsx";
@@ -106,6 +107,17 @@ function Heading({ side, folder }: { readonly side: Side; readonly folder: strin
         {name === "" ? "Value" : <a href={href(folderPath(prefix))}>{name}</a>}
       </span>
       {note !== undefined && <div className="note">{note}</div>}
+      {side.included
+        .filter((each) => each.isPartial)
+        .map((each) => (
+          <div key={each.prefix} className="note">
+            You may not see all of {each.prefix}{" "}
+            {each.requestablePrefix && <RequestButton prefix={each.requestablePrefix} />}
+          </div>
+        ))}
+      {doubtfulFolders([...side.included, side]).length > 0 && (
+        <div className="note">Unread secrets may override what it inherits</div>
+      )}
       {requestable !== undefined && (
         <div>
           <RequestButton prefix={requestable} />

@@ -1,37 +1,75 @@
 // The controls above the grid: for reading, for adding, and for the selected rows.
+import Alert from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
 import ButtonDropdown from "@cloudscape-design/components/button-dropdown";
 import { useQuery } from "@tanstack/react-query";
 import { lazy, Suspense, useState, type ReactNode } from "react";
 import { isVariableName } from "../../contract/environment/changes.ts";
 import { mayNameLogin } from "../../contract/environment/engines.ts";
-import { hasVariables } from "../../contract/environment/variables.ts";
 import { allowedAmong } from "../ui/can.ts";
 import { TextInput } from "../ui/fields.tsx";
 import { lastPart } from "./inside.ts";
 import { NameButton } from "./name-button.tsx";
-import type { Sheet, Side } from "./sheet.ts";
+import type { Row } from "./rows.ts";
+import { ownVariable, secretsOf, type Sheet, type Side, type State } from "./sheet.ts";
 
 const nameRule = "A name has up to 256 letters, digits and characters of _.-";
 
-function isReadable({ may, isPartial, secrets }: Side): boolean {
-  return (may.read || isPartial) && secrets.some(hasVariables);
+function isReadable(side: Side): boolean {
+  return (side.may.read || side.isPartial) && secretsOf(side).length > 0;
+}
+
+function isAllRead({ sides, problems }: State): boolean {
+  const all = sides.filter(isReadable).flatMap(secretsOf);
+  return all.every(({ name, value }) => value !== undefined || problems.has(name));
+}
+
+function readAll(sheet: Sheet): Promise<void> {
+  const all = sheet.store.get().sides.filter(isReadable).flatMap(secretsOf);
+  const names = new Set(all.map(({ name }) => name));
+  return sheet.read(({ name }) => names.has(name));
+}
+
+const maxNamed = 10;
+
+/** The rows that a filter for differences hides although they may differ. */
+export function Uncompared({
+  sheet,
+  rows,
+}: {
+  readonly sheet: Sheet;
+  readonly rows: readonly Row[];
+}): ReactNode {
+  const state = sheet.store.use();
+  const names = rows.map(({ name }) => name);
+  const action = !isAllRead(state) && (
+    <Button loading={state.reads > 0} onClick={() => void readAll(sheet)}>
+      Compare them
+    </Button>
+  );
+  return (
+    <div role="status">
+      <Alert header={`${names.length} not compared`} action={action}>
+        {names.slice(0, maxNamed).join(", ")}
+        {names.length > maxNamed && " and others"} may differ.{" "}
+        {action === false
+          ? "They depend on values that cannot be read or resolved here."
+          : "Comparing reads all values, which is audited, and shows none."}
+      </Alert>
+    </div>
+  );
 }
 
 /** Comparing reads every value and shows none. */
 export function ReadButton({ sheet }: { readonly sheet: Sheet }): ReactNode {
-  const { sides, revealed, problems } = sheet.store.use();
+  const state = sheet.store.use();
+  const { sides, revealed } = state;
   const [isPending, setPending] = useState(false);
   const readable = sides.filter(isReadable);
-  const isRead = readable.every(({ secrets }) =>
-    secrets
-      .filter(hasVariables)
-      .every(({ name, value }) => value !== undefined || problems.has(name)),
-  );
-  const compares = readable.length > 1 && !isRead;
+  const compares = readable.length > 1 && !isAllRead(state);
   const press = async (): Promise<void> => {
     setPending(true);
-    await sheet.read(({ name }) => readable.some(({ prefix }) => name.startsWith(prefix)));
+    await readAll(sheet);
     setPending(false);
     const all = sheet.store
       .get()
@@ -117,7 +155,7 @@ function RotateButton({
 }): ReactNode {
   const { sides } = sheet.store.use();
   const [prefix, setPrefix] = useState<string>();
-  const holders = sides.filter(({ variables, may }) => variables.has(name) && may.write);
+  const holders = sides.filter((side) => ownVariable(side, name) && side.may.write);
   const { data: allowed } = useQuery({
     queryKey: ["may rotate", name, holders.map((each) => each.prefix)],
     queryFn: () =>
@@ -177,7 +215,10 @@ export function SelectionActions({ sheet, names, onDone }: SelectionProps): Reac
     await sheet.promote(names, pairs[at]?.from.prefix ?? "", pairs[at]?.to.prefix ?? "");
     onDone("review");
   };
-  const removable = holders.filter(({ may }) => may.delete);
+  const removable = holders.filter(
+    (side) =>
+      side.may.delete && names.some((name) => ownVariable(side, name) ?? side.edits.has(name)),
+  );
   const remove = (): void => {
     for (const { prefix } of removable) {
       sheet.stage(
@@ -202,7 +243,7 @@ export function SelectionActions({ sheet, names, onDone }: SelectionProps): Reac
       {names.length === 1 && removable.length > 0 && (
         <NameButton
           label="Rename"
-          description="It reads the value in each environment that you may change, and stages the new name."
+          description="It reads the value in each environment that you may change, and stages the new name with the same key, tags and note. Access that was given by name does not follow."
           initial={only}
           problemOf={(name) =>
             isVariableName(name)

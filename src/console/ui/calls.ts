@@ -38,7 +38,9 @@ export function read<Op extends Operation>(
   request: RequestOf<Op>,
   signal?: AbortSignal,
 ): Promise<ResponseOf<Op>> {
-  const isListing = operation === "GetEnvironment" && Reflect.get(request, "view") === "secrets";
+  const isListing =
+    operation === "ListEnvironments" ||
+    (operation === "GetEnvironment" && Reflect.get(request, "view") === "secrets");
   if (isRevealing(operation) && !isListing) {
     throw new Error(`The response of ${operation} must not be cached.`);
   }

@@ -27,6 +27,8 @@ import {
 } from "./variables.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 
+export type Protection = Pick<SecretChange, "kmsKeyId" | "tags" | "description">;
+
 export interface Wanted {
   /** Its references are live, and `./` is the last folder. Undefined removes the variable. */
   readonly value: Content | undefined;
@@ -36,6 +38,8 @@ export interface Wanted {
   readonly like?: Source;
   /** An inherited variable that already has the value gets no override. */
   readonly mayInherit?: boolean;
+  /** That of the secret from which the value moves. */
+  readonly protection?: Protection;
   /** For the plan. */
   readonly notes?: readonly string[];
 }
@@ -123,6 +127,7 @@ class Planner {
   readonly #variables: ReadonlyMap<string, Variable>;
   readonly #before: ReadonlyMap<string, FolderSecret>;
   readonly #after: Map<string, FolderSecret>;
+  readonly #protections = new Map<string, Protection>();
   /** How many secrets of `#after` count against the folder's limit. */
   #count: number;
 
@@ -148,7 +153,15 @@ class Planner {
   get changes(): readonly SecretChange[] {
     return [...this.#after.values()].flatMap((after) => {
       const before = this.#before.get(after.name);
-      return before === after ? [] : [changeBetween(before, after)];
+      if (before === after) return [];
+      const [change, protection] = [
+        changeBetween(before, after),
+        this.#protections.get(after.name),
+      ];
+      if (protection === undefined) return change;
+      // A restored secret would keep its former key.
+      const { kmsKeyId = before?.kmsKeyId && "", tags = [], description } = protection;
+      return { ...change, kmsKeyId, description, tags: [...tags, ...(change.tags ?? [])] };
     });
   }
 
@@ -253,6 +266,7 @@ class Planner {
     const versionId = secret.versionId ?? "";
     const after = { ...secret, versionId, value: content, mark, kmsKeyId, isDeleted: false };
     this.#put(after);
+    if (wanted.protection) this.#protections.set(secret.name, wanted.protection);
     const source = sourcesIn(this.#prefix, after).find((each) => each.name === name);
     const isNowSetting = source !== undefined && isSetting(source);
     const notes = [

@@ -21,15 +21,7 @@ import {
   type Need,
   type Stored,
 } from "./evaluator.ts";
-import {
-  hasVariables,
-  isLive,
-  isNamedByValue,
-  originOf,
-  variablesOf,
-  type Content,
-  type Folder,
-} from "./variables.ts";
+import { isClosed, isLive, originOf, variablesOf, type Content, type Folder } from "./variables.ts";
 
 /** Throws `ResolveError`. In a JSON object, references are inside its strings. */
 function parsedReferences(text: string): Reference[] {
@@ -76,13 +68,11 @@ export function withVariablesLocated(folders: readonly Folder[]): (text: string)
 export function rendererOf(
   folders: readonly Folder[],
   unknown: (reference: Reference) => Stored,
-): (reference: Reference, onNeed?: (name: string) => void) => Content | ResolveError {
+): (reference: Reference, onNeed?: (name: string, need: Need) => void) => Content | ResolveError {
   const all = folders.flatMap(({ secrets }) => secrets.filter(isLive));
   const secrets = new Map(all.map((secret) => [secret.name, secret]));
   const hasUnread = folders.some(({ prefix, secrets: own }) =>
-    own.some(
-      (each) => hasVariables(each) && each.value === undefined && isNamedByValue(prefix, each),
-    ),
+    own.some((each) => isClosed(prefix, each)),
   );
   const supply = ({ reference, chain }: Need): Stored => {
     const { secretId, versionId = reference.versionStage } = reference;
@@ -102,7 +92,7 @@ export function rendererOf(
   return (reference, onNeed) => {
     try {
       return evaluate(evaluator.render([reference]), (need) => {
-        onNeed?.(need.reference.secretId);
+        onNeed?.(need.reference.secretId, need);
         return supply(need);
       });
     } catch (error) {

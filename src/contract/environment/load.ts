@@ -21,8 +21,9 @@ export function foldersIn({ folders }: GetEnvironmentResponse): readonly LoadedF
 }
 
 export function secretIn(secret: EnvironmentSecret): FolderSecret {
-  const { name = "", versionId, mark, kmsKeyId, primaryRegion } = secret;
+  const { name = "", versionId, mark, kmsKeyId, primaryRegion, details } = secret;
   const { isDeleted = false, isRotated = false, isLeased = false } = secret;
   const value = secret.secretString ?? secret.secretBinary;
-  return { name, versionId, value, mark, kmsKeyId, primaryRegion, isDeleted, isRotated, isLeased };
+  const state = { isDeleted, isRotated, isLeased, ...(details && { details }) };
+  return { name, versionId, value, mark, kmsKeyId, primaryRegion, ...state };
 }

@@ -1,6 +1,6 @@
 // The variables that the secrets of a folder stand for. docs/reference/formats.md has the rule.
 import { jsonFields, plainValue } from "../../base/json-object.ts";
-import type { SecretListEntry } from "../../generated/public-contract.ts";
+import type { EnvironmentSecretDetails, SecretListEntry } from "../../generated/public-contract.ts";
 import { folderOf, withAbsoluteReferences } from "../references.ts";
 import { autoMark, markIn, sensitivityOf } from "../sensitive.ts";
 import { isLeased } from "../skip-leased.ts";
@@ -25,6 +25,7 @@ export interface FolderSecret {
   readonly isDeleted?: boolean;
   readonly isRotated?: boolean;
   readonly isLeased?: boolean;
+  readonly details?: EnvironmentSecretDetails;
 }
 
 export interface Folder {
@@ -100,6 +101,11 @@ export function isLive(secret: FolderSecret): boolean {
 /** Whether only its value can say which variables the secret stands for. */
 export function isNamedByValue(prefix: string, { name }: Pick<FolderSecret, "name">): boolean {
   return !hasCapital(name.slice(prefix.length));
+}
+
+/** It may hold variables that are not known yet. */
+export function isClosed(prefix: string, secret: FolderSecret): boolean {
+  return hasVariables(secret) && secret.value === undefined && isNamedByValue(prefix, secret);
 }
 
 /** None if `isNamedByValue` holds and the secret has not been read. */

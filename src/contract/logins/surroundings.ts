@@ -2,16 +2,14 @@
 // and how the secrets that hold the password are protected.
 import type {
   CheckPermissionsResponse,
-  DescribeSecretResponse,
   GetEnvironmentResponse,
-  GetResourcePolicyResponse,
   ListEnvironmentsResponse,
-  SecretChange,
 } from "../../generated/public-contract.ts";
 import { foldersIn, secretIn } from "../environment/load.ts";
+import type { Protection } from "../environment/changes.ts";
+import { commonProtection, type Describer } from "../environment/protection.ts";
 import { hasVariables } from "../environment/variables.ts";
 import { pagesOf } from "../pages.ts";
-import { plainTag } from "../sensitive.ts";
 import { SetupRejected } from "./account.ts";
 import type { Sources } from "./evaluation.ts";
 
@@ -20,13 +18,11 @@ export interface Target {
   readonly folders?: readonly string[];
 }
 
-export interface Reader {
+export interface Reader extends Describer {
   getEnvironment(
     request: Target & { view: "secrets" | "sources" },
   ): Promise<GetEnvironmentResponse>;
   listEnvironments(request: { nextToken: string | undefined }): Promise<ListEnvironmentsResponse>;
-  describeSecret(request: { secretId: string }): Promise<DescribeSecretResponse>;
-  getResourcePolicy(request: { secretId: string }): Promise<GetResourcePolicyResponse>;
   checkPermissions(request: {
     checks: { action: string; resource: string }[];
   }): Promise<CheckPermissionsResponse>;
@@ -91,18 +87,8 @@ export async function requireNoPolicy(reader: Reader, names: Iterable<string>): 
 export async function protectionOf(
   reader: Reader,
   holders: readonly string[],
-): Promise<Pick<SecretChange, "kmsKeyId" | "tags" | "description">> {
-  const all: DescribeSecretResponse[] = [];
-  for (const secretId of holders) all.push(await reader.describeSecret({ secretId }));
-  const keys = new Set(all.map(({ kmsKeyId }) => kmsKeyId).filter(Boolean));
-  const tags = all.flatMap((each) => each.tags ?? []).filter(({ key }) => key !== plainTag);
-  const byKey = new Map(tags.map((tag) => [tag.key, tag]));
-  if (keys.size > 1 || tags.some(({ key, value }) => byKey.get(key)?.value !== value)) {
-    throw new SetupRejected(
-      `${holders.join(" and ")} differ in their keys or in the value of a tag`,
-      "The login's secret takes those over, so make them agree.",
-    );
-  }
-  const description = all.map((each) => each.description).find(Boolean);
-  return { kmsKeyId: [...keys][0], tags: [...byKey.values()], description };
+): Promise<Protection> {
+  const protection = await commonProtection(reader, holders);
+  if (typeof protection !== "string") return protection;
+  throw new SetupRejected(protection, "The login's secret takes those over, so make them agree.");
 }

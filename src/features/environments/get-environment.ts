@@ -1,12 +1,14 @@
 // GetEnvironment: an environment's variables, or the secrets from which a client derives them.
+import { epochMs } from "../../base/ids.ts";
 import { overrideSources } from "../../contract/environment/binding.ts";
 import { isNamedByValue, originOf, type Variable } from "../../contract/environment/variables.ts";
 import { encodeResponse } from "../../contract/codec.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { mayRefer, ResolveError } from "../../contract/references.ts";
-import { markIn } from "../../contract/sensitive.ts";
+import { expiryTag, markIn } from "../../contract/sensitive.ts";
 import { supports } from "../../core/machine/feature-level.ts";
+import { newestEntry } from "../../core/machine/history-records.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 import { primaryRegionOf } from "../../core/secrets/placement.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
@@ -25,6 +27,8 @@ import {
   type PartialRequest,
   type Requirements,
 } from "../../core/services/requirements.ts";
+import { requestableFolder } from "../../core/services/authorization/grant-holders.ts";
+import { authorOf } from "../../core/services/secrets/author.ts";
 import { versionOf } from "./as-secret.ts";
 import { findDefinition, maySeeDefinition, toSeeDefinition } from "./definitions.ts";
 import { requireFolders, Resolution, resolveAll, withSnapshot } from "./resolution.ts";
@@ -111,11 +115,36 @@ class Views {
     return this.#response({ variables: variables.map((each) => this.#variable(each)), unread });
   }
 
-  async secrets(): Promise<Response> {
-    return this.#response({}, (folder) => ({
-      ...this.#partial(folder),
-      secrets: folder.members.filter(this.#isShown).map((each) => this.#secret(each)),
-    }));
+  async secrets({ withDetails = false }: Request): Promise<Response> {
+    const { deps, caller } = this.#call;
+    const viewsOf = (secrets: readonly SecretRecord[]): SecretView[] =>
+      secrets.filter(this.#isShown).map((each) => ({
+        ...this.#secret(each),
+        details: withDetails && !each.deletion ? this.#details(each) : undefined,
+      }));
+    const used = [...this.#snapshot.used.values()].filter((each) => each !== undefined);
+    return this.#response({ used: withDetails ? viewsOf(used) : [] }, (folder) => {
+      const view = { ...this.#partial(folder), secrets: viewsOf(folder.members) };
+      if (!withDetails || view.isPartial === true) return view;
+      const wanted = { name: folder.prefix, level: "read" };
+      const { records } = deps.access.known;
+      return { ...view, requestablePrefix: requestableFolder(records, caller.principal, wanted) };
+    });
+  }
+
+  /** A listing shows all of this but the author. */
+  #details(secret: SecretRecord): SecretView["details"] {
+    const { view } = this.#call.deps.group;
+    // The history is read from the present state, so the record must be of that state too.
+    const present = view.secret(secret.name);
+    const entry =
+      present && isDescribable(this.#call, present) ? newestEntry(view, present) : undefined;
+    return {
+      description: secret.description?.slice(0, 300).toWellFormed(),
+      expiry: secret.tags?.find(({ key }) => key === expiryTag)?.value,
+      lastChangedDate: epochMs(entry?.at ?? secret.changedAt),
+      ...authorOf(this.#call, entry?.by ?? ""),
+    };
   }
 
   /** With a definition, nothing that the variables need is left out for lack of a right. */

@@ -1,4 +1,5 @@
 // The conditions of the core: certificates and secrets that are about to expire.
+import { expiryTag } from "../../contract/sensitive.ts";
 import { members } from "../../core/raft/configuration.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
@@ -12,7 +13,6 @@ import {
   ownSecrets,
 } from "../../core/services/conditions.ts";
 
-const expiryTag = "holdfast:expires-at";
 /** An expiry is announced when it is this many days away; 0 is the expiry itself. */
 const noticeDays = [0, 1, 7, 30];
 

@@ -52,6 +52,32 @@ describe("holdfast edit", () => {
     assert.deepEqual(readdirSync(drafts()), []);
   });
 
+  it("renames with the key, tags and description, and not past a resource policy", async () => {
+    const { client } = node;
+    const secretId = `${space.app}/dev/OLD_KEY`;
+    await client.createKey({ aliasName: "alias/edit" });
+    const kept = { kmsKeyId: "alias/edit", description: "Signs", tags: [{ key: "a", value: "b" }] };
+    await client.createSecret({ name: secretId, secretString: "hunter2", ...kept });
+    const Statement = {
+      Effect: "Deny",
+      Principal: "*",
+      Action: "secretsmanager:RotateSecret",
+      Resource: "*",
+    };
+    const resourcePolicy = JSON.stringify({ Version: "2012-10-17", Statement });
+    await client.putResourcePolicy({ secretId, resourcePolicy });
+    const rename = editor(`sed -i s/^OLD_KEY=/NEW_KEY=/ "$f"`);
+
+    await space.fails("edit --yes", /OLD_KEY has a resource policy/, rename);
+    await client.deleteResourcePolicy({ secretId });
+    assert.match(await space.ok("edit --yes", rename), /was OLD_KEY; .* by name does not follow/);
+
+    const { kmsKeyId, description, tags } = await client.describeSecret({
+      secretId: `${space.app}/dev/NEW_KEY`,
+    });
+    assert.deepEqual({ kmsKeyId, description, tags }, kept);
+  });
+
   for (const encoding of ["UTF-8", "UTF-16LE"]) {
     it(`sees only the real change in a file that is saved as Windows does, in ${encoding}`, async () => {
       const script = `{ printf '\\357\\273\\277'; sed 's/^B=2/B=é/; s/$/\\r/' seen; } | iconv -f UTF-8 -t ${encoding} > "$f"`;

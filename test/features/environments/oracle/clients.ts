@@ -3,6 +3,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { GetSecretValueCommand, SecretsManagerClient } from "@aws-sdk/client-secrets-manager";
 import { HoldfastClient, optionsFromEnvironment } from "../../../../src/client/client.ts";
+import { foldersIn, secretIn } from "../../../../src/contract/environment/load.ts";
+import { resultsOf } from "../../../../src/contract/environment/results.ts";
+import { originOf, type FolderSecret } from "../../../../src/contract/environment/variables.ts";
 import type { DevNode } from "../../../cli/dev-node.ts";
 import { runHoldfast, type Run } from "../../../cli/run-holdfast.ts";
 import { hangMs } from "../../../support/waiting.ts";
@@ -59,6 +62,8 @@ export interface Client {
   readonly readsOne?: true;
   /** Without this, it reads a plain folder where the caller sees no definition. */
   readonly needsDefinition?: true;
+  /** It reads one value at a time, and leaves out the variables that it does not know. */
+  readonly isGradual?: true;
   /** The errors that it may give. It must succeed if there are none. */
   errors(reading: Reading): string[];
   read(caller: Caller, folder: string, variable: string): Promise<Answer>;
@@ -103,6 +108,28 @@ export function addedVariables(output: string, environment: Variables): Variable
   return Object.fromEntries(entries.filter(([name]) => !inherited.includes(name)));
 }
 
+/** Reveals the values one by one. What the grid has once claimed must stay true. */
+async function readGrid({ grpc }: Caller, name: string): Promise<Answer> {
+  const response = await grpc.getEnvironment({ name, view: "secrets", withDetails: true });
+  const [folders, used] = [foldersIn(response), response.used.map(secretIn)];
+  const variables: Record<string, string> = {};
+  const origins: Record<string, string> = {};
+  const read = ({ name: secretId }: FolderSecret) =>
+    grpc.getSecretValue({ secretId }).catch(() => undefined);
+  const secrets = [...folders.flatMap((each) => each.secrets), ...used];
+  const values = await Promise.all(secrets.map(read));
+  for (const [at, secret] of secrets.entries()) {
+    Object.assign(secret, { value: values[at]?.secretString });
+    for (const [variable, result] of resultsOf(folders, used)) {
+      if (result.problem !== undefined) return { error: "unresolved", message: result.problem };
+      if (typeof result.resolved !== "string") continue;
+      assert.equal((variables[variable] ??= result.resolved), result.resolved, variable);
+      origins[variable] = originOf(result);
+    }
+  }
+  return { variables, origins };
+}
+
 export const clients: readonly Client[] = [
   {
     name: "the AWS SDK",
@@ -136,6 +163,13 @@ export const clients: readonly Client[] = [
         }),
         rejected,
       ),
+  },
+  {
+    name: "the grid",
+    share: 0.1,
+    isGradual: true,
+    errors: ({ causes }) => [...causes],
+    read: readGrid,
   },
   {
     name: "export",

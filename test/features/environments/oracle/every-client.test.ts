@@ -55,6 +55,7 @@ describe("every client of an environment", () => {
       if (isWriting) await read(client);
     };
 
-    await Promise.all([change().finally(() => (isWriting = false)), ...clients.map(read)]);
+    const atomic = clients.filter(({ isGradual }) => !isGradual);
+    await Promise.all([change().finally(() => (isWriting = false)), ...atomic.map(read)]);
   });
 });

@@ -208,6 +208,11 @@ export class Scenario {
       assert.ok([...client.errors(model), ...client.errors(whole)].includes(answer.error), detail);
       return;
     }
+    if (client.isGradual && (model.causes.size > 0 || !rights.granted.includes("*"))) {
+      assert.deepEqual({ ...model.variables, ...answer.variables }, model.variables, detail);
+      assert.deepEqual({ ...model.origins, ...answer.origins }, model.origins, detail);
+      return;
+    }
     assert.deepEqual(client.errors(model), [], detail);
     assert.deepEqual(answer.variables, model.variables, detail);
     assert.deepEqual(answer.origins ?? model.origins, model.origins, detail);

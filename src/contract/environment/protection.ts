@@ -1,0 +1,54 @@
+// A value that moves to another secret takes its key, tags and description with it.
+import type {
+  DescribeSecretResponse,
+  GetResourcePolicyResponse,
+} from "../../generated/public-contract.ts";
+import { plainTag } from "../sensitive.ts";
+import type { Protection, Wanted } from "./changes.ts";
+import type { Source } from "./variables.ts";
+
+export interface Describer {
+  describeSecret(request: { secretId: string }): Promise<DescribeSecretResponse>;
+  getResourcePolicy(request: { secretId: string }): Promise<GetResourcePolicyResponse>;
+}
+
+/** Otherwise, why the secrets have none in common. */
+export async function commonProtection(
+  reader: Describer,
+  holders: readonly string[],
+): Promise<Protection | string> {
+  const all: DescribeSecretResponse[] = [];
+  for (const secretId of holders) all.push(await reader.describeSecret({ secretId }));
+  const keys = new Set(all.map(({ kmsKeyId }) => kmsKeyId).filter(Boolean));
+  const tags = all.flatMap((each) => each.tags ?? []).filter(({ key }) => key !== plainTag);
+  const byKey = new Map(tags.map((tag) => [tag.key, tag]));
+  if (keys.size > 1 || tags.some(({ key, value }) => byKey.get(key)?.value !== value)) {
+    return `${holders.join(" and ")} differ in their keys or in the value of a tag`;
+  }
+  const description = all.map((each) => each.description).find(Boolean);
+  return { kmsKeyId: [...keys][0], tags: [...byKey.values()], description };
+}
+
+/** What the new name of a variable needs. `former` has each variable that it may have been. */
+export async function renamedFrom(
+  reader: Describer,
+  former: readonly Source[],
+): Promise<Omit<Wanted, "value"> | { readonly reason: string }> {
+  const holders = [...new Set(former.map(({ secret }) => secret.name))];
+  for (const secretId of holders) {
+    if (!(await reader.getResourcePolicy({ secretId })).resourcePolicy) continue;
+    return {
+      reason: `${secretId} has a resource policy, which would not follow a rename; remove the policy first, and attach it again afterwards`,
+    };
+  }
+  const protection = await commonProtection(reader, holders);
+  if (typeof protection === "string") return { reason: `${protection}; rename one at a time` };
+  return {
+    protection,
+    isSetting: former.every(({ secret, key }) => secret.mark === "true" && key === undefined),
+    notes: [
+      `was ${former.map(({ name }) => name).join(" or ")}`,
+      "access that was given or denied by name does not follow",
+    ],
+  };
+}
