@@ -13,7 +13,7 @@ const holdfast = [process.execPath, holdfastProgram];
 const trustOneCa = "tls.createSecureContext({ ca: fs.readFileSync(process.env.HOLDFAST_CA_FILE) })";
 
 const sizes = [30, 300];
-const [ofVault, ofGet] = [0, 2];
+const [ofVault, ofGet, ofRun] = [0, 2, 3];
 
 /** A goal is a ratio to the command at the position `base`. */
 const commands: { name: string; words: string[]; base: number; goal?: number | undefined }[] = [
@@ -37,6 +37,12 @@ const commands: { name: string; words: string[]; base: number; goal?: number | u
       goal: size === 30 ? 1.2 : 1.5,
     })),
   ),
+  ...sizes.map((size, at) => ({
+    name: `holdfast run with ${size} variables and an offline copy`,
+    words: [...holdfast, "run", "-e", `kept${size}`, "--", "echo", "ready"],
+    base: ofRun + 2 * at,
+    goal: 1.05,
+  })),
 ];
 
 /** Prints its figures. Returns the exit code: 1 if a goal is missed or Vault is not installed. */
@@ -72,7 +78,10 @@ export async function measureCommands(rounds: number): Promise<number> {
 /** Stores the secrets, and returns the commands' environment. */
 async function prepare(region: BenchRegion, vault: VaultRegion): Promise<NodeJS.ProcessEnv> {
   using client = region.client();
-  for (const size of sizes) await defineEnvironment(client, size);
+  for (const size of sizes) {
+    await defineEnvironment(client, size);
+    await defineEnvironment(client, size, "7d");
+  }
   writeFileSync(join(region.home, "holdfast.yaml"), "version: 3\napplication: bench/\n");
   // oxlint-disable-next-line id-denylist -- Vault's name
   await vault.write("secret/data/bench/0", { data: { value: "the-value-of-0" } });

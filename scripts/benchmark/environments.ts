@@ -52,9 +52,14 @@ const loads: readonly Load[] = [
   })),
 ];
 
-/** Defines `bench/ofSIZE/`, which inherits the second half of its variables. */
-export async function defineEnvironment(client: HoldfastClient, size: number): Promise<void> {
-  const [own, base] = [`bench/of${size}/`, `bench/base${size}/`];
+/** Defines `bench/ofSIZE/`, or with `offline` `bench/keptSIZE/`. It inherits half its variables. */
+export async function defineEnvironment(
+  client: HoldfastClient,
+  size: number,
+  offline?: string,
+): Promise<void> {
+  const names = offline === undefined ? ["of", "base"] : ["kept", "pool"];
+  const [own = "", base = ""] = names.map((name) => `bench/${name}${size}/`);
   const changes = Array.from({ length: size }, (_, at) => ({
     name: `${at < size / 2 ? own : base}S${at}`,
     action: "create",
@@ -63,7 +68,7 @@ export async function defineEnvironment(client: HoldfastClient, size: number): P
   while (changes.length > 0) await client.changeSecrets({ changes: changes.splice(0, 500) });
   await client.createSecret({
     name: definitionName(own),
-    secretString: definitionText({ include: [base] }),
+    secretString: definitionText({ include: [base], offline }),
     tags: [{ key: definitionTag, value: "" }],
   });
 }

@@ -108,6 +108,13 @@ export function failureOf(error: ServiceError, repeatability: Repeatability): Fa
   };
 }
 
+/** False for an error of gRPC itself, or of a proxy. */
+export function isFromHoldfast(error: ServiceError): boolean {
+  return (
+    (firstText(error, "holdfast-refusal") ?? firstText(error, "holdfast-request-id")) !== undefined
+  );
+}
+
 /** Throws for a token that is invalid in a header: grpc-js's own error would leak it. */
 export function requireSendable(token: string): void {
   if (/^[ -~]*$/.test(token)) return;

@@ -56,6 +56,7 @@ export interface CallSettings {
   readonly deadlineMs: number;
   readonly reads: ReadRouting;
   readonly onAnswer: ((response: AnswerNote) => void) | undefined;
+  readonly onContact?: (() => void) | undefined;
 }
 
 /** Metadata of a response. */

@@ -75,6 +75,11 @@ export interface ClientOptions extends RegionAccess {
   readonly reads?: ReadRouting;
   /** Called for each response before its call resolves, with the log index that it reflects. */
   readonly onAnswer?: (response: AnswerNote) => void;
+  /**
+   * For the command line's offline copy: called when an attempt gets a response or an error from
+   * Holdfast itself, or rejects a server's certificate.
+   */
+  readonly onContact?: (() => void) | undefined;
 }
 
 type UnaryName = Exclude<CallName, StreamName>;
@@ -138,6 +143,7 @@ export class HoldfastClient implements Disposable {
           deadlineMs,
           reads,
           onAnswer: notify,
+          onContact: options.onContact,
         },
         world,
       );

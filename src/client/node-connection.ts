@@ -15,6 +15,7 @@ import type { Message } from "../base/message-shape.ts";
 import { serverNameOf } from "../base/host-and-port.ts";
 import { systemCas, textIn } from "../base/system-cas.ts";
 import type { PublicMethod } from "../contract/public-services.ts";
+import { isFromHoldfast } from "./call-errors.ts";
 import { placeOf } from "./endpoints.ts";
 import { withRegionCas } from "./region-cas.ts";
 
@@ -23,6 +24,8 @@ export interface Trust {
   readonly ca: string | undefined;
   readonly caFile?: string | undefined;
   readonly regionCasFile?: string | undefined;
+  /** As in `ClientOptions`. */
+  readonly onContact?: (() => void) | undefined;
 }
 
 export interface EncodedCall {
@@ -73,6 +76,7 @@ export class NodeConnection {
   readonly endpoint: string;
   readonly #latestCa: () => string | undefined;
   readonly #clock: Clock;
+  readonly #onContact: Trust["onContact"];
   /** What `#client` trusts. */
   #ca: string | undefined;
   readonly #options: ChannelOptions;
@@ -86,6 +90,7 @@ export class NodeConnection {
     this.#ca = trust.ca;
     this.#latestCa = follow(trust.ca, () => storedCa(trust));
     this.#clock = clock;
+    this.#onContact = trust.onContact;
     const { host } = placeOf(endpoint);
     this.#options = { ...channelOptions, "grpc.ssl_target_name_override": serverNameOf(host) };
     this.#client = this.#connection();
@@ -111,6 +116,8 @@ export class NodeConnection {
       if (state === connectivityState.SHUTDOWN) return false;
       if (state === connectivityState.TRANSIENT_FAILURE) {
         this.#connectingSince = undefined;
+        // grpc-js does not report whether the certificate was the cause.
+        if (this.#onContact !== undefined) await this.explain(Math.max(end - Date.now(), 1));
         return false;
       }
       state = channel.getConnectivityState(true);
@@ -131,6 +138,7 @@ export class NodeConnection {
         metadata,
         { deadline: Date.now() + timeoutMs },
         (error, reply) => {
+          if (error === null || isFromHoldfast(error)) this.#onContact?.();
           if (error !== null) resolve({ ok: false, error });
           else response = (reply ?? {}) as Message;
         },
@@ -179,6 +187,8 @@ export class NodeConnection {
       const socket = connect({
         host,
         port,
+        servername: serverNameOf(host),
+        checkServerIdentity: (_name, certificate) => checkServerIdentity(host, certificate),
         ca: this.#trusted(),
         ALPNProtocols: ["h2"],
         timeout: timeoutMs,
@@ -188,6 +198,7 @@ export class NodeConnection {
         resolve(reason);
       };
       socket.once("error", (error: NodeJS.ErrnoException) => {
+        if ((socket.authorizationError as Error | null) !== null) this.#onContact?.();
         const known = wrongPorts[error.code ?? ""];
         finish(known ?? (error.message === "" ? "connection refused" : error.message));
       });

@@ -29,6 +29,7 @@ import {
   type Profile,
 } from "../core/profiles.ts";
 import { projectServer } from "../core/found-file.ts";
+import { deleteCopies, deleteCopiesOf, listCopies, ownerOf } from "../run/offline-files.ts";
 import { consoleOriginOf, isRemoteShell, tokenBySingleSignOn } from "./login-sso.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -72,6 +73,7 @@ export const commands = [
     "",
     "--profile staging",
   )
+    .details("It also deletes the offline copies of environments.")
     .option("--all", "from every profile")
     .run(logout),
 
@@ -99,7 +101,7 @@ export const commands = [
     .argument(...profileArgument)
     .run(async (name: string) => {
       await changeProfiles((profiles) => {
-        requireProfile(profiles, name);
+        deleteCopiesOf(requireProfile(profiles, name));
         profiles.byName.delete(name);
         // No other profile takes its place: commands would silently go to another region.
         if (profiles.current === name) profiles.current = undefined;
@@ -264,9 +266,7 @@ async function login(url: string | undefined, typed: LoginOptions, self: Command
     return profiles.current;
   });
   const replaced = byName.get(name);
-  if (replaced !== undefined && profile.token?.startsWith("hfc_") === true) {
-    await revokeSignOn(replaced);
-  }
+  if (replaced !== undefined) await retire(replaced, stored);
 
   warnOfVariables(["HOLDFAST_ENDPOINT", "HOLDFAST_TOKEN"], self);
   const lines = [
@@ -277,6 +277,11 @@ async function login(url: string | undefined, typed: LoginOptions, self: Command
     lines.push(`To use it, add --profile ${name} or run ${quotedCommand("profile use", name)}.`);
   }
   return { json: viewOf(name, stored, nowCurrent), text: lines.join("\n") };
+}
+
+async function retire(replaced: Profile, next: Profile): Promise<void> {
+  if (ownerOf(replaced) !== ownerOf(next)) deleteCopiesOf(replaced);
+  if (next.token?.startsWith("hfc_") === true) await revokeSignOn(replaced);
 }
 
 /** A login to the same endpoint keeps the settings that are not given again. */
@@ -328,6 +333,8 @@ async function logout({ all }: { all?: true }, self: Command): Promise<Output> {
       }
     });
   }
+  for (const each of names) deleteCopiesOf(requireProfile(stored, each));
+  deleteCopies(listCopies(all ? "" : ownerOf({ token: process.env["HOLDFAST_TOKEN"]?.trim() })));
   warnOfVariables(["HOLDFAST_TOKEN"], self);
   const revoked = await Promise.all(
     names.map((each) => revokeSignOn(requireProfile(stored, each))),

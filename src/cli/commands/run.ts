@@ -21,6 +21,7 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface RunOptions extends SourceOptions {
   readonly mask: boolean;
+  readonly offline?: true;
   readonly watch?: true;
   readonly pollInterval: number;
   readonly stopTimeout: number;
@@ -65,6 +66,7 @@ export const commands = [
     )
     .option("--upcase", "convert the names from --from and --from-prefix to upper case")
     .option("--no-mask", "do not mask values in output that goes to a pipe or a file")
+    .option("--offline", "start from the offline copy, without trying the server")
     .option("--watch", "restart the program when one of its values changes")
     .option("--poll-interval <duration>", "with --watch: also check this often", interval, 10)
     .option("--stop-timeout <duration>", "with --watch: from SIGTERM to SIGKILL", interval, 10)
@@ -159,9 +161,12 @@ async function run(argv: readonly string[], options: RunOptions, self: Command):
   const sources = await sourcesOf(options, tokens);
   const { supervise } = await import("../run/supervisor.ts");
   const readToken = tokenReader(self, clientOptions.token);
-  using client = await connect({ ...clientOptions, readToken });
+  const { offlineCopyFor } = await import("../run/offline.ts");
+  const copy = offlineCopyFor(clientOptions, sources, options);
+  using client = await connect({ ...(copy?.clientOptions ?? clientOptions), readToken });
   await supervise(client, {
     argv,
+    copy,
     descriptors: withoutTokenFile(inherited, self),
     sources: { ...sources, inherited: { ...process.env, ...profileOfChildren(self) } },
     mask: options.mask,

@@ -15,6 +15,7 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { ResolveError } from "../../contract/references.ts";
 import type {
+  GetEnvironmentRequest,
   GetEnvironmentResponse,
   GetSecretValueRequest,
   GetSecretValueResponse,
@@ -23,6 +24,8 @@ import type {
 import { isCallError } from "../core/errors.ts";
 import { partialListWarning, partialWarning } from "../core/partial-list.ts";
 import type { Environment } from "./project.ts";
+
+type Loader = (request: GetEnvironmentRequest) => Promise<GetEnvironmentResponse>;
 
 const batchSize = 20;
 
@@ -47,8 +50,10 @@ export class Listing implements SecretSource {
   readonly #secrets = new Map<string, FolderSecret>();
   #waiting: { readonly name: string; readonly resolve: (entry?: SecretValueEntry) => void }[] = [];
   #mayBatch: Promise<boolean> | undefined;
+  readonly #load: Loader;
 
-  constructor(client: HoldfastClient) {
+  constructor(client: HoldfastClient, load: Loader = (request) => client.getEnvironment(request)) {
+    this.#load = load;
     this.client = client;
   }
 
@@ -86,7 +91,7 @@ export class Listing implements SecretSource {
     const name = definition && folders[0];
     const view = needs ? "sources" : "secrets";
     try {
-      return await this.client.getEnvironment({
+      return await this.#load({
         name,
         folders: isRequired ? [] : folders,
         view,

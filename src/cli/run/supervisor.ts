@@ -19,12 +19,14 @@ import {
 import { buildEnvironment, type Sources } from "./environment.ts";
 import { Listing } from "./listing.ts";
 import { patternsFor } from "./masking.ts";
+import type { OfflineCopy } from "./offline.ts";
 import { dieOf } from "./processes.ts";
 import { SeenVersions } from "../../client/steady-source.ts";
 
 export interface RunPlan {
   readonly argv: readonly string[];
   readonly sources: Sources;
+  readonly copy: OfflineCopy | undefined;
   readonly mask: boolean;
   /** The descriptors above 2 that the wrapper inherited. */
   readonly descriptors: readonly number[];
@@ -57,7 +59,7 @@ class Supervisor {
   constructor(client: HoldfastClient, plan: RunPlan) {
     this.#client = client;
     this.#plan = plan;
-    this.#listing = new Listing(client);
+    this.#listing = new Listing(client, plan.copy?.load.bind(plan.copy, client));
     this.#versions = new SeenVersions(plan.sources.warn);
     this.#resolver = new Resolver(client);
   }
@@ -106,16 +108,25 @@ class Supervisor {
   }
 
   async #prepare(): Promise<Launch> {
-    const { argv, sources, mask, descriptors, watch } = this.#plan;
+    const { argv, sources, copy, mask, descriptors, watch } = this.#plan;
     // Only a single read keeps a region that is back from an outage from serving an old value.
-    const singly: SecretSource = {
+    const server = watch === undefined ? this.#listing : this.#client;
+    const reads: SecretSource = {
       getSecretValue: async (request) =>
-        this.#listing.loaded(request) ?? this.#client.getSecretValue(request),
+        this.#listing.loaded(request) ??
+        copy?.read(server, request) ??
+        server.getSecretValue(request),
     };
-    const source = watch === undefined ? this.#listing : this.#versions.steady(singly);
+    const source = watch === undefined ? reads : this.#versions.steady(reads);
     const naming = sources.environment ? "environment" : "keys";
     const resolver = (this.#resolver = new Resolver(source, naming));
-    const environment = await buildEnvironment(sources, this.#listing, resolver);
+    const environment = await buildEnvironment(sources, this.#listing, resolver).catch(
+      (error: unknown) => {
+        copy?.deleteIfDenied(error);
+        throw error;
+      },
+    );
+    copy?.save();
     for (const notice of watch === undefined ? resolver.expiryNotices : []) {
       sources.warn(
         `${notice} With --watch, the program is restarted in time if there is a new one.`,

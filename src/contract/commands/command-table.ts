@@ -5,7 +5,7 @@ type Word = string | number;
 export interface CommandTable {
   "setup": [[Word?], never, "force" | "dryRun" | "yes"];
   "import": [[Word?], "into" | "prefix" | "plain" | "kmsKey" | "environment" | "format" | "dialect" | "existing" | "rate", "currentOnly" | "noPolicies" | "force" | "skipInvalid" | "dryRun" | "yes"];
-  "run": [[...Word[]], "environment" | "project" | "from" | "fromPrefix" | "env" | "envFile" | "fromFile" | "set" | "overrides" | "overridesIfExists" | "dialect" | "pollInterval" | "stopTimeout", "noProject" | "upcase" | "noMask" | "watch"];
+  "run": [[...Word[]], "environment" | "project" | "from" | "fromPrefix" | "env" | "envFile" | "fromFile" | "set" | "overrides" | "overridesIfExists" | "dialect" | "pollInterval" | "stopTimeout", "noProject" | "upcase" | "noMask" | "offline" | "watch"];
   "list": [[], "environment", never];
   "get": [[Word?], "environment", never];
   "set": [[...Word[]], "environment", "plain" | "force" | "dryRun" | "yes"];

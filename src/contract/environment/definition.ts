@@ -4,7 +4,9 @@ import { durationMs } from "../../base/time-text.ts";
 import type { EnvironmentDefinition } from "../../generated/public-contract.ts";
 import { isDevelopment } from "./stages.ts";
 
-export type Definition = EnvironmentDefinition;
+export interface Definition extends Omit<EnvironmentDefinition, "offline"> {
+  readonly offline?: string | undefined;
+}
 
 export const definitionTag = "holdfast:environment";
 const lastPart = ".environment";

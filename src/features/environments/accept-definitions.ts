@@ -67,7 +67,7 @@ async function requireAdditions(
   definition: Definition,
   previous: Definition | undefined,
 ): Promise<void> {
-  const added = (list: keyof Definition): readonly string[] =>
+  const added = (list: "include" | "uses" | "allow"): readonly string[] =>
     definition[list].filter((each) => previous?.[list].includes(each) !== true);
   if (added("allow").length > 0) {
     // Of the grant levels, only `manage` has this action.
