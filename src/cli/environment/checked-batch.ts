@@ -6,7 +6,7 @@ import { applyChanges, splitIntoBatches, type ApplyOptions } from "../core/batch
 import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
 import { printWarning } from "../core/output.ts";
 import { findProject } from "../run/project.ts";
-import { lockedOutBy } from "./locked-out.ts";
+import { lockedOutBy } from "../../contract/environment/locked-out.ts";
 import type { Session } from "./session.ts";
 import { missingDefinition, unusedSources } from "./side-effects.ts";
 

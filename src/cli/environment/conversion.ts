@@ -2,11 +2,7 @@
 import { isOutage } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { oneLine } from "../../base/terminal.ts";
-import {
-  defaultOffline,
-  definitionName,
-  type Definition,
-} from "../../contract/environment/definition.ts";
+import { defaultOffline, type Definition } from "../../contract/environment/definition.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
 import { variablesOf, type Variable } from "../../contract/environment/variables.ts";
@@ -15,8 +11,8 @@ import { applyChanges, type Change } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";
 import { resolveIn } from "../run/listed-variables.ts";
 import type { FolderProject } from "../core/plain-project.ts";
-import { firstDefinition } from "./define.ts";
-import { definitionsOf, emptyDefinition } from "../core/list-definitions.ts";
+import { firstDefinitions } from "../../contract/environment/define.ts";
+import { definitionsOf, emptyDefinition } from "../../contract/environment/defined.ts";
 import { Session } from "./session.ts";
 
 type Definitions = ReadonlyMap<string, Definition>;
@@ -35,21 +31,8 @@ export async function planDefinitions(
 ): Promise<readonly Change[] | string> {
   if (defined === undefined) return "The region runs an earlier release.";
   try {
-    const changes: Change[] = [];
-    for (const [folder, definition] of wanted) {
-      // Checks first, because a denied call is audited and could raise an alarm.
-      const checks = ["CreateSecret", "TagResource", "DescribeSecret"].map((action) => ({
-        action: `secretsmanager:${action}`,
-        resource: definitionName(folder),
-      }));
-      const { allowed } = await client.checkPermissions({ checks });
-      if (allowed.includes(false)) return `You may not write ${folder}.`;
-      changes.push(await firstDefinition(client, folder, definition));
-    }
-    // During an upgrade, a leader of the earlier release would store them unchecked.
-    const folders = [...wanted.keys()].slice(0, 1);
-    const probe = folders.length > 0 && (await client.getEnvironment({ folders, view: "secrets" }));
-    if (probe && probe.isUpgraded !== true) return "The region is being upgraded.";
+    const changes = await firstDefinitions(client, wanted);
+    if (typeof changes === "string") return changes;
     await applyChanges(client, changes, { dryRun: true });
     return changes;
   } catch (error) {

@@ -2,29 +2,24 @@
 import type { Command } from "commander";
 import { secretNameIn } from "../../base/arn.ts";
 import { oneLine } from "../../base/terminal.ts";
-import type { HoldfastClient } from "../../client/client.ts";
-import { batchLimits } from "../../contract/batch-limits.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import {
   definitionName,
-  definitionTag,
   definitionText,
   parseDefinition,
   type Definition,
 } from "../../contract/environment/definition.ts";
-import { labelsOf } from "../../contract/undo/values.ts";
+import { extended, planDefinition, planDeletion } from "../../contract/environment/define.ts";
 import { planLines } from "../changes/plan.ts";
 import type { Change } from "../core/batches.ts";
 import { CommandFailure, unlessDenied, UsageError } from "../core/errors.ts";
 import { confirmPlan, type PlanOptions } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
-import { emptyDefinition } from "../core/list-definitions.ts";
+import { emptyDefinition } from "../../contract/environment/defined.ts";
 import { definable, viewOf } from "./definitions.ts";
-import { lockedOutBy } from "./locked-out.ts";
 import { openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
-import { copiedIncludes, includesOf, lossesAround, unlessMissing } from "./side-effects.ts";
 
 type Flag = "include" | "use" | "allow";
 
@@ -80,52 +75,13 @@ async function named(
   return { include, uses: secrets.map((each) => secretNameIn(each)), allow };
 }
 
-/** Each added folder goes last, after the folders that it includes itself. */
-async function extended(
-  { client, home }: Session,
-  before: Definition,
-  added: Definition,
-): Promise<Definition> {
-  const include = new Set(before.include);
-  for (const name of added.include) {
-    for (const folder of await includesOf(client, name)) {
-      if (folder !== home) include.add(folder);
-    }
-    include.delete(name);
-    include.add(name);
-  }
-  return {
-    ...before,
-    include: [...include],
-    uses: [...new Set([...before.uses, ...added.uses])],
-    allow: [...new Set([...before.allow, ...added.allow])],
-  };
-}
-
-/** For a folder without a definition. It replaces one that is deleted, or was never checked. */
-export async function firstDefinition(
-  client: HoldfastClient,
-  folder: string,
-  definition: Definition,
-): Promise<Change> {
-  const name = definitionName(folder);
-  const versions = [{ secretString: definitionText(definition) }];
-  const old = await client.describeSecret({ secretId: name }).catch(unlessMissing);
-  if (old?.tags?.some(({ key }) => key === definitionTag) !== true) {
-    return { name, action: "create", versions, tags: [{ key: definitionTag, value: "true" }] };
-  }
-  const expectedVersionId = labelsOf(old.versionIdsToStages).get("AWSCURRENT") ?? "";
-  const restore = old.deletedDate !== undefined;
-  return { name, action: "update", versions, expectedVersionId, restore };
-}
-
 async function define(
   session: Session,
   wanted: Definition,
   options: DefineOptions,
   self: Command,
 ): Promise<Output> {
-  const { client, home, definition: before } = session;
+  const { home, definition: before } = session;
   const secretString = definitionText(wanted);
   const problem = parseDefinition(home, secretString);
   if (typeof problem === "string") throw new UsageError(`Cannot define ${home}: ${problem}`);
@@ -138,24 +94,15 @@ async function define(
     const message = "Nothing was changed: the region cannot define environments yet";
     throw new CommandFailure("upgrade_under_way", message, "Upgrade all of its nodes first.");
   }
-  const change = before
-    ? { ...storedDefinition(session), action: "update", versions: [{ secretString }] }
-    : await firstDefinition(client, home, wanted);
-  const { readers, notes } = await lockedOutBy(session, wanted);
-  const losses = await lossesAround(session);
-  const remarks = [...notes, ...losses, ...(await copiedIncludes(session, wanted))];
+  const { changes, readers, remarks, needsConsent } = await planDefinition(session, wanted);
   const plan: Plan = {
-    changes: [change],
+    changes,
     lines: [...differences(before ?? emptyDefinition, wanted), ...remarks.map(oneLine)],
     verbs: before ? ["Would update", "Updated"] : ["Would create", "Created"],
-    needsConsent: readers.length + losses.length > 0,
+    needsConsent,
   };
   const text = await apply(session, plan, options, self);
   return { json: { ...json, Changed: true, LockedOut: readers }, text };
-}
-
-function storedDefinition({ home, folders }: Session): Pick<Change, "name" | "expectedVersionId"> {
-  return { name: definitionName(home), expectedVersionId: folders.at(-1)?.definitionVersionId };
 }
 
 function differences(before: Definition, after: Definition): readonly string[] {
@@ -171,28 +118,20 @@ function differences(before: Definition, after: Definition): readonly string[] {
 
 export async function remove(name: string, options: DefineOptions, self: Command): Promise<Output> {
   using session = await openEnvironment(await definable(name, "required"), "write", self);
-  const { home, folders } = session;
-  const { secrets = [], isPartial = false } = folders.at(-1) ?? {};
-  if (isPartial) {
-    const message = `Nothing was changed: you may not see every secret of ${home}`;
-    throw new CommandFailure("access_denied", message, "Ask an administrator to delete it.");
+  const { home } = session;
+  const deletion = planDeletion(session);
+  if ("problem" in deletion) {
+    const { code, problem } = deletion;
+    const advice =
+      code === "access_denied"
+        ? "Ask an administrator to delete it."
+        : `Remove some with ${quotedCommand("edit", { environment: name })} first.`;
+    throw new CommandFailure(code, `Nothing was changed: ${problem}`, advice);
   }
-  const own = secrets.filter(({ isDeleted, isLeased }) => isDeleted !== true && isLeased !== true);
-  if (own.length >= batchLimits.changes) {
-    throw new CommandFailure(
-      "command_failed",
-      `Nothing was changed: ${home} has ${own.length} secrets, and one batch can delete ${batchLimits.changes - 1}`,
-      `Remove some with ${quotedCommand("edit", { environment: name })} first.`,
-    );
-  }
-  const changes = [
-    storedDefinition(session),
-    ...own.map((each) => ({ name: each.name, expectedVersionId: each.versionId ?? "" })),
-  ].map((each) => ({ ...each, action: "delete" }));
-  const leased = secrets.filter(({ isDeleted, isLeased }) => isDeleted !== true && isLeased);
+  const { changes, leased } = deletion;
   const lines = planLines([
     ...changes.map((each) => ({ ...each, detail: "" })),
-    ...leased.map((each) => ({ action: "keep", name: each.name, detail: "it is leased" })),
+    ...leased.map((each) => ({ action: "keep", name: each, detail: "it is leased" })),
   ]);
   const plan: Plan = { changes, lines, verbs: ["Would delete", "Deleted"], needsConsent: true };
   const text = await apply(session, plan, options, self);

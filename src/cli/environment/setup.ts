@@ -24,7 +24,8 @@ import { applicationProjectText, folderProjectText } from "../run/project-file.t
 import { projectFileName } from "../core/found-file.ts";
 import { findProject } from "../run/project.ts";
 import { planConversion, planDefinitions, type Application } from "./conversion.ts";
-import { definitionsOf, emptyDefinition, namesIn } from "../core/list-definitions.ts";
+import { definitionsOf, emptyDefinition } from "../../contract/environment/defined.ts";
+import { namesIn } from "../core/list-definitions.ts";
 
 export interface SetupOptions extends PlanOptions {
   readonly force?: true;

@@ -9,7 +9,8 @@ import { knownHolders, namesOfKind } from "../core/bare-names.ts";
 import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, isSettingsError } from "../core/errors.ts";
 import { environmentOf, findFolderProject } from "../run/project.ts";
-import { definitionsOf, namesIn } from "../core/list-definitions.ts";
+import { definitionsOf } from "../../contract/environment/defined.ts";
+import { namesIn } from "../core/list-definitions.ts";
 import { printWarning } from "../core/output.ts";
 import { holderKinds, parametersOf } from "../core/parameters.ts";
 

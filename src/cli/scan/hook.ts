@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { textIfRegular } from "../../base/followed-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { unlessDenied } from "../core/errors.ts";
-import { definitionsOf } from "../core/list-definitions.ts";
+import { definitionsOf } from "../../contract/environment/defined.ts";
 import { soleReference } from "../run/environment.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { messageOf } from "../../base/errors.ts";
@@ -30,8 +30,9 @@ export async function projectFiles(): Promise<readonly string[]> {
       files.push(file);
     } catch (error) {
       // A node's configuration or a Kubernetes manifest may have the same name.
-      if (!/^(?:application|environments):/m.test(attempt(() => textIfRegular(file)) ?? ""))
+      if (!/^(?:application|environments):/m.test(attempt(() => textIfRegular(file)) ?? "")) {
         continue;
+      }
       // A template further down must not stop every commit.
       if (file === nearestFile(root)) throw error;
       printErr(`${oneLine(`Holdfast does not scan for this project: ${messageOf(error)}`)}\n`);

@@ -1,32 +1,40 @@
 // Applications: the environments of one, and how to create one.
+import Button from "@cloudscape-design/components/button";
 import Icon from "@cloudscape-design/components/icon";
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
-import { lazy, Suspense, type ReactNode } from "react";
+import { lazy, Suspense, useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
-import { usualEnvironments } from "../../contract/environment/stages.ts";
+import { isUsualEnvironment } from "../../contract/environment/stages.ts";
 import { folderPath } from "../ui/folders.ts";
 import { withQuery } from "../ui/links.ts";
 import { PageLink } from "../ui/text.tsx";
 import { Empty } from "../ui/states.tsx";
 import { insideOf, lastPart, maxColumns, type Inside } from "./inside.ts";
-import { folderProblem, NameButton } from "./name-button.tsx";
+import { environmentsIn } from "./environments.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
 const RequestButton = lazy(async () => ({
   default: (await import("../grants/request-button.tsx")).RequestButton,
 }));
 
+const ApplicationDialog = lazy(async () => ({
+  default: (await import("./definition-dialogs.tsx")).ApplicationDialog,
+}));
+
 /** Watch does not refresh it, because a page has one for each row. */
-export function useInside(
-  folder: string,
-  { enabled = true, limit = 100 } = {},
-): UseQueryResult<Inside> {
-  const queryFn = (): Promise<Inside> => insideOf(folder, limit);
-  return useQuery({ queryKey: ["inside", folder, limit], queryFn, enabled });
+export function useInside(folder: string, { enabled = true } = {}): UseQueryResult<Inside> {
+  const queryFn = (): Promise<Inside> => insideOf(folder);
+  return useQuery({ queryKey: ["inside", folder], queryFn, enabled });
 }
 
 export function Environments({ folder }: { readonly folder: string }): ReactNode {
-  const { folders = [], locked = [] } = useInside(folder, { limit: maxColumns + 1 }).data ?? {};
+  const queryFn = async (): Promise<Inside> => {
+    const inside = await insideOf(folder, maxColumns + 1);
+    if (inside.folders.map(lastPart).every(isUsualEnvironment)) return inside;
+    return { ...inside, folders: (await environmentsIn(folder, inside)).main };
+  };
+  const { folders = [], locked = [] } =
+    useQuery({ queryKey: ["environments", folder], queryFn }).data ?? {};
   const above = useInside(folder.replace(/[^/]*\/$/, "")).data;
   return (
     <div className="row spaced">
@@ -50,21 +58,40 @@ export function Environments({ folder }: { readonly folder: string }): ReactNode
   );
 }
 
-export function CreateApplication({
-  variant = "normal",
-}: {
+export function CreateApplication(props: {
   readonly variant?: "primary" | "normal";
+  /** For an empty folder that is on screen. Otherwise the user names one, which is then opened. */
+  readonly here?: { readonly name: string; readonly onCreated: (folders: string[]) => void };
 }): ReactNode {
+  const { variant = "normal", here } = props;
   const navigate = useNavigate();
-  const environments = usualEnvironments.join();
+  const [isOpen, setOpen] = useState(false);
+  const onCreated = (folder: string, plain: readonly string[]): void => {
+    if (here) here.onCreated(plain.map((name) => `${folder}${name}/`));
+    else void navigate(withQuery(folderPath(folder), { environments: plain.join() }));
+  };
   return (
-    <NameButton
-      label="Create application"
-      variant={variant}
-      description={`It starts with ${usualEnvironments.join(", ")}. Next, you import a .env file or add variables.`}
-      problemOf={folderProblem}
-      onName={(name) => void navigate(withQuery(folderPath(`${name}/`), { environments }))}
-    />
+    <>
+      <Button
+        variant={variant}
+        onClick={() => {
+          setOpen(true);
+        }}
+      >
+        Create application
+      </Button>
+      <Suspense>
+        {isOpen && (
+          <ApplicationDialog
+            name={here?.name}
+            onCreated={onCreated}
+            onClose={() => {
+              setOpen(false);
+            }}
+          />
+        )}
+      </Suspense>
+    </>
   );
 }
 

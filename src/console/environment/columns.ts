@@ -4,6 +4,7 @@ import { foldersIn, secretIn, type LoadedFolder } from "../../contract/environme
 import type { FolderSecret } from "../../contract/environment/variables.ts";
 import { codeOf, read } from "../ui/calls.ts";
 import { allowedAmong } from "../ui/can.ts";
+import { environmentsIn, type Environments } from "./environments.ts";
 import { inOrder, insideOf, lastPart, maxColumns } from "./inside.ts";
 
 export interface Column extends LoadedFolder {
@@ -65,16 +66,24 @@ async function columnOf(prefix: string, region: string): Promise<Column | undefi
 }
 
 export type Layout =
-  | {
-      readonly columns: readonly Column[];
-      /** The application's folder has secrets of its own, which are in no column. */
-      readonly hasOthers: boolean;
-    }
+  | (Environments & { readonly columns: readonly Column[] })
   | { readonly instead: "too large" | "applications" };
 
+/** Undefined for an environment. A folder of folders is an application, unless it is defined. */
+async function applicationAt(
+  folder: string,
+  known: readonly string[],
+): Promise<Environments | undefined> {
+  const inside = await insideOf(folder);
+  const isUsual = known.length > 0 || inside.folders.map(lastPart).some(isUsualEnvironment);
+  if (!isUsual && (inside.hasSecrets || inside.folders.length === 0)) return undefined;
+  const found = await environmentsIn(folder, inside);
+  return isUsual || !found.defined.includes(folder) ? found : undefined;
+}
+
 /**
- * A folder of folders is an application, and any other an environment. `known` are the columns
- * that are on screen: they stay, so that no edit loses its place. Without `folder`, they are all.
+ * `known` are the columns that are on screen or were chosen: they stay, so that no edit loses its
+ * place. Without `folder`, they are all.
  */
 export async function layoutOf(
   folder: string | undefined,
@@ -82,20 +91,37 @@ export async function layoutOf(
   region: string,
 ): Promise<Layout> {
   const isFixed = folder === undefined || known.includes(folder);
-  const { folders = [], hasSecrets = false } = isFixed ? {} : await insideOf(folder);
-  const isApplication =
-    known.length > 0 || folders.some((each) => !hasSecrets || isUsualEnvironment(lastPart(each)));
-  const found = isApplication ? inOrder([...known, ...folders]) : [folder ?? ""];
-  if (known.length === 0 && found.length > maxColumns) return { instead: "applications" };
-  const prefixes = isFixed || found.length > maxColumns ? known : found;
+  const application = isFixed ? undefined : await applicationAt(folder, known);
+  const found: Environments = application ?? {
+    main: isFixed ? known : [folder],
+    optional: {},
+    defined: [],
+    hasOthers: false,
+  };
+  const isCrowded = found.main.length > maxColumns;
+  if (known.length === 0 && isCrowded) return { instead: "applications" };
+  const prefixes = isFixed || isCrowded ? known : arranged(found, known);
   const all = await Promise.all(prefixes.map((prefix) => columnOf(prefix, region)));
   const columns = all.filter((column) => column !== undefined);
   if (columns.length < all.length) return { instead: "too large" };
-  const names = columns.flatMap(({ prefix, secrets }) =>
-    secrets.map(({ name }) => name.slice(prefix.length)),
+  const names = columns.flatMap(({ prefix, secrets, definition }) =>
+    definition
+      ? []
+      : [
+          ...secrets.map(({ name }) => name),
+          ...found.defined.filter((each) => each.startsWith(prefix)),
+        ].map((name) => name.slice(prefix.length)),
   );
   const isDeeper = (name: string): boolean =>
     name.includes("/") && isUsualEnvironment(name.slice(0, name.indexOf("/")));
   if (known.length === 0 && names.some(isDeeper)) return { instead: "applications" };
-  return { columns, hasOthers: isApplication && hasSecrets };
+  return { ...found, columns };
+}
+
+/** By stage, with each chosen preview after the environment that it includes. */
+function arranged({ main, optional }: Environments, known: readonly string[]): string[] {
+  return inOrder([...main, ...known.filter((each) => !optional[each])]).flatMap((base) => [
+    base,
+    ...known.filter((each) => optional[each] === base),
+  ]);
 }

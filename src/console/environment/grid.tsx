@@ -8,7 +8,6 @@ import { useDeferredValue, useId, useLayoutEffect, useMemo, useState, type React
 import { useSearchParams } from "react-router";
 import { folderPath } from "../ui/folders.ts";
 import { useCall } from "../ui/calls.ts";
-import { useCan } from "../ui/can.ts";
 import { TextInput } from "../ui/fields.tsx";
 import { withQuery } from "../ui/links.ts";
 import { PageLink, Secondary } from "../ui/text.tsx";
@@ -17,8 +16,7 @@ import { useUnsaved } from "../ui/unsaved.tsx";
 import { useAutoHide } from "../values/reveal.ts";
 import { Changes, type Stage } from "./changes.tsx";
 import { layoutOf } from "./columns.ts";
-import { maxColumns } from "./inside.ts";
-import { folderProblem, NameButton } from "./name-button.tsx";
+import { ApplicationActions, ColumnHead, type Managed } from "./manage.tsx";
 import { isUncompared, rowsOf, type Row } from "./rows.ts";
 import { Sheet } from "./sheet.ts";
 import { isLocked, Table } from "./table.tsx";
@@ -54,19 +52,10 @@ export function Grid({ folder, prefixes, list }: GridProps): ReactNode {
   useLayoutEffect(() => {
     if (columns !== undefined) sheet.show(columns);
   }, [sheet, columns]);
-  const isApplication = folder !== undefined && columns?.every(({ prefix }) => prefix !== folder);
-  const mayAdd = useCan("CreateSecret", `${folder ?? ""}new/NEW_VARIABLE`) === true;
-  const add = isApplication && mayAdd && (columns?.length ?? 0) < maxColumns && (
-    <NameButton
-      label="Add environment"
-      description="It exists once it has a variable."
-      problemOf={folderProblem}
-      onName={(name) => {
-        sheet.add(`${folder}${name}/`);
-        void query.refetch();
-      }}
-    />
-  );
+  const onColumns = (wanted: readonly string[]): void => {
+    sheet.prefixes = wanted;
+    void query.refetch();
+  };
   return (
     <Loaded query={query}>
       {(layout) => (
@@ -77,7 +66,12 @@ export function Grid({ folder, prefixes, list }: GridProps): ReactNode {
           {"instead" in layout ? (
             list
           ) : (
-            <Editing sheet={sheet} folder={folder ?? ""} region={region} more={add} />
+            <Editing
+              sheet={sheet}
+              folder={folder ?? ""}
+              region={region}
+              managed={{ ...layout, folder, onColumns }}
+            />
           )}
           {"hasOthers" in layout && layout.hasOthers && (
             <PageLink to={withQuery(folderPath(folder ?? ""), { tab: "secrets" })}>
@@ -94,11 +88,10 @@ interface EditingProps {
   readonly sheet: Sheet;
   readonly folder: string;
   readonly region: string;
-  /** A further button. */
-  readonly more: ReactNode;
+  readonly managed: Managed;
 }
 
-function Editing({ sheet, folder, region, more }: EditingProps): ReactNode {
+function Editing({ sheet, folder, region, managed }: EditingProps): ReactNode {
   const state = sheet.store.use();
   const { sides } = state;
   const [view, setView] = useState({
@@ -132,7 +125,7 @@ function Editing({ sheet, folder, region, more }: EditingProps): ReactNode {
       <ErrorAlert error={state.error} />
       <Filters view={view} onView={setView} isApplication={sides.length > 1}>
         <ReadButton sheet={sheet} />
-        {more}
+        <ApplicationActions managed={managed} sides={sides} />
       </Filters>
       {(first !== undefined || sides.some(({ own, edits }) => own.size + edits.size > 0)) && (
         <Changes sheet={sheet} folder={folder} targets={targets} stage={stage} onStage={setStage}>
@@ -166,6 +159,7 @@ function Editing({ sheet, folder, region, more }: EditingProps): ReactNode {
         {...{ sheet, sides, folder, rows }}
         selected={first === undefined ? undefined : chosen}
         onSelect={setChosen}
+        head={(side, heading) => <ColumnHead {...{ managed, sides, side, heading }} />}
       />
       {!sides.every(isLocked) && doubts.length === 0 && (
         <Hint shown={rows.length} all={all.length} isWriter={first !== undefined} />

@@ -8,7 +8,6 @@ interface Props {
   readonly label: string;
   readonly description: string;
   readonly initial?: string;
-  readonly variant?: "primary" | "normal";
   readonly problemOf: (name: string) => string | false;
   readonly onName: (name: string) => void;
 }
@@ -18,7 +17,7 @@ export function folderProblem(name: string): string | false {
 }
 
 export function NameButton(props: Props): ReactNode {
-  const { label, description, initial = "", variant = "normal", problemOf, onName } = props;
+  const { label, description, initial = "", problemOf, onName } = props;
   const [typed, setTyped] = useState<string>();
   const name = typed?.trim() ?? "";
   const setter = (text: string | undefined) => () => {
@@ -26,9 +25,7 @@ export function NameButton(props: Props): ReactNode {
   };
   return (
     <>
-      <Button variant={variant} onClick={setter(initial)}>
-        {label}
-      </Button>
+      <Button onClick={setter(initial)}>{label}</Button>
       {typed !== undefined && (
         <Dialog
           title={label}

@@ -112,10 +112,6 @@ export class Sheet {
     }
   }
 
-  add(prefix: string): void {
-    this.prefixes = [...new Set([...this.prefixes, prefix])];
-  }
-
   side(prefix: string): Side | undefined {
     return this.store.get().sides.find((side) => side.prefix === prefix);
   }

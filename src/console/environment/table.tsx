@@ -27,9 +27,11 @@ interface Props {
   /** Absent if nothing can be done with a selection. */
   readonly selected: ReadonlySet<string> | undefined;
   readonly onSelect: (names: ReadonlySet<string>) => void;
+  /** Puts the controls of an environment around the heading of its column. */
+  readonly head: (side: Side, heading: ReactNode) => ReactNode;
 }
 
-export function Table({ sheet, sides, folder, rows, selected, onSelect }: Props): ReactNode {
+export function Table({ sheet, sides, folder, rows, selected, onSelect, head }: Props): ReactNode {
   const limit = useDeferredValue(Infinity, firstRows);
   const names = rows.filter(({ isVariable }) => isVariable).map(({ name }) => name);
   const box = (label: string, some: readonly string[]): ReactNode =>
@@ -54,7 +56,7 @@ export function Table({ sheet, sides, folder, rows, selected, onSelect }: Props)
             </th>
             {sides.map((side) => (
               <th key={side.prefix} scope="col" className={isLocked(side) ? undefined : "values"}>
-                <Heading side={side} folder={folder} />
+                {head(side, <Heading side={side} folder={folder} />)}
               </th>
             ))}
           </tr>

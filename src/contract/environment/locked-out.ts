@@ -1,13 +1,11 @@
 // Who reads an environment now, and may not read a source that is to be added. An environment is
 // served whole or not at all, so that reader would lose all of it.
-import type { HoldfastClient } from "../../client/client.ts";
-import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { definitionName, type Definition } from "../../contract/environment/definition.ts";
-import { foldersIn } from "../../contract/environment/load.ts";
-import { hasVariables, isNamedByValue } from "../../contract/environment/variables.ts";
-import { pagesOf } from "../../contract/pages.ts";
-import { isCallError, unlessDenied } from "../core/errors.ts";
-import type { Session } from "./session.ts";
+import { quotedCommand } from "../commands/remedy.ts";
+import { definitionName, type Definition } from "./definition.ts";
+import { foldersIn } from "./load.ts";
+import { hasVariables, isNamedByValue } from "./variables.ts";
+import { pagesOf } from "../pages.ts";
+import { unless, type Reader, type Subject } from "./defined.ts";
 
 /** Of each added folder. For every one, the server evaluates the policies of all principals. */
 const maxChecked = 50;
@@ -18,10 +16,10 @@ interface Readers {
 }
 
 export async function lockedOutBy(
-  session: Session,
+  subject: Subject,
   wanted: Definition,
 ): Promise<Record<"readers" | "notes", readonly string[]>> {
-  const { client, home, definition, folders } = session;
+  const { client, home, definition, folders } = subject;
   const had = definition ? [...definition.include, ...definition.uses] : [];
   const added = [...wanted.include, ...wanted.uses].filter((each) => !had.includes(each));
   const own =
@@ -30,7 +28,7 @@ export async function lockedOutBy(
   const present = await readersOf(client, own);
   const [readers, notes] = [new Set<string>(), [] as string[]];
   for (const source of added) {
-    const { names, isPartial } = await lacking(session, present, source);
+    const { names, isPartial } = await lacking(subject, present, source);
     for (const name of names) {
       readers.add(name);
       const grant = quotedCommand("access grant", name, "read", source);
@@ -45,16 +43,16 @@ export async function lockedOutBy(
 
 /** Those of the present readers who may not read some secret of the source. */
 async function lacking(
-  session: Session,
+  subject: Subject,
   present: Readers | undefined,
   source: string,
 ): Promise<Readers> {
   const names = new Set<string>();
-  const secrets = present && (await unlessDenied(secretsOf(session, source)));
+  const secrets = present && (await unless(["access_denied"], secretsOf(subject, source)));
   if (!present || !secrets) return { names, isPartial: true };
   let isPartial = present.isPartial || secrets.length === 0 || secrets.length > maxChecked;
   for (const secret of secrets.slice(0, maxChecked)) {
-    const allowed = await readersOf(session.client, secret);
+    const allowed = await readersOf(subject.client, secret);
     if (allowed === undefined) return { names, isPartial: true };
     isPartial ||= allowed.isPartial;
     for (const name of present.names) if (!allowed.names.has(name)) names.add(name);
@@ -63,7 +61,7 @@ async function lacking(
 }
 
 /** Without those that the environment overrides, which a reader does not need. */
-async function secretsOf({ client, home, variables }: Session, source: string): Promise<string[]> {
+async function secretsOf({ client, home, variables }: Subject, source: string): Promise<string[]> {
   if (!source.endsWith("/")) return [source];
   const request = { name: source, folders: [source], view: "secrets" };
   const { secrets = [], definition } = foldersIn(await client.getEnvironment(request)).at(-1) ?? {};
@@ -74,7 +72,7 @@ async function secretsOf({ client, home, variables }: Session, source: string): 
 }
 
 /** Undefined if the caller may not know. Checks first, because a denied call is audited. */
-async function readersOf(client: HoldfastClient, secretId: string): Promise<Readers | undefined> {
+async function readersOf(client: Reader, secretId: string): Promise<Readers | undefined> {
   const checks = [{ action: "holdfast:ListSecretAccess", resource: secretId }];
   if ((await client.checkPermissions({ checks })).allowed[0] !== true) return undefined;
   const readers = { names: new Set<string>(), isPartial: false };
@@ -88,7 +86,7 @@ async function readersOf(client: HoldfastClient, secretId: string): Promise<Read
     }
     return readers;
   } catch (error) {
-    if (!isCallError(error)) throw error;
+    if (!(error instanceof Error && "code" in error)) throw error;
     return undefined;
   }
 }

@@ -1,0 +1,327 @@
+// The dialogs that create an application, and that define, change and delete an environment.
+import Alert from "@cloudscape-design/components/alert";
+import Checkbox from "@cloudscape-design/components/checkbox";
+import FormField from "@cloudscape-design/components/form-field";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import { useState, type ComponentProps, type ReactNode } from "react";
+import {
+  extended,
+  firstDefinitions,
+  planDefinition,
+  planDeletion,
+  type DefinitionPlan,
+} from "../../contract/environment/define.ts";
+import { emptyDefinition, type Subject } from "../../contract/environment/defined.ts";
+import {
+  defaultOffline,
+  definitionText,
+  parseDefinition,
+} from "../../contract/environment/definition.ts";
+import { foldersIn, type LoadedFolder } from "../../contract/environment/load.ts";
+import { usualEnvironments } from "../../contract/environment/stages.ts";
+import { variablesOf } from "../../contract/environment/variables.ts";
+import { call } from "../api.ts";
+import { codeOf, queryClient, read } from "../ui/calls.ts";
+import { Dialog } from "../ui/dialog.tsx";
+import { TextField } from "../ui/fields.tsx";
+import { unlessEmpty } from "../ui/form.tsx";
+import { notify } from "../ui/notifications.tsx";
+import { ErrorAlert } from "../ui/states.tsx";
+import { reader } from "./environments.ts";
+import { lastPart } from "./inside.ts";
+import { folderProblem } from "./name-button.tsx";
+
+interface Plan extends Pick<DefinitionPlan, "changes" | "remarks"> {
+  readonly success: string;
+  readonly onDone?: () => void;
+}
+
+interface PlanProps extends Omit<ComponentProps<typeof Dialog>, "onConfirm"> {
+  /** Changes with the form, so that consent to one plan does not count for another. */
+  readonly input: string;
+  /** Returns a message instead if there can be no plan. */
+  readonly plan: () => Promise<Plan | string>;
+}
+
+interface Attempt {
+  readonly input: string;
+  readonly problem?: string;
+  readonly remarks?: readonly string[];
+  readonly error?: unknown;
+  readonly isForced?: boolean;
+}
+
+/** Applies a plan immediately, unless it has remarks that the user has not seen. */
+function PlanDialog({ input, plan, children, ...dialog }: PlanProps): ReactNode {
+  const [last, setLast] = useState<Attempt>();
+  const [isPending, setPending] = useState(false);
+  const attempt = last?.input === input ? last : { input };
+  const { problem, remarks = [], error, isForced = false } = attempt;
+  const apply = async (): Promise<Attempt> => {
+    const planned = await plan();
+    if (typeof planned === "string") return { input, problem: planned };
+    const request = { changes: planned.changes, checkEnvironments: !isForced };
+    if (request.changes.length > 0) {
+      const { hiddenEnvironments: hidden = 0 } = await call("ChangeSecrets", {
+        ...request,
+        dryRun: true,
+      });
+      const all = [...planned.remarks];
+      if (hidden > 0) {
+        all.push(`Environments that this affects, and that you may not see: ${hidden}.`);
+      }
+      if (all.some((each) => !remarks.includes(each))) {
+        return { ...(isForced && attempt), input, remarks: all };
+      }
+      await call("ChangeSecrets", request);
+    }
+    notify(planned.success);
+    dialog.onDismiss();
+    planned.onDone?.();
+    return { input };
+  };
+  const submit = async (): Promise<void> => {
+    setPending(true);
+    setLast(await apply().catch((failure: unknown) => ({ input, error: failure })));
+    setPending(false);
+    void queryClient.invalidateQueries();
+  };
+  return (
+    <Dialog
+      {...dialog}
+      action={remarks.length > 0 ? "Confirm" : dialog.action}
+      change={{ isPending, error: null }}
+      onConfirm={() => void submit()}
+    >
+      <SpaceBetween size="m">{children}</SpaceBetween>
+      {(problem !== undefined || remarks.length > 0) && (
+        <div role="alert">
+          <Alert type={problem === undefined ? "warning" : "error"}>
+            {problem ?? remarks.map((each) => <div key={each}>{each}</div>)}
+          </Alert>
+        </div>
+      )}
+      {error !== undefined && <ErrorAlert error={error} />}
+      {codeOf(error) === "environments_broken" && (
+        <Checkbox
+          checked={isForced}
+          onChange={({ detail }) => {
+            setLast({ ...attempt, isForced: detail.checked });
+          }}
+        >
+          Break these environments
+        </Checkbox>
+      )}
+    </Dialog>
+  );
+}
+
+function subjectOf(folder: LoadedFolder): Subject {
+  const { prefix: home, definition } = folder;
+  return { client: reader, home, definition, folders: [folder], variables: variablesOf([folder]) };
+}
+
+async function exists(prefix: string): Promise<boolean> {
+  const loaded = await read("GetEnvironment", { name: prefix, folders: [prefix], view: "secrets" });
+  const { definition, secrets = [] } = foldersIn(loaded).at(-1) ?? {};
+  return definition !== undefined || secrets.some(({ isDeleted }) => isDeleted !== true);
+}
+
+export function ApplicationDialog(props: {
+  readonly name: string | undefined;
+  /** `plain` names the environments that got no definition, and so are not stored yet. */
+  readonly onCreated: (folder: string, plain: readonly string[]) => void;
+  readonly onClose: () => void;
+}): ReactNode {
+  const [typed, setTyped] = useState(props.name ?? "");
+  const [folder, problem] = [`${typed.trim()}/`, folderProblem(typed.trim())];
+  const plan = async (): Promise<Plan | string> => {
+    const { folders, secretList } = await read("ListFolder", { prefix: folder, maxResults: 1 });
+    if (folders.length + secretList.length > 0) return `${folder} exists already.`;
+    const wanted = usualEnvironments.map(
+      (name) =>
+        [`${folder}${name}/`, { ...emptyDefinition, offline: defaultOffline(name) }] as const,
+    );
+    const changes = await firstDefinitions(reader, new Map(wanted));
+    const isPlain = typeof changes === "string";
+    return {
+      changes: isPlain ? [] : changes,
+      remarks: [],
+      success: isPlain
+        ? `No definitions were made, so an environment exists once it has a variable. ${changes}`
+        : `Created ${folder}.`,
+      onDone: () => {
+        props.onCreated(folder, isPlain ? usualEnvironments : []);
+      },
+    };
+  };
+  const title = "Create application";
+  return (
+    <PlanDialog
+      {...{ title, plan }}
+      action={title}
+      input={folder}
+      disabled={problem !== false}
+      onDismiss={props.onClose}
+    >
+      <TextField
+        label="Name"
+        description={`It starts with ${usualEnvironments.join(", ")}. Next, you import a .env file or add variables.`}
+        errorText={typed !== "" && problem}
+        readOnly={props.name !== undefined}
+        value={typed}
+        onChange={setTyped}
+      />
+    </PlanDialog>
+  );
+}
+
+interface DefineProps {
+  /** A folder to define or change, or the application that gets a new one. */
+  readonly target: LoadedFolder | string;
+  /** What a new preview includes. */
+  readonly base?: string;
+  /** The folders that it suggests including. */
+  readonly offered: readonly string[];
+  readonly onClose: () => void;
+}
+
+type Form = Readonly<
+  Record<"name" | "another" | "offline", string> & Record<"kept" | "added", readonly string[]>
+>;
+
+async function planOf(target: DefineProps["target"], form: Form): Promise<Plan | string> {
+  const isNew = typeof target === "string";
+  const subject = subjectOf(
+    isNew ? { prefix: `${target}${form.name}/`, secrets: [], isPartial: false } : target,
+  );
+  const { home, definition } = subject;
+  if (isNew && (await exists(home))) return `${home} exists already.`;
+  const include = form.another ? [...form.added, form.another.replace(/\/?$/, "/")] : form.added;
+  const kept = {
+    ...emptyDefinition,
+    ...definition,
+    include: form.kept,
+    offline: unlessEmpty(form.offline),
+  };
+  const wanted = await extended(subject, kept, { ...emptyDefinition, include });
+  const text = definitionText(wanted);
+  const problem = parseDefinition(home, text);
+  if (typeof problem === "string") return `Cannot define ${home}: ${problem}.`;
+  if (definition && definitionText(definition) === text) {
+    return { changes: [], remarks: [], success: `Nothing to change in ${home}.` };
+  }
+  const success = `${definition ? "Updated" : "Defined"} ${home}, which includes ${wanted.include.join(", ") || "nothing"}.`;
+  return { ...(await planDefinition(subject, wanted)), success };
+}
+
+export function DefineDialog({ target, base, offered, onClose }: DefineProps): ReactNode {
+  const column = typeof target === "string" ? undefined : target;
+  const { include, offline = "" } = column?.definition ?? emptyDefinition;
+  const [form, setForm] = useState<Form>({
+    name: "",
+    another: "",
+    offline,
+    kept: include,
+    added: base ? [base] : [],
+  });
+  const field = (key: "name" | "another" | "offline"): ComponentProps<typeof TextField> => ({
+    value: form[key],
+    onChange: (value) => {
+      setForm({ ...form, [key]: value.trim() });
+    },
+  });
+  const problem = !column && form.name.split("/").map(folderProblem).find(Boolean);
+  const adding = base ? "Add a preview" : "Add environment";
+  const choices = [...new Set([...include, ...offered])].filter((each) => each !== column?.prefix);
+  return (
+    <PlanDialog
+      title={column ? `Definition of ${column.prefix}` : adding}
+      action={column ? "Save" : adding}
+      disabled={Boolean(problem)}
+      input={JSON.stringify(form)}
+      plan={() => planOf(target, form)}
+      onDismiss={onClose}
+    >
+      {!column && (
+        <TextField
+          label="Name"
+          placeholder={base ? "pr-12" : ""}
+          errorText={form.name !== "" && problem}
+          {...field("name")}
+        />
+      )}
+      {choices.length > 0 && <Includes choices={choices} form={form} onForm={setForm} />}
+      <TextField label="Another folder to include" placeholder="None" {...field("another")} />
+      <TextField
+        label="Offline use"
+        description="How long a developer's machine may run from a local copy, such as 12h or 7d."
+        placeholder="Not allowed"
+        {...field("offline")}
+      />
+    </PlanDialog>
+  );
+}
+
+function Includes(props: {
+  readonly choices: readonly string[];
+  readonly form: Form;
+  readonly onForm: (form: Form) => void;
+}): ReactNode {
+  const { choices, form, onForm } = props;
+  const order = [...form.kept, ...form.added];
+  const toggle = (folder: string): void => {
+    const isOther = (each: string): boolean => each !== folder;
+    const added = order.includes(folder) ? form.added.filter(isOther) : [...form.added, folder];
+    onForm({ ...form, kept: form.kept.filter(isOther), added });
+  };
+  return (
+    <FormField
+      label="Includes"
+      description="It inherits their variables, unless it has its own."
+      constraintText={order.length > 1 && `A later one wins: ${order.join(", ")}`}
+    >
+      {choices.map((each) => (
+        <Checkbox
+          key={each}
+          checked={order.includes(each)}
+          onChange={() => {
+            toggle(each);
+          }}
+        >
+          {each}
+        </Checkbox>
+      ))}
+    </FormField>
+  );
+}
+
+export function DeleteDialog(props: {
+  readonly column: LoadedFolder;
+  readonly onDeleted: () => void;
+  readonly onClose: () => void;
+}): ReactNode {
+  const { prefix } = props.column;
+  const deletion = planDeletion(subjectOf(props.column));
+  const { changes = [], leased = [] } = "problem" in deletion ? {} : deletion;
+  const plan = { changes, remarks: [], success: `Deleted ${prefix}.`, onDone: props.onDeleted };
+  return (
+    <PlanDialog
+      title={`Delete ${prefix}`}
+      action="Delete environment"
+      phrase={lastPart(prefix)}
+      disabled={"problem" in deletion}
+      input={prefix}
+      plan={() => Promise.resolve(plan)}
+      onDismiss={props.onClose}
+    >
+      {"problem" in deletion ? (
+        <Alert type="error">It cannot be deleted: {deletion.problem}.</Alert>
+      ) : (
+        <div>These secrets are deleted. For 30 days, you can undo that under Activity.</div>
+      )}
+      <div className="mono wrap">{changes.map(({ name }) => name).join(", ")}</div>
+      {leased.length > 0 && <div className="wrap">Leased secrets stay: {leased.join(", ")}.</div>}
+    </PlanDialog>
+  );
+}

@@ -1,0 +1,218 @@
+// The grid's controls for environments: a menu and the previews in a column's head, and adding one.
+import Button from "@cloudscape-design/components/button";
+import ButtonDropdown from "@cloudscape-design/components/button-dropdown";
+import { lazy, Suspense, useState, type ReactNode } from "react";
+import { definitionName } from "../../contract/environment/definition.ts";
+import { useCan } from "../ui/can.ts";
+import { folderOf } from "../ui/folders.ts";
+import { CreateApplication } from "./applications.tsx";
+import type { Environments } from "./environments.ts";
+import { lastPart, maxColumns } from "./inside.ts";
+import "./manage.css";
+import { folderProblem, NameButton } from "./name-button.tsx";
+import type { Side } from "./sheet.ts";
+
+const DefineDialog = lazy(async () => ({
+  default: (await import("./definition-dialogs.tsx")).DefineDialog,
+}));
+const DeleteDialog = lazy(async () => ({
+  default: (await import("./definition-dialogs.tsx")).DeleteDialog,
+}));
+const UseDialog = lazy(async () => ({ default: (await import("./use.tsx")).UseDialog }));
+
+export interface Managed extends Environments {
+  readonly folder: string | undefined;
+  /** Sets the folders that are columns besides `main`. */
+  readonly onColumns: (prefixes: readonly string[]) => void;
+}
+
+interface Props {
+  readonly managed: Managed;
+  readonly sides: readonly Side[];
+}
+
+const unsaved = "Save or discard its changes first.";
+
+/** Undefined if the grid shows one environment, or compares any folders. */
+function applicationOf({ folder, main }: Managed): string | undefined {
+  return main.includes(folder ?? "") ? undefined : folder;
+}
+
+function listedBelow({ optional }: Managed, base: string): string[] {
+  const { compare } = new Intl.Collator("en", { numeric: true });
+  return Object.keys(optional)
+    .filter((each) => optional[each] === base)
+    .sort(compare);
+}
+
+function toggle({ managed, sides }: Props, folder: string): void {
+  const others = sides.map(({ prefix }) => prefix).filter((each) => each !== folder);
+  managed.onColumns(others.length < sides.length ? others : [...others, folder]);
+}
+
+export function ApplicationActions({ managed, sides }: Props): ReactNode {
+  const { folder = "", main, onColumns } = managed;
+  const [isOpen, setOpen] = useState(false);
+  const mayAdd = useCan("CreateSecret", `${folder}new/NEW_VARIABLE`) === true;
+  const mayTag = useCan("TagResource", definitionName(`${folder}new/`));
+  if (applicationOf(managed) === undefined) {
+    const name = lastPart(folder);
+    const isEmpty = sides.every(
+      ({ definition, secrets, edits }) =>
+        !definition && edits.size === 0 && secrets.every(({ isDeleted }) => isDeleted),
+    );
+    return (
+      mayAdd &&
+      isEmpty &&
+      folder === `${name}/` && <CreateApplication here={{ name, onCreated: onColumns }} />
+    );
+  }
+  const add =
+    mayTag !== false && sides.some(({ isUpgraded }) => isUpgraded) ? (
+      <Button
+        onClick={() => {
+          setOpen(true);
+        }}
+      >
+        Add environment
+      </Button>
+    ) : (
+      sides.length < maxColumns && (
+        <NameButton
+          label="Add environment"
+          description="It exists once it has a variable."
+          problemOf={folderProblem}
+          onName={(name) => {
+            onColumns([...sides.map(({ prefix }) => prefix), `${folder}${name}/`]);
+          }}
+        />
+      )
+    );
+  return (
+    <>
+      <Chooser {...{ managed, sides }} base="" />
+      {mayAdd && add}
+      <Suspense>
+        {isOpen && (
+          <DefineDialog
+            target={folder}
+            offered={main}
+            onClose={() => {
+              setOpen(false);
+            }}
+          />
+        )}
+      </Suspense>
+    </>
+  );
+}
+
+/** The previews of `base`, or for "" the other environments that are columns only when chosen. */
+function Chooser(props: Props & { readonly base: string }): ReactNode {
+  const { managed, sides, base } = props;
+  const items = listedBelow(managed, base).map((id) => {
+    const side = sides.find(({ prefix }) => prefix === id);
+    return {
+      id,
+      itemType: "checkbox" as const,
+      text: id.slice(managed.folder?.length, -1),
+      checked: side !== undefined,
+      disabled: side ? side.edits.size > 0 : sides.length >= managed.main.length + maxColumns,
+      disabledReason: side ? unsaved : "Hide another column first.",
+    };
+  });
+  if (items.length === 0) return null;
+  const label = `${items.length} ${base ? "preview" : "more environment"}${items.length > 1 ? "s" : ""}`;
+  return (
+    <ButtonDropdown
+      expandToViewport
+      ariaLabel={base ? `${label} of ${base}` : label}
+      items={items}
+      onItemClick={({ detail }) => {
+        toggle(props, detail.id);
+      }}
+    >
+      {label}
+    </ButtonDropdown>
+  );
+}
+
+type HeadProps = Props & { readonly side: Side };
+
+export function ColumnHead(props: HeadProps & { readonly heading: ReactNode }): ReactNode {
+  const { managed, side, heading } = props;
+  const { prefix, definition, may, isUpgraded } = side;
+  // A dialog keeps the state that it opened on, so that the server notices a colleague's change.
+  const [open, setOpen] = useState<{ readonly id: string; readonly side: Side }>();
+  const onOpen = (id: string): void => {
+    setOpen({ id, side });
+  };
+  const onClose = (): void => {
+    setOpen(undefined);
+  };
+  const onDeleted = (): void => {
+    if (applicationOf(managed) !== undefined) toggle(props, prefix);
+  };
+  const shared = { offered: managed.main, onClose };
+  const base = managed.optional[prefix];
+  return (
+    <>
+      <div className="column-head">
+        <div>{heading}</div>
+        {definition && <Menu {...props} onOpen={onOpen} />}
+      </div>
+      {base && <div className="note">Preview of {lastPart(base)}</div>}
+      {!definition && isUpgraded && may.write && may.tag && (
+        <button
+          type="button"
+          className="action column-offer"
+          aria-label={`Define environment ${prefix}`}
+          onClick={() => {
+            onOpen("define");
+          }}
+        >
+          Define environment
+        </button>
+      )}
+      <Chooser {...props} base={prefix} />
+      <Suspense>
+        {open?.id === "use" && <UseDialog prefix={prefix} onClose={onClose} />}
+        {open?.id === "define" && <DefineDialog {...shared} target={open.side} />}
+        {open?.id === "preview" && (
+          <DefineDialog {...shared} target={managed.folder ?? ""} base={prefix} />
+        )}
+        {open?.id === "delete" && <DeleteDialog column={open.side} {...{ onClose, onDeleted }} />}
+      </Suspense>
+    </>
+  );
+}
+
+function Menu(props: HeadProps & { readonly onOpen: (id: string) => void }): ReactNode {
+  const { managed, side, onOpen } = props;
+  const { prefix, may, edits } = side;
+  const isOptional = prefix in managed.optional;
+  // A developer may have the right to write only where the other previews are.
+  const [sibling = prefix] = listedBelow(managed, prefix);
+  const mayAdd = useCan("CreateSecret", definitionName(`${folderOf(sibling.slice(0, -1))}pr-0/`));
+  const isBase = applicationOf(managed) !== undefined && !isOptional;
+  const ifSaved = { disabled: edits.size > 0, disabledReason: unsaved };
+  const items = [
+    { id: "use", text: "Use this environment" },
+    may.write && { id: "define", text: "Includes and offline use" },
+    isBase && may.read && mayAdd === true && { id: "preview", text: "Add a preview" },
+    isOptional && { id: "hide", text: "Hide this column", ...ifSaved },
+    may.delete && { id: "delete", text: "Delete environment", ...ifSaved },
+  ].filter((item) => item !== false);
+  return (
+    <ButtonDropdown
+      variant="inline-icon"
+      expandToViewport
+      ariaLabel={`Manage ${prefix}`}
+      items={items}
+      onItemClick={({ detail }) => {
+        if (detail.id === "hide") toggle(props, prefix);
+        else onOpen(detail.id);
+      }}
+    />
+  );
+}
