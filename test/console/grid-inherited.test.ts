@@ -124,8 +124,9 @@ describeConsole("the grid of defined environments", (harness) => {
     });
 
     const page = await harness.open(path, { token });
-    for (const text of ["From <billing>", "Expired 2020-01-31", "Not known"])
-      {await shown(rowOf(page, "KEY"), text);}
+    for (const text of ["From <billing>", "Expired 2020-01-31", "Not known"]) {
+      await shown(rowOf(page, "KEY"), text);
+    }
     await shown(page, "You may not see all of note-base/");
     await page.getByRole("button", { name: /^Request access/ }).waitFor();
     await button(page, "View note/prod/KEY").click();

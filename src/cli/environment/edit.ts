@@ -117,9 +117,9 @@ async function protectRenamed(session: Session, wanted: Map<string, Wanted>): Pr
     const former = removed.filter((each) => isSameContent(each.value, value));
     if (former.length === 0 || session.variables.get(name)?.prefix === session.home) continue;
     const wish = await renamedFrom(session.client, former);
-    if ("reason" in wish)
-      {requirePossible(session, [{ name, action: "cannot", notes: [wish.reason] }]);}
-    else wanted.set(name, { ...wish, value });
+    if ("reason" in wish) {
+      requirePossible(session, [{ name, action: "cannot", notes: [wish.reason] }]);
+    } else wanted.set(name, { ...wish, value });
   }
 }
 
