@@ -2,7 +2,6 @@
 import Button from "@cloudscape-design/components/button";
 import {
   memo,
-  useId,
   useLayoutEffect,
   useRef,
   useState,
@@ -128,6 +127,16 @@ function neighbour(from: HTMLElement, step: 1 | -1): HTMLElement | undefined {
   return all[all.findIndex((each) => cell?.contains(each)) + step];
 }
 
+/** How many rows a key moves. In a value of several lines, the arrows move the caret. */
+function stepOf(event: KeyboardEvent<HTMLTextAreaElement>): 1 | -1 | undefined {
+  const { key, shiftKey, nativeEvent, currentTarget } = event;
+  if (shiftKey || nativeEvent.isComposing) return undefined;
+  if (key === "Enter") return 1;
+  return currentTarget.value.includes("\n")
+    ? undefined
+    : ({ ArrowDown: 1, ArrowUp: -1 } as const)[key];
+}
+
 function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): ReactNode {
   const { prefix, name, text, sheet, onOpen } = props;
   const [isOverriding, setOverriding] = useState(false);
@@ -144,7 +153,6 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
     }
     setTyped(undefined);
   };
-  const detailsId = useId();
   // The pressed button goes away, so the focus moves first.
   const onOverride = (): void => {
     area.current?.focus();
@@ -160,14 +168,12 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
   };
   const value = typed ?? text ?? "";
   const onKeyDown = (event: KeyboardEvent<HTMLTextAreaElement>): void => {
-    const { key, shiftKey, ctrlKey, metaKey, currentTarget } = event;
-    const arrow = value.includes("\n") ? undefined : ({ ArrowDown: 1, ArrowUp: -1 } as const)[key];
-    const step = key === "Enter" ? 1 : arrow;
-    if (key === "Escape") setTyped(undefined);
-    if (step === undefined || shiftKey || event.nativeEvent.isComposing) return;
+    const step = stepOf(event);
+    if (event.key === "Escape") setTyped(undefined);
+    if (step === undefined) return;
     event.preventDefault();
     commit();
-    if (!ctrlKey && !metaKey) neighbour(currentTarget, step)?.focus();
+    if (!event.ctrlKey && !event.metaKey) neighbour(event.currentTarget, step)?.focus();
   };
   return (
     <div
@@ -184,7 +190,7 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
         autoFocus
         className="mono"
         aria-label={`Value of ${prefix}${name}`}
-        aria-describedby={detailsId}
+        aria-describedby={`details-${prefix}${name}`}
         value={value.replace(/\r\n?/g, "\n")}
         placeholder={mayEdit ? name : mask}
         rows={Math.min(12, value.split("\n").length + Math.floor(value.length / 44))}
@@ -198,7 +204,7 @@ function Editor(props: Props & { readonly onOpen: (isOpen: boolean) => void }): 
         }}
       />
       <Tools {...props} />
-      <div className="details" id={detailsId} onMouseDown={keepFocus}>
+      <div className="details" id={`details-${prefix}${name}`} onMouseDown={keepFocus}>
         <Details {...props} {...{ source, onOverride, onRemove }} />
       </div>
     </div>

@@ -94,17 +94,10 @@ interface EditingProps {
 function Editing({ sheet, folder, region, managed }: EditingProps): ReactNode {
   const state = sheet.store.use();
   const { sides } = state;
-  const [view, setView] = useState({
-    ...everything,
-    text: useSearchParams()[0].get("variable") ?? "",
-  });
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
   const [stage, setStage] = useState<Stage>();
   const all = useMemo(() => rowsOf(state, region), [state, region]);
-  const rows = rowsIn(useDeferredValue(view), all);
-  const doubts = view.onlyDifferences
-    ? rowsIn({ ...everything, text: view.text }, all).filter(isUncompared)
-    : [];
+  const { view, setView, rows, doubts } = useFilter(all);
   // Only what is on screen can be selected, so that nothing out of sight is changed.
   const names = rows
     .filter((row) => row.isVariable && chosen.has(row.name))
@@ -203,6 +196,22 @@ function rowsIn({ text, onlyDifferences }: View, all: readonly Row[]): Row[] {
       name.toLowerCase().includes(text.trim().toLowerCase()) &&
       (!onlyDifferences || verdict === "Missing" || verdict === "Differs"),
   );
+}
+
+interface Filtered {
+  readonly view: View;
+  readonly setView: (view: View) => void;
+  readonly rows: readonly Row[];
+  /** The rows that are hidden although they may differ. */
+  readonly doubts: readonly Row[];
+}
+
+function useFilter(all: readonly Row[]): Filtered {
+  const [parameters] = useSearchParams();
+  const [view, setView] = useState({ ...everything, text: parameters.get("variable") ?? "" });
+  const shown = useDeferredValue(view);
+  const named = shown.onlyDifferences ? rowsIn({ ...everything, text: shown.text }, all) : [];
+  return { view, setView, rows: rowsIn(shown, all), doubts: named.filter(isUncompared) };
 }
 
 function Filters(props: {
