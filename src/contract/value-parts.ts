@@ -1,7 +1,7 @@
 // What a value gives away. A credential is a string: it may be a field of JSON, a line of a .env
 // text, the password of a URL or a PEM block, also one inside another. Scans, masking, offboarding,
 // the report after a theft and the check of a rotation all use this one list.
-import { isJson, plainValue } from "../base/json-object.ts";
+import { isJson, jsonIfAny, plainValue } from "../base/json-object.ts";
 import { jsonTokens, tokenAt } from "../base/json-tokens.ts";
 import { addressIn, parametersIn } from "./connection-text.ts";
 import { connectionIn } from "./login-grammar.ts";
@@ -224,6 +224,27 @@ function besideReferences(line: string, lines: number): Inner[] {
     .filter((each) => !isPathOrConstant("", each.trim()))
     .map((each) => ({ value: each.replaceAll(/^[\s:;,@/|+_.-]{1,3}|[\s:;,@/|+_.-]{1,3}$/g, "") }))
     .filter(({ value }) => value.length >= minSharedBytes && !isHostName(value));
+}
+
+/** Words that may be further credentials beside one that a parser found. They are no parts. */
+export function doubtfulWords(text: string): string[] {
+  if (typeof jsonIfAny(text) === "object") return [];
+  const { user, database, endpoints = [] } = connectionIn(text) ?? {};
+  const described = parametersIn(text).filter((each) => isDescription(...each));
+  const known = new Set([
+    user?.value,
+    database,
+    ...endpoints.map(({ host }) => host),
+    ...described.flat(),
+  ]);
+  return wordsIn(text)
+    .flatMap((word) => word.split("="))
+    .filter(
+      (word) => word.length >= minSharedBytes && /[a-z]/i.test(word) && /[\d!#$*^]/.test(word),
+    )
+    .filter(
+      (word) => !known.has(word) && !isHostName(word) && !/^[a-z]+(?:-[a-z]+)+-\d$/.test(word),
+    );
 }
 
 function wordsIn(text: string): string[] {

@@ -58,6 +58,8 @@ export interface RotationPlan {
   readonly ofVariables: readonly SecretChange[];
   /** A reference to the variable that was named, which a copy elsewhere can become. */
   readonly reference: string;
+  /** The search for copies does not know the server's other addresses, so each doubt is a copy. */
+  readonly hasAliases: boolean;
   /** Takes `ofLogin` back. */
   readonly undo: SecretChange;
   /** Secrets in which the password is no copy that a rotation would leave behind. */
@@ -115,6 +117,7 @@ export async function rotationPlan(
     notes,
     ofLogin,
     ofVariables,
+    hasAliases: Boolean(choices.sameServer?.length),
     reference: referenceTo(before, name),
     undo: existing
       ? updateOf(login.name, String(existing.value))
@@ -367,9 +370,11 @@ export async function setUp(plan: RotationPlan, calls: SetupCalls): Promise<Setu
   const open = all.filter(
     ({ verdict, copy = "" }) => verdict !== "works" && !plan.explained.has(copy),
   );
-  const findings = open.filter(({ verdict, copy }) => copy === undefined || verdict !== "fails");
+  const findings = open.filter(
+    ({ verdict, copy }) => copy === undefined || (verdict !== "fails" && !plan.hasAliases),
+  );
   // The server's own sentence advises a reference to the login, which is about to be taken back.
-  const advice = `Replace the password and the user with references, such as ${plan.reference}.`;
+  const advice = `Replace each copied variable with a reference to the original, such as ${plan.reference}.`;
   const copies = open
     .filter((each) => !findings.includes(each))
     .map((each) => ({ ...each, sentence: `${each.copy} holds a copy of the login. ${advice}` }));

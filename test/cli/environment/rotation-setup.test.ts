@@ -238,6 +238,9 @@ describe("the proof of a rotation setup", () => {
     await store(home, { DB_URL: url, POOLED_URL: url.replace(at, "127.0.0.1:9") });
 
     await isRejected(/POOLED_URL .* at another address[^]*--same-server/);
+    await store(`${user}/job/`, { URL: await stored("POOLED_URL") });
+    await isRejected(/job\/URL holds a copy/, " --same-server POOLED_URL");
+    await node.client.deleteSecret({ secretId: `${user}/job/URL` });
     assert.doesNotMatch(await node.says(0, line(" --same-server POOLED_URL")), /another server/);
     assert.equal(await stored("POOLED_URL"), (await stored("DB_URL")).replace(at, "127.0.0.1:9"));
     await node.says(0, line());

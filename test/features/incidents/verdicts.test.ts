@@ -86,6 +86,35 @@ describe("the verdict on a leaver", () => {
     assert.deepEqual([blind.Verdict, blind.Secrets], ["incomplete", []]);
   });
 
+  it("lists a value of which only the parsed credential has changed", async () => {
+    const leaver = await reader("bo", "half/");
+    const forms = [
+      "--url redis://:FIRST@localhost --password SECOND",
+      'password="FIRST" user_alice="SECOND";',
+      "curl -x http://u:FIRST@localhost -u admin:SECOND",
+      "https://u:FIRST@localhost/hook/SECOND",
+      "mongodb://u:FIRST@localhost/d?authMechanismProperties=AWS_SESSION_TOKEN:SECOND",
+      "password: FIRST\nusers:\n  - password: SECOND",
+      "_authToken=FIRST\n//localhost/:_password=SECOND",
+    ];
+    for (const [at, form] of forms.entries()) {
+      const [name, value] = [`half/V${at}`, form.replace("SECOND", `Abcdef202${at}`)];
+      await node.client.createSecret({ name, secretString: value });
+      await leaver.getSecretValue({ secretId: name });
+      await node.client.putSecretValue({
+        secretId: name,
+        secretString: value.replace("FIRST", "next"),
+      });
+    }
+
+    const { Secrets } = await reportOf(node, "access offboard user/bo");
+
+    assert.deepEqual(
+      namesIn(Secrets).sort(),
+      forms.map((_, at) => `half/V${at}`),
+    );
+  });
+
   it("counts the target of a reference only if they were given its value", async () => {
     await node.holdfast("set KEY=Zq81mK4tLw97 -e vault/");
     await node.holdfast("env create link/dev/");

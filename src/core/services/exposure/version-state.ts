@@ -3,7 +3,7 @@
 import { jsonFields } from "../../../base/json-object.ts";
 import type { VersionState } from "../../../contract/incidents/activity.ts";
 import { isPlainWords } from "../../../contract/obvious-settings.ts";
-import { minSharedBytes } from "../../../contract/value-parts.ts";
+import { doubtfulWords, minSharedBytes } from "../../../contract/value-parts.ts";
 import { hasStoredValue } from "../../secrets/owning-service.ts";
 import {
   currentLabel,
@@ -78,8 +78,10 @@ function otherLoginId(
 function sharesRun(before: OpenedValue, after: OpenedValue): boolean {
   const sensitive = ({ parts }: OpenedValue) => parts.filter(({ kind }) => kind === "sensitive");
   const runs = new Set(sensitive(after).flatMap(runsIn));
+  const words = new Set(sensitive(after).flatMap(({ value }) => doubtfulWords(value)));
   return sensitive(before).some((part) => {
     if (part.isOpaque) return runsIn(part).some((run) => runs.has(run));
+    if (doubtfulWords(part.value).some((word) => words.has(word))) return true;
     // A password such as `postgres` is also a scheme or a user.
     if (!part.isCredential || isPlainWords(part.value)) return false;
     return part.bytes.length >= minSharedBytes && after.text?.includes(part.value) === true;
