@@ -49,9 +49,9 @@ describe("the command line, as people use it", () => {
   }
 
   it("lists to the last page", async () => {
-    const runs = Object.keys(lists).map((line) => bench.holdfast(`${line} --output json`));
-
-    for (const { stdout } of await Promise.all(runs)) {
+    for (const line of Object.keys(lists)) {
+      const { stdout, stderr } = await bench.holdfast(`${line} --output json`);
+      assert.notEqual(stdout, "", stderr);
       const [items, ...others] = Object.values(JSON.parse(stdout) as Record<string, unknown[]>);
       assert.deepEqual([items?.length, others], [2, []], stdout);
     }

@@ -59,6 +59,8 @@ export type ExposureSource = (
 ) => Promise<ExposurePage>;
 
 export const maxExamined = 1_000;
+/** Each stolen version of a secret is compared, so a whole page could outlast the call. */
+const pageMs = 2_000;
 const maxShownParts = 10;
 /** Before every version. */
 const never = -1;
@@ -112,16 +114,24 @@ function secretsByOrder(isReadable: Examined["isReadable"]): ExposureSource {
       limit: maxExamined,
     } as const;
     const names = await deps.group.view.namesByOrder(range);
-    const next = names[maxExamined - 1]?.order.toString();
-    return {
-      ...(await exposedSecrets(deps, at, { names, isReadable, comparison: "parts and runs" })),
-      next,
-    };
+    const endMs = deps.clock.monotonicMs() + pageMs;
+    let last = names[maxExamined - 1];
+    function* inTime(): Generator<{ readonly name: string }> {
+      for (const each of names) {
+        yield each;
+        if (deps.clock.monotonicMs() <= endMs) continue;
+        last = each;
+        return;
+      }
+    }
+    const examined = { names: inTime(), isReadable, comparison: "parts and runs" } as const;
+    const page = await exposedSecrets(deps, at, examined);
+    return { ...page, next: last?.order.toString() };
   };
 }
 
 interface Examined {
-  readonly names: readonly { readonly name: string }[];
+  readonly names: Iterable<{ readonly name: string }>;
   /** Only such a secret is compared with other secrets. */
   readonly isReadable: (secret: SecretRecord, versionId?: string) => boolean;
   readonly comparison: Comparison;

@@ -133,9 +133,12 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   restore: use("--prefix shop/dev/ --at 0s --yes"),
   scan: use(["FILES/resource.json --secret shop/plain", "FILES/resource.json --prefix shop/dev/"]),
 
-  "rotation setup": use("DATABASE_URL -e shop/db/ --superuser shop/json --dry-run", {
-    before: ["set DATABASE_URL=postgres://app:a-password@127.0.0.1/shop -e shop/db/"],
-  }),
+  "rotation setup": use(
+    "DATABASE_URL -e shop/db/ --superuser shop/json --same-server DATABASE_URL --dry-run",
+    {
+      before: ["set DATABASE_URL=postgres://app:a-password@127.0.0.1/shop -e shop/db/"],
+    },
+  ),
   "rotation list": use(""),
   "rotation show": use("shop/rotated"),
   "rotation preview": use("shop/rotated"),

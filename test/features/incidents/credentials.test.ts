@@ -20,7 +20,10 @@ interface Report {
 }
 
 async function reportOf({ environment }: Pick<DevNode, "environment">, line: string) {
-  const { stdout, exitCode } = await runHoldfast(`${line} -o json`.split(" "), { environment });
+  const { stdout, stderr, exitCode } = await runHoldfast(`${line} -o json`.split(" "), {
+    environment,
+  });
+  assert.notEqual(stdout, "", stderr);
   return { ...(JSON.parse(stdout) as Report), exitCode };
 }
 
