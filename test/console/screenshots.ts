@@ -26,9 +26,6 @@ const shots: Readonly<Record<string, Shot>> = {
   // Secrets
   applications: { path: "/secrets", text: "staging" },
   application: { path: "/secrets?folder=shop/", text: "checkout-v2", prepare: stageEdits },
-  // At 1280 pixels and light, this one is docs/images/console-grid.png.
-  "inheritance-small": { path: "/secrets?folder=cafe/", text: "eu.mail.example.com" },
-  "inheritance-large": { path: "/secrets?folder=market/", text: "analytics.prod.internal" },
   review: { path: "/secrets?folder=shop/", text: "checkout-v2", prepare: (page) => stageEdits(page).then(() => press(page, "Review 2 changes", "Discard all")) },
   environment: { path: "/secrets?folder=shop/prod/", text: "checkout-v2", prepare: (page) => press(page, "Reveal values", "2 lines") },
   import: { path: "/secrets?folder=shop/", text: "checkout-v2", prepare: (page) => importFile(page, "A=1").then(() => page.getByText("Into").waitFor()) },
@@ -113,7 +110,6 @@ describeConsole(
   (harness) => {
     before(() => seedSecrets(harness));
     before(() => seedOperations(harness));
-    before(() => seedEnvironments(harness));
 
     for (const [name, { path, text, prepare }] of Object.entries(shots)) {
       it(name, async () => {
@@ -126,3 +122,16 @@ describeConsole(
   },
   { shape: { regions: ["us-east-1", "eu-west-1"], nodesPerRegion: 1 } },
 );
+
+describeConsole("screenshots of inheritance", (harness) => {
+  before(() => seedEnvironments(harness));
+
+  // The small one, at 1280 pixels and light, is docs/images/console-grid.png.
+  for (const [size, folder] of Object.entries({ small: "cafe/", large: "market/" })) {
+    it(size, async () => {
+      const page = await harness.open(`/secrets?folder=${folder}`);
+      await page.getByText("db.prod.internal").waitFor();
+      await screenshot(page, `inheritance-${size}`);
+    });
+  }
+});
