@@ -142,13 +142,14 @@ describeConsole("environments in the grid", function (harness) {
     assert.deepEqual(await brokenWords(page), []);
     await pick(page, "Manage mill/pr/2/", "Hide this column");
     await rowOf(page, "EXTRA").waitFor({ state: "detached" });
+    await page.locator(".grid:focus").waitFor();
 
     await navigate(page, "/secrets");
     await link(page, "staging").waitFor();
     assert.equal(await link(page, "pr-1").count(), 0);
   });
 
-  it("deletes what others include only when told to break them", async () => {
+  it("deletes what others include only when told to break them, and undoes that", async () => {
     const page = await open();
     await pick(page, "Manage mill/shared/", "Delete environment");
     await enter(page, "shared");
@@ -159,6 +160,12 @@ describeConsole("environments in the grid", function (harness) {
     await page.getByLabel("Break these environments").check();
     await confirm(page, "Delete environment");
     await assert.rejects(read("staging/"), { code: "environment_unresolved" });
+
+    await page.getByRole("tab", { name: "Activity" }).click();
+    await page.getByText("Undo 2 changes").first().click();
+    await button(dialogOf(page), "Preview").click();
+    await confirm(page, "Change 2 secrets");
+    assert.deepEqual(await read("shared/"), { DB_HOST: "common" });
   });
 
   it("offers a plain folder a definition, names who is locked out, and lets a reader change nothing", async () => {

@@ -139,6 +139,12 @@ function Chooser(props: Props & { readonly base: string }): ReactNode {
 
 type HeadProps = Props & { readonly side: Side };
 
+/** The focused menu goes with its column. The timer lets it take the focus back first. */
+function hide(props: HeadProps): void {
+  toggle(props, props.side.prefix);
+  setTimeout(() => document.querySelector<HTMLElement>(".grid")?.focus());
+}
+
 export function ColumnHead(props: HeadProps & { readonly heading: ReactNode }): ReactNode {
   const { managed, side, heading } = props;
   const { prefix, definition, may, isUpgraded } = side;
@@ -151,7 +157,7 @@ export function ColumnHead(props: HeadProps & { readonly heading: ReactNode }): 
     setOpen(undefined);
   };
   const onDeleted = (): void => {
-    if (applicationOf(managed) !== undefined) toggle(props, prefix);
+    if (applicationOf(managed) !== undefined) hide(props);
   };
   const shared = { offered: managed.main, onClose };
   const base = managed.optional[prefix];
@@ -210,7 +216,7 @@ function Menu(props: HeadProps & { readonly onOpen: (id: string) => void }): Rea
       ariaLabel={`Manage ${prefix}`}
       items={items}
       onItemClick={({ detail }) => {
-        if (detail.id === "hide") toggle(props, prefix);
+        if (detail.id === "hide") hide(props);
         else onOpen(detail.id);
       }}
     />
