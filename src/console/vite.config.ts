@@ -14,8 +14,8 @@ const precompress: Plugin = {
     for (const entry of readdirSync(outDir, { recursive: true, withFileTypes: true })) {
       if (!entry.isFile()) continue;
       const path = join(entry.parentPath, entry.name);
-      // Quality 11 is smaller still, and takes many times as long.
-      const params = { [constants.BROTLI_PARAM_QUALITY]: 9 };
+      // Quality 11 is smaller still, and takes much longer.
+      const params = { [constants.BROTLI_PARAM_QUALITY]: 10 };
       writeFileSync(`${path}.br`, brotliCompressSync(readFileSync(path), { params }));
       rmSync(path);
     }

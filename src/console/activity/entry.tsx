@@ -4,9 +4,7 @@ import Button from "@cloudscape-design/components/button";
 import { useState, type ReactNode } from "react";
 import type { History } from "../../contract/undo/values.ts";
 import type { HistoryEntry as Entry } from "../../generated/public-contract.ts";
-import { breakable } from "../ui/breakable.tsx";
 import { useCanAll } from "../ui/can.ts";
-import { shownName } from "../ui/links.ts";
 import { ErrorAlert } from "../ui/states.tsx";
 import { changedKeys, fieldsOf } from "../values/draft.ts";
 import { currentLabel, readValue, useAutoHide, useTask } from "../values/reveal.ts";
@@ -48,24 +46,6 @@ export function changeOf({ changes, labels, tagKeys, versionIds }: Entry): React
       </Box>
     </>
   );
-}
-
-/** Such as user/alice, or a person's address. */
-export function principalOf({
-  principal = "Unknown",
-  person: id,
-  personName: person = id,
-}: {
-  readonly principal?: string;
-  readonly person?: string;
-  readonly personName?: string;
-}): ReactNode {
-  const name = principal.slice(principal.lastIndexOf(":") + 1);
-  const who =
-    person?.includes("@") === true
-      ? shownName(person)
-      : [person, name].filter(Boolean).join(" as ");
-  return <span title={principal}>{breakable(who)}</span>;
 }
 
 /** Of a JSON object only the names of keys, and of any other value the lines. */

@@ -12,7 +12,8 @@ import { PageLink } from "../ui/text.tsx";
 import { Empty, ErrorAlert } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import { useActivity, type Activity, type Batch } from "./batches.ts";
-import { ChangedKeys, changeOf, principalOf } from "./entry.tsx";
+import { ChangedKeys, changeOf } from "./entry.tsx";
+import { principalOf } from "../ui/principal.tsx";
 import { UndoDialog } from "./undo-dialog.tsx";
 
 /** Undo does not restore settings, such as tags. */

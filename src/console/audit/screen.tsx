@@ -17,7 +17,7 @@ import type { RequestOf, ResponseOf } from "../api.ts";
 import { read, usePaged } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { CsvButton } from "../ui/csv-button.tsx";
-import { principalOf } from "../activity/entry.tsx";
+import { principalOf } from "../ui/principal.tsx";
 import { breakable } from "../ui/breakable.tsx";
 import { href, secretPath } from "../ui/links.ts";
 import { notifyError } from "../ui/notifications.tsx";

@@ -3,7 +3,7 @@ import Button from "@cloudscape-design/components/button";
 import type { ReactNode } from "react";
 import { useNavigate } from "react-router";
 import { originOf } from "../../contract/environment/variables.ts";
-import { principalOf } from "../activity/entry.tsx";
+import { principalOf } from "../ui/principal.tsx";
 import { folderPath } from "../ui/folders.ts";
 import { Time } from "../ui/time.tsx";
 import { Reach } from "./reach.tsx";

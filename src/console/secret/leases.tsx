@@ -4,7 +4,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { ReactNode } from "react";
 import type { DatabaseLease, LeaseSettings } from "../../generated/public-contract.ts";
-import { principalOf } from "../activity/entry.tsx";
+import { principalOf } from "../ui/principal.tsx";
 import type { ResponseOf } from "../api.ts";
 import { useCall } from "../ui/calls.ts";
 import { ChangeButton } from "../ui/change-button.tsx";

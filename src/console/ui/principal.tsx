@@ -1,0 +1,22 @@
+// Names the principal or the person who did something.
+import type { ReactNode } from "react";
+import { breakable } from "./breakable.tsx";
+import { shownName } from "./links.ts";
+
+/** Such as user/alice, or a person's address. */
+export function principalOf({
+  principal = "Unknown",
+  person: id,
+  personName: person = id,
+}: {
+  readonly principal?: string;
+  readonly person?: string;
+  readonly personName?: string;
+}): ReactNode {
+  const name = principal.slice(principal.lastIndexOf(":") + 1);
+  const who =
+    person?.includes("@") === true
+      ? shownName(person)
+      : [person, name].filter(Boolean).join(" as ");
+  return <span title={principal}>{breakable(who)}</span>;
+}
