@@ -103,7 +103,7 @@ describeConsole("environments in the grid", function (harness) {
       await pick(page, "Manage mill/staging/", "Add a preview");
       await enter(page, "pr-12");
       await shown(page, "1 preview");
-      assert.deepEqual(await columnsOf(page), ["dev", "shared", "staging", "prod"]);
+      assert.deepEqual(await columnsOf(page), ["dev", "staging", "prod", "shared"]);
       assert.deepEqual(await read("pr-12/"), { DB_HOST: "common" });
       await harness.client.createSecret({ name: `mill/pr-12/${value}`, secretString: value });
 
@@ -129,14 +129,15 @@ describeConsole("environments in the grid", function (harness) {
     await harness.client.createSecret({ name: "mill/pr/2/EXTRA", secretString: "x" });
     const page = await open();
     await shown(page, "50 previews");
-    assert.deepEqual(await columnsOf(page), ["dev", "shared", "staging", "prod"]);
+    assert.deepEqual(await columnsOf(page), ["dev", "staging", "prod", "shared"]);
     assert.equal(await page.getByRole("rowheader").count(), 1);
 
     await button(page, "50 previews of mill/staging/").click();
     await checkAccessibility(page);
     await page.getByRole("menuitemcheckbox", { name: "pr/2", exact: true }).click();
     await rowOf(page, "EXTRA").waitFor();
-    assert.deepEqual(await columnsOf(page), ["dev", "shared", "staging", "pr/2", "prod"]);
+    assert.deepEqual(await columnsOf(page), ["dev", "staging", "pr/2", "prod", "shared"]);
+    await shown(rowOf(page, "EXTRA"), "Not shared");
     await screenshot(page, "environment-previews");
     await page.setViewportSize({ width: 390, height: 800 });
     assert.deepEqual(await brokenWords(page), []);

@@ -12,7 +12,7 @@ import { useParameter } from "../ui/search.ts";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
-import { accessCrumbs, holderPath } from "./paths.ts";
+import { accessCrumbs, holderPath } from "../ui/access-paths.ts";
 import { HeldPolicies, policyNames } from "./policies.tsx";
 
 export function Groups(): ReactNode {

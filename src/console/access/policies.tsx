@@ -20,7 +20,7 @@ import { ErrorAlert, Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { markSaved, useUnsaved } from "../ui/unsaved.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
-import { accessCrumbs, holderPath, policyPath } from "./paths.ts";
+import { accessCrumbs, holderPath, policyPath } from "../ui/access-paths.ts";
 import { PolicyEditor } from "./policy-editor.tsx";
 import { PolicyPanel } from "./policy-panel.tsx";
 

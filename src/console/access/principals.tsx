@@ -19,7 +19,7 @@ import { Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
 import { Credentials } from "./credentials.tsx";
 import { LeaveGroup } from "./groups.tsx";
-import { accessCrumbs, holderPath, policyPath } from "./paths.ts";
+import { accessCrumbs, holderPath, policyPath } from "../ui/access-paths.ts";
 import { HeldPolicies, policyNames } from "./policies.tsx";
 import { PolicyPanel } from "./policy-panel.tsx";
 import { TagsPanel } from "./tags-panel.tsx";

@@ -9,7 +9,7 @@ import { ListPanel } from "../ui/panels.tsx";
 import { PageLink } from "../ui/text.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
-import { holderPath } from "./paths.ts";
+import { holderPath } from "../ui/access-paths.ts";
 
 const isOidc: NonNullable<Field["when"]> = (values) => values["kind"] === "oidc";
 const providerFields = {

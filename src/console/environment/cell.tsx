@@ -103,7 +103,13 @@ function Notes({ source, overrides, staged, note, expiry, problem }: Cell): Reac
 }
 
 function Content({ state, text: stored, resolved: text = stored, tag, staged }: Cell): ReactNode {
-  const words = { missing: "Missing", unknown: "Not known", other: text, closed: "Not read" };
+  const words = {
+    missing: "Missing",
+    unshared: "Not shared",
+    unknown: "Not known",
+    other: text,
+    closed: "Not read",
+  };
   const word = staged === "removed" ? "Removed" : state === "value" ? undefined : words[state];
   return (
     <>

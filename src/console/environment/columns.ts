@@ -115,7 +115,17 @@ export async function layoutOf(
   const isDeeper = (name: string): boolean =>
     name.includes("/") && isUsualEnvironment(name.slice(0, name.indexOf("/")));
   if (known.length === 0 && names.some(isDeeper)) return { instead: "applications" };
-  return { ...found, columns };
+  const rank = (column: Column): number => Number(!isFixed && isShared(column, columns));
+  return { ...found, columns: columns.toSorted((one, other) => rank(one) - rank(other)) };
+}
+
+/** It only holds what stages inherit, so it lacks nothing and is not compared with them. */
+export function isShared({ prefix }: Column, all: readonly Column[]): boolean {
+  const isStage = (folder: string): boolean => isUsualEnvironment(lastPart(folder));
+  return (
+    !isStage(prefix) &&
+    all.some((each) => isStage(each.prefix) && each.definition?.include.includes(prefix))
+  );
 }
 
 /** By stage, with each chosen preview after the environment that it includes. */

@@ -14,13 +14,14 @@ import {
 } from "../../contract/environment/variables.ts";
 import type { Result } from "../../contract/environment/results.ts";
 import { plural } from "../ui/time.tsx";
+import { isShared } from "./columns.ts";
 import { secretsOf, type Edit, type Side, type State } from "./sheet.ts";
 
 export interface Cell {
   readonly prefix: string;
   readonly name: string;
   /** `closed`: an unread secret, whose value names its variables. `other`: one that has none. */
-  readonly state: "value" | "missing" | "unknown" | "closed" | "other";
+  readonly state: "value" | "missing" | "unshared" | "unknown" | "closed" | "other";
   /** Absent while it is masked. */
   readonly text?: string | undefined;
   /** What a program gets, if that is known, may be shown and is not `text`. */
@@ -94,6 +95,10 @@ export function rowsOf(state: State, region: string): Row[] {
       .filter(({ secret, isUnread }) => isUnread || !hasVariables(secret))
       .map(suffixOf),
   );
+  const shared = sides.map((side) => isShared(side, sides));
+  const isCompared = (_: unknown, at: number): boolean => shared[at] === false;
+  const shown = (cell: Cell, at: number): Cell =>
+    cell.state === "missing" && shared[at] ? { ...cell, state: "unshared" } : cell;
   const variableRows = Array.from(names, (name): Row => {
     const homes = sides.flatMap(({ variables }) => variables.get(name) ?? []).map(suffixOf);
     const cells = sides.map((side, at) => {
@@ -104,11 +109,17 @@ export function rowsOf(state: State, region: string): Row[] {
         ? { ...blank(side, name), state: "unknown" as const }
         : cell;
     });
-    return { name, isVariable: true, cells, verdict: variableVerdict(cells, sides, name) };
+    const verdict = variableVerdict(cells.filter(isCompared), sides.filter(isCompared), name);
+    return { name, isVariable: true, cells: cells.map(shown), verdict };
   });
   const secretRows = Array.from(others, (name): Row => {
     const cells = sides.map((side, at) => secretCell(side, name, bySuffix[at]?.get(name), state));
-    return { name, isVariable: false, cells, verdict: verdictOf(cells, []) };
+    return {
+      name,
+      isVariable: false,
+      cells: cells.map(shown),
+      verdict: verdictOf(cells.filter(isCompared), []),
+    };
   });
   const keyed = [...variableRows, ...secretRows].map(
     (row) => [row.name.toUpperCase(), row] as const,

@@ -5,7 +5,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import Tabs, { type TabsProps } from "@cloudscape-design/components/tabs";
 import type { ReactNode } from "react";
 import { commandLine } from "../../contract/commands/remedy.ts";
-import { boto3Client, CopyCode } from "../secret/sample-code.tsx";
+import { boto3Client, CopyCode } from "../values/sample-code.tsx";
 import type { Session } from "../sign-in/session.ts";
 import { useSession } from "../ui/holders.tsx";
 import { Loaded } from "../ui/states.tsx";

@@ -2,7 +2,7 @@
 import Button from "@cloudscape-design/components/button";
 import type { ReactNode } from "react";
 import type { PersonDescription } from "../../generated/public-contract.ts";
-import { accessCrumbs } from "../access/paths.ts";
+import { accessCrumbs } from "../ui/access-paths.ts";
 import { GrantButton } from "../grants/grant-button.tsx";
 import { GrantsPanel } from "../grants/grants-panel.tsx";
 import { useCall } from "../ui/calls.ts";

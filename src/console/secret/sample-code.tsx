@@ -1,30 +1,13 @@
 // Code that reads this secret. A name has no character that needs escaping within quotes.
 import Container from "@cloudscape-design/components/container";
-import CopyToClipboard from "@cloudscape-design/components/copy-to-clipboard";
 import Header from "@cloudscape-design/components/header";
 import SegmentedControl from "@cloudscape-design/components/segmented-control";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState, type ReactNode } from "react";
+import { boto3Client, CopyCode } from "../values/sample-code.tsx";
 import { Code } from "../values/view.tsx";
 import type { Secret, SecretProps } from "./secret.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
-
-export function boto3Client(region: string): string {
-  return `import boto3
-
-client = boto3.client("secretsmanager", endpoint_url="${location.origin}", region_name="${region}")`;
-}
-
-export function CopyCode({ code }: { readonly code: string }): ReactNode {
-  return (
-    <CopyToClipboard
-      textToCopy={code}
-      copyButtonText="Copy"
-      copySuccessText="Copied"
-      copyErrorText="The browser did not allow copying"
-    />
-  );
-}
 
 function samplesOf({ name, region }: Secret): Readonly<Record<string, string>> {
   const endpoint = location.origin;

@@ -1,6 +1,6 @@
 // The addresses of the access pages. Names go into the query, because `.` and `..` are valid names.
-import { withQuery } from "../ui/links.ts";
-import type { Crumb } from "../ui/page.tsx";
+import { withQuery } from "./links.ts";
+import type { Crumb } from "./page.tsx";
 
 export function holderPath(name: string): string {
   return withQuery(name.startsWith("group/") ? "/access/group" : "/access/principal", { name });
