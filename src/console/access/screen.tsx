@@ -4,7 +4,7 @@ import { Navigate, Route, Routes, useLocation } from "react-router";
 import { Requests } from "../grants/requests.tsx";
 import { PersonPage } from "../people/person.tsx";
 import { People } from "../people/tab.tsx";
-import { Team } from "../team/tab.tsx";
+import { Team } from "./team.tsx";
 import { useCan } from "../ui/can.ts";
 import { withQuery } from "../ui/links.ts";
 import { Page, PermittedPage } from "../ui/page.tsx";

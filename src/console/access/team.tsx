@@ -14,7 +14,7 @@ import { ListPanel, Panel } from "../ui/panels.tsx";
 import { PageLink } from "../ui/text.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
-import { lifetimeField, lifetimeOf } from "../access/credentials.tsx";
+import { lifetimeField, lifetimeOf } from "./credentials.tsx";
 import { holderPath } from "../ui/access-paths.ts";
 import { SignOnPanel } from "./sign-on.tsx";
 import { commandLine } from "../../contract/commands/remedy.ts";
