@@ -18,7 +18,7 @@ import { printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
 import { emptyDefinition } from "../../contract/environment/defined.ts";
 import { definable, viewOf } from "./definitions.ts";
-import { openEnvironment } from "./regions.ts";
+import { deleteOfflineCopies, openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
 
 type Flag = "include" | "use" | "allow";
@@ -102,6 +102,9 @@ async function define(
     needsConsent,
   };
   const text = await apply(session, plan, options, self);
+  if (before?.offline !== wanted.offline && options.dryRun !== true) {
+    await deleteOfflineCopies(session.environment, self);
+  }
   return { json: { ...json, Changed: true, LockedOut: readers }, text };
 }
 

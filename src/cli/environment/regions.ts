@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { isOutage } from "../../client/call-errors.ts";
 import { definitionName } from "../../contract/environment/definition.ts";
 import { hasVariables } from "../../contract/environment/variables.ts";
+import { attempt } from "../core/attempt.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
 import { printWarning } from "../core/output.ts";
@@ -15,12 +16,23 @@ import { Session } from "./session.ts";
  * written in any other would never reach that.
  */
 export const openEnvironment: typeof choose = async (environment, purpose, self) => {
-  const session = await choose(environment, purpose, self);
+  const session = await choose(environment, purpose, self).catch(async (error: unknown) => {
+    if (isCallError(error) && ["access_denied", "unrecognized_client"].includes(error.code)) {
+      await deleteOfflineCopies(environment, self);
+    }
+    throw error;
+  });
   session.onOutside = (warning) => {
     printWarning(warning, self);
   };
   return session;
 };
+
+export async function deleteOfflineCopies(environment: Environment, self: Command): Promise<void> {
+  // A token that came through a pipe cannot be read again.
+  const options = attempt(() => clientOptionsOf(self));
+  if (options) (await import("../run/offline.ts")).deleteCopiesFor(options, environment);
+}
 
 /** The errors of the nearest region after which another is tried. */
 const passedOver: Record<"read" | "write", typeof isOutage> = {

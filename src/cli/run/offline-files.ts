@@ -3,11 +3,13 @@ import { createCipheriv, createDecipheriv, createHash, randomBytes } from "node:
 import {
   closeSync,
   existsSync,
+  linkSync,
   mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
   readSync,
+  renameSync,
   rmSync,
   statSync,
 } from "node:fs";
@@ -88,10 +90,18 @@ function storedKey(): Buffer | undefined {
   return attempt(() => (statSync(path).size === keyBytes ? readFileSync(path) : undefined));
 }
 
+/** Of several first runs, one creates the key. Only a damaged one is replaced. */
 function newKey(): Buffer {
-  const key = randomBytes(keyBytes);
-  writeWholeFile(`${pathOf()}.key`, key, "owner");
-  return key;
+  const [path, key] = [`${pathOf()}.key`, randomBytes(keyBytes)];
+  const draft = `${path}.${process.pid}`;
+  writeWholeFile(draft, key, "owner");
+  attempt(() => {
+    linkSync(draft, path);
+  });
+  const stored = storedKey();
+  if (stored === undefined) renameSync(draft, path);
+  else rmSync(draft);
+  return stored ?? key;
 }
 
 /** Throws if it cannot. It does not wait for the disk, because a torn file fails to decrypt. */

@@ -7,6 +7,8 @@ import { HoldfastClient, type ClientOptions } from "../../client/client.ts";
 import { loginExpiry } from "../../client/leased-login.ts";
 import type { SecretSource } from "../../client/secret-cache.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { foldersIn } from "../../contract/environment/load.ts";
+import { variablesOf } from "../../contract/environment/variables.ts";
 import { nameOf, ResolveError } from "../../contract/references.ts";
 import type {
   GetEnvironmentRequest,
@@ -65,6 +67,11 @@ export function offlineCopyFor(
   return mayBeDefined ? new OfflineCopy(options, sources, isUsable ? use : "never") : undefined;
 }
 
+/** For another command that finds the environment denied, or its copy no longer allowed. */
+export function deleteCopiesFor(options: ClientOptions, environment: Sources["environment"]): void {
+  new OfflineCopy(options, { environment, warn: () => undefined }, "never").delete();
+}
+
 export class OfflineCopy {
   /** The client must be made with these, because they report its contact with a server. */
   readonly clientOptions: ClientOptions;
@@ -79,7 +86,11 @@ export class OfflineCopy {
   #fresh: Copy | undefined;
   #opened: Opened | undefined;
 
-  constructor(options: ClientOptions, { environment, warn }: RunSources, use: Use) {
+  constructor(
+    options: ClientOptions,
+    { environment, warn }: Pick<Sources, "environment" | "warn">,
+    use: Use,
+  ) {
     const token = options.token.trim();
     const profile = profiles().find(
       (each) => ownerOf({ token: each.token }) === ownerOf({ token }),
@@ -110,10 +121,13 @@ export class OfflineCopy {
       if (this.#use === "always") return this.#replay(open(), "");
       const reading = client.getEnvironment(request);
       const found = await (files.length === 0 ? reading : this.#orCopy(reading, open));
-      if ("savedAt" in found) return this.#replay(found, "No region responds. ");
+      const silence = `No response from ${this.clientOptions.endpoints.join(", ")}. `;
+      if ("savedAt" in found) return this.#replay(found, silence);
       const periodMs = periodOf(found);
       deleteCopies(files.filter((file) => file.periodMs !== periodMs));
-      if (periodMs > 0) this.#fresh = { response: found, overridden, reads: [] };
+      if (periodMs > 0) {
+        this.#fresh = { response: found, overridden: among(found, overridden), reads: [] };
+      }
       return found;
     } catch (error) {
       if (codeOf(error) === "secret_not_found") deleteCopies(files);
@@ -160,6 +174,9 @@ export class OfflineCopy {
     const best = outcomes.find((each) => typeof each === "object") ?? outcomes[0];
     if (best === undefined) {
       return `There is no offline copy of ${this.#folder} for this server and identity`;
+    }
+    if (typeof outcomes[0] === "string" && best !== outcomes[0]) {
+      this.#warn(`A newer offline copy of ${this.#folder} ${outcomes[0]}.`);
     }
     return typeof best === "string" ? `The offline copy of ${this.#folder} ${best}` : best;
   }
@@ -215,14 +232,23 @@ export class OfflineCopy {
   deleteIfDenied(error: unknown): void {
     if (!(error instanceof HoldfastError)) return;
     if (error.code === "unrecognized_client") deleteCopies(listCopies(this.#owner));
-    if (error.awsType === "AccessDeniedException") {
-      deleteCopies(listCopies(this.#prefix));
-    }
+    if (error.awsType === "AccessDeniedException") this.delete();
+  }
+
+  delete(): void {
+    deleteCopies(listCopies(this.#prefix));
   }
 }
 
 function profiles(): Profile[] {
   return [...(attempt(readProfiles)?.byName.values() ?? [])];
+}
+
+/** An override of a name that the environment lacks leaves nothing out of the response. */
+function among(response: GetEnvironmentResponse, names: readonly string[]): readonly string[] {
+  if (names.length === 0) return names;
+  const variables = variablesOf(foldersIn(response));
+  return names.filter((name) => variables.has(name));
 }
 
 /** NaN unless the environment's own definition allows a copy. */

@@ -164,6 +164,16 @@ describe("run, offline", () => {
     });
   }
 
+  it("deletes the copy when another command ends offline use, or is denied", async () => {
+    const [owner, leaver] = [await developer(), await developer()];
+    await node.holdfast(leaver.named("access revoke user/dana-APP APP/"));
+
+    await owner.ok("env update dev --offline off");
+    await leaver.fails("get URL", /denied/);
+
+    assert.deepEqual([...copiesOf(owner), ...copiesOf(leaver)], []);
+  });
+
   it("keeps a copy only while the environment's own definition allows it", async () => {
     const space = await developer();
     const admin = (line: string): Promise<string> => node.holdfast(space.named(line));
@@ -223,7 +233,7 @@ describe("run, offline", () => {
     );
     await space.fails("run --offline --from APP/prod/KEY -- true", /--offline needs/);
     writeFileSync(whole, "");
-    await space.fails(offline, /was made with overrides for KEY, HOST/);
+    await space.fails(offline, /was made with overrides for HOST,/);
   });
 
   it("keeps binary values and earlier versions that the variables refer to", async () => {
