@@ -138,7 +138,12 @@ describeConsole("the grid of defined environments", (harness) => {
 
   it("renames with the key, tags and note, and not past a resource policy", async () => {
     const { client } = harness;
-    const path = await application("move", { "move/prod/GUARDED": "x", "move/prod/OTHER": "x" });
+    const path = await application("move", {
+      "move/prod/GUARDED": "x",
+      "move/prod/OTHER": "x",
+      "move/pr-1/OLD_KEY": "y",
+      "move/pr-1/.environment": '{"include":["move/prod/"]}',
+    });
     await client.createKey({ aliasName: "alias/move" });
     const kept = {
       kmsKeyId: "alias/move",
@@ -164,6 +169,7 @@ describeConsole("the grid of defined environments", (harness) => {
     await review(page);
     await shown(dialogOf(page), "move/prod/GUARDED has a resource policy");
     await shown(dialogOf(page), "by name does not follow");
+    await shown(dialogOf(page), "OLD_KEY is not renamed in move/pr-1/");
     assert.ok(await button(page, "Save 2 changes").isDisabled());
     await button(page, "Leave out move/prod/BARE").click();
     await save(page, 2);

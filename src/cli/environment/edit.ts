@@ -4,7 +4,7 @@ import { parseDotenv } from "../../base/dotenv.ts";
 import { printErr } from "../../base/terminal.ts";
 import { decodeText, readFailure, TextError } from "../../base/text-file.ts";
 import { isSameContent, type Wanted } from "../../contract/environment/changes.ts";
-import { renamedFrom } from "../../contract/environment/protection.ts";
+import { renamedFrom, strandedOverrides } from "../../contract/environment/protection.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { CommandFailure, reportFailure, SilentExit, UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
@@ -108,18 +108,32 @@ async function store(
   return save(latest, plan, options, self);
 }
 
-/** A new variable that has the value of a removed one is a rename. Throws `CommandFailure`. */
+/** Unrelated variables often have one of these values. */
+const commonValue = /^(?:true|false|yes|no|on|off|\d{0,3})$/i;
+
+/** A variable that gets the value of a removed one is a rename. Throws `CommandFailure`. */
 async function protectRenamed(session: Session, wanted: Map<string, Wanted>): Promise<void> {
   const removed = [...wanted].flatMap(([name, { value }]) =>
     value === undefined ? (session.variables.get(name) ?? []) : [],
   );
   for (const [name, { value }] of wanted) {
     const former = removed.filter((each) => isSameContent(each.value, value));
-    if (former.length === 0 || session.variables.get(name)?.prefix === session.home) continue;
+    if (former.length === 0 || commonValue.test(String(value))) continue;
+    const reject = (reason: string): void => {
+      requirePossible(session, [{ name, action: "cannot", notes: [reason] }]);
+    };
     const wish = await renamedFrom(session.client, former);
-    if ("reason" in wish) {
-      requirePossible(session, [{ name, action: "cannot", notes: [wish.reason] }]);
-    } else wanted.set(name, { ...wish, value });
+    const existing = session.variables.get(name);
+    if ("reason" in wish) reject(wish.reason);
+    else if (existing?.prefix !== session.home) {
+      const stranded = await strandedOverrides(session.client, session.home, former[0]?.name ?? "");
+      wanted.set(name, { ...wish, value, notes: [...(wish.notes ?? []), ...stranded] });
+    } else {
+      const { kmsKeyId = existing.secret.kmsKeyId, tags = [] } = wish.protection ?? {};
+      const staysInside = former.every(({ secret }) => secret.name === existing.secret.name);
+      if (staysInside || (tags.length === 0 && kmsKeyId === existing.secret.kmsKeyId)) continue;
+      reject("the renamed value would lose its key or tags there; remove this variable first");
+    }
   }
 }
 

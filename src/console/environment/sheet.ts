@@ -2,7 +2,11 @@
 // It lives as long as its page, and is in no cache.
 import { isSameContent, type Wanted } from "../../contract/environment/changes.ts";
 import { promoted } from "../../contract/environment/promotion.ts";
-import { renamedFrom, type Describer } from "../../contract/environment/protection.ts";
+import {
+  renamedFrom,
+  strandedOverrides,
+  type Describer,
+} from "../../contract/environment/protection.ts";
 import { resultsOf, type Result } from "../../contract/environment/results.ts";
 import {
   hasVariables,
@@ -14,6 +18,7 @@ import { autoMark } from "../../contract/sensitive.ts";
 import { read } from "../ui/calls.ts";
 import { createStore } from "../ui/store.ts";
 import type { Column } from "./columns.ts";
+import { reader } from "./environments.ts";
 import { lastPart } from "./inside.ts";
 import { readValues, type Outcome } from "./read-values.ts";
 
@@ -66,6 +71,14 @@ const describer: Describer = {
   describeSecret: (request) => read("DescribeSecret", request),
   getResourcePolicy: (request) => read("GetResourcePolicy", request),
 };
+
+async function renamed(own: Result, sides: readonly Side[]): Promise<Partial<Edit>> {
+  const wish = await renamedFrom(describer, [own]);
+  if ("reason" in wish) return wish;
+  const prefixes = sides.map(({ prefix }) => prefix);
+  const stranded = await strandedOverrides(reader, own.prefix, own.name, prefixes);
+  return { ...wish, notes: [...stranded, ...(wish.notes ?? [])] };
+}
 
 function isPlain({ mark }: FolderSecret): boolean {
   return mark === "true" || mark === autoMark;
@@ -253,14 +266,15 @@ export class Sheet {
 
   /** In each environment that the user may change. It reads the values. */
   async rename(name: string, next: string): Promise<void> {
-    for (const side of this.store.get().sides.filter(({ may }) => may.write)) {
+    const writable = this.store.get().sides.filter(({ may }) => may.write);
+    for (const side of writable) {
       const [own, edit] = [ownVariable(side, name), side.edits.get(name)];
       if (own === undefined && edit?.value === undefined) continue;
       const value = await this.valueOf(side.prefix, name);
       let wish: Partial<Edit> = edit ?? {};
       if (value === undefined) wish = { reason: `${name} has no value that you can read` };
       else if (own !== undefined) {
-        wish = await renamedFrom(describer, [own]).catch((error: unknown) => ({
+        wish = await renamed(own, writable).catch((error: unknown) => ({
           reason: `the protection of ${name} cannot be checked: ${(error as Error).message}`,
         }));
       }

@@ -5,7 +5,9 @@ import type {
 } from "../../generated/public-contract.ts";
 import { plainTag } from "../sensitive.ts";
 import type { Protection, Wanted } from "./changes.ts";
-import type { Source } from "./variables.ts";
+import { foldersWith, unless, type Reader } from "./defined.ts";
+import { foldersIn } from "./load.ts";
+import { variablesOf, type Source } from "./variables.ts";
 
 export interface Describer {
   describeSecret(request: { secretId: string }): Promise<DescribeSecretResponse>;
@@ -34,6 +36,12 @@ export async function renamedFrom(
   reader: Describer,
   former: readonly Source[],
 ): Promise<Omit<Wanted, "value"> | { readonly reason: string }> {
+  const rotated = former.find(({ secret }) => secret.isRotated)?.secret.name;
+  if (rotated !== undefined) {
+    return {
+      reason: `${rotated} is rotated, and keeps its name; add a variable that refers to it`,
+    };
+  }
   const holders = [...new Set(former.map(({ secret }) => secret.name))];
   for (const secretId of holders) {
     if (!(await reader.getResourcePolicy({ secretId })).resourcePolicy) continue;
@@ -51,4 +59,23 @@ export async function renamedFrom(
       "access that was given or denied by name does not follow",
     ],
   };
+}
+
+/** A note on the environments that include `folder`, and keep an override under the old name. */
+export async function strandedOverrides(
+  reader: Reader,
+  folder: string,
+  name: string,
+  renamedIn: readonly string[] = [],
+): Promise<string[]> {
+  const stranded: string[] = [];
+  const heirs = await unless(["unknown_operation"], foldersWith(reader, { source: folder }));
+  for (const heir of heirs?.filter((each) => !renamedIn.includes(each)) ?? []) {
+    const own = foldersIn(await reader.getEnvironment({ name: heir, view: "secrets" })).slice(-1);
+    if (variablesOf(own).has(name)) stranded.push(heir);
+  }
+  if (stranded.length === 0) return [];
+  return [
+    `${name} is not renamed in ${stranded.join(", ")}, so the new name has no override there`,
+  ];
 }

@@ -66,11 +66,16 @@ describe("holdfast edit", () => {
     };
     const resourcePolicy = JSON.stringify({ Version: "2012-10-17", Statement });
     await client.putResourcePolicy({ secretId, resourcePolicy });
-    const rename = editor(`sed -i s/^OLD_KEY=/NEW_KEY=/ "$f"`);
+    const rename = () => editor(`sed -i s/^.*=hunter2$/NEW_KEY=hunter2/ "$f"`);
 
-    await space.fails("edit --yes", /OLD_KEY has a resource policy/, rename);
+    await space.fails("edit --yes", /OLD_KEY has a resource policy/, rename());
+    await space.ok("set TAKEN=other");
+    // The editor opens again with the changes that were rejected.
+    const replace = `sed -i -e /^TAKEN=other/d -e s/^NEW_KEY=/TAKEN=/ "$f"`;
+    await space.fails("edit --yes", /OLD_KEY has a resource policy/, editor(replace));
     await client.deleteResourcePolicy({ secretId });
-    assert.match(await space.ok("edit --yes", rename), /was OLD_KEY; .* by name does not follow/);
+    await space.fails("edit --yes", /would lose its key or tags/, editor(replace));
+    assert.match(await space.ok("edit --yes", rename()), /was OLD_KEY; .* by name does not follow/);
 
     const { kmsKeyId, description, tags } = await client.describeSecret({
       secretId: `${space.app}/dev/NEW_KEY`,
