@@ -1,6 +1,7 @@
 // `env create`, `env update` and `env delete`. Each is one batch, which the server checks.
 import type { Command } from "commander";
 import { secretNameIn } from "../../base/arn.ts";
+import { durationMs } from "../../base/time-text.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import {
@@ -102,7 +103,8 @@ async function define(
     needsConsent,
   };
   const text = await apply(session, plan, options, self);
-  if (before?.offline !== wanted.offline && options.dryRun !== true) {
+  const isShortened = durationMs(wanted.offline ?? "0s") < durationMs(before?.offline ?? "0s");
+  if (isShortened && options.dryRun !== true) {
     await deleteOfflineCopies(session.environment, self);
   }
   return { json: { ...json, Changed: true, LockedOut: readers }, text };
@@ -139,6 +141,7 @@ export async function remove(name: string, options: DefineOptions, self: Command
   const plan: Plan = { changes, lines, verbs: ["Would delete", "Deleted"], needsConsent: true };
   const text = await apply(session, plan, options, self);
   const DryRun = options.dryRun === true;
+  if (!DryRun) await deleteOfflineCopies(session.environment, self);
   return {
     json: { Folder: home, Deleted: changes.map((each) => each.name), DryRun },
     text: DryRun ? text : `${text} ${await undoAdvice(session)}`,

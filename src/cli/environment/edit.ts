@@ -109,13 +109,13 @@ async function store(
 }
 
 /** Unrelated variables often have one of these values. */
-const commonValue = /^(?:true|false|yes|no|on|off|\d{0,3})$/i;
+const commonValue = /^(?:true|false|yes|no|on|off|[01]?)$/i;
 
-/** A variable that gets the value of a removed one is a rename. Throws `CommandFailure`. */
+/** A variable that gets the value that another one loses is a rename. Throws `CommandFailure`. */
 async function protectRenamed(session: Session, wanted: Map<string, Wanted>): Promise<void> {
-  const removed = [...wanted].flatMap(([name, { value }]) =>
-    value === undefined ? (session.variables.get(name) ?? []) : [],
-  );
+  const removed = [...wanted.keys()]
+    .flatMap((name) => session.variables.get(name) ?? [])
+    .filter(({ name, value }) => !isSameContent(value, wanted.get(name)?.value));
   for (const [name, { value }] of wanted) {
     const former = removed.filter((each) => isSameContent(each.value, value));
     if (former.length === 0 || commonValue.test(String(value))) continue;
@@ -124,16 +124,16 @@ async function protectRenamed(session: Session, wanted: Map<string, Wanted>): Pr
     };
     const wish = await renamedFrom(session.client, former);
     const existing = session.variables.get(name);
+    const notes = await strandedOverrides(session.client, session.home, former[0]?.name ?? "");
     if ("reason" in wish) reject(wish.reason);
-    else if (existing?.prefix !== session.home) {
-      const stranded = await strandedOverrides(session.client, session.home, former[0]?.name ?? "");
-      wanted.set(name, { ...wish, value, notes: [...(wish.notes ?? []), ...stranded] });
-    } else {
+    else if (existing?.prefix === session.home) {
       const { kmsKeyId = existing.secret.kmsKeyId, tags = [] } = wish.protection ?? {};
       const staysInside = former.every(({ secret }) => secret.name === existing.secret.name);
-      if (staysInside || (tags.length === 0 && kmsKeyId === existing.secret.kmsKeyId)) continue;
-      reject("the renamed value would lose its key or tags there; remove this variable first");
-    }
+      if (!staysInside && (tags.length > 0 || kmsKeyId !== existing.secret.kmsKeyId)) {
+        reject("the renamed value would lose its key or tags there; remove this variable first");
+      }
+      wanted.set(name, { ...wanted.get(name), value, notes });
+    } else wanted.set(name, { ...wish, value, notes: [...(wish.notes ?? []), ...notes] });
   }
 }
 

@@ -52,6 +52,21 @@ describe("holdfast edit", () => {
     assert.deepEqual(readdirSync(drafts()), []);
   });
 
+  it("does not move a value past its resource policy while its name gets another", async () => {
+    await space.ok("set GUARDED=42");
+    const Statement = {
+      Effect: "Deny",
+      Principal: "*",
+      Action: "secretsmanager:RotateSecret",
+      Resource: "*",
+    };
+    const resourcePolicy = JSON.stringify({ Version: "2012-10-17", Statement });
+    await node.client.putResourcePolicy({ secretId: `${space.app}/dev/GUARDED`, resourcePolicy });
+    const chain = editor(`sed -i s/^GUARDED=/FORMER=/ "$f"; echo GUARDED=next >> "$f"`);
+
+    await space.fails("edit --yes", /GUARDED has a resource policy/, chain);
+  });
+
   it("renames with the key, tags and description, and not past a resource policy", async () => {
     const { client } = node;
     const secretId = `${space.app}/dev/OLD_KEY`;
