@@ -115,6 +115,16 @@ describe("the command line and leased secrets", () => {
     assert.deepEqual(await postgres.users(), []);
   });
 
+  it("leaves a login out of an offline copy", async () => {
+    await holdfast(0, "lease create train/db --superuser root --role orders --period 7d");
+    await holdfast(0, "env create train/dev/ --use train/db --yes");
+    await holdfast(0, "env update train/dev/ --offline 7d --yes");
+    const own = { XDG_CONFIG_HOME: node.folder };
+    const words = "-e train/dev/ --env PASSWORD=train/db#password -- true";
+    await holdfast(0, `run ${words}`, own);
+    assert.match(await holdfast(1, `run --offline ${words}`, own), /not in the offline copy/);
+  });
+
   it("fails while the database is down, until the deleted secret forgets its users", async () => {
     const id = await leaseOf(alice, "app/a");
     opened.delete(postgres);
@@ -124,15 +134,5 @@ describe("the command line and leased secrets", () => {
     assert.match(await holdfast(1, "lease list"), new RegExp(`${id}[^]*not reached the database`));
     await holdfast(0, "lease revoke --secret app/a --forget");
     assert.deepEqual((await node.client.listLeases({ secretId: "app/a" })).leases, []);
-  });
-
-  it("leaves a login out of an offline copy", async () => {
-    await holdfast(0, "lease create train/db --superuser root --role orders --period 7d");
-    await holdfast(0, "env create train/dev/ --use train/db --yes");
-    await holdfast(0, "env update train/dev/ --offline 7d --yes");
-    const own = { XDG_CONFIG_HOME: node.folder };
-    const words = "-e train/dev/ --env PASSWORD=train/db#password -- true";
-    await holdfast(0, `run ${words}`, own);
-    assert.match(await holdfast(1, `run --offline ${words}`, own), /not in the offline copy/);
   });
 });

@@ -1,9 +1,15 @@
 // The commands for the definitions of environments. The work is in ../environment, which loads only
 // when one of them runs.
-import { Option, type Command } from "commander";
+import { InvalidArgumentError, Option, type Command } from "commander";
+import { durationMs } from "../../base/time-text.ts";
 import { collect, command } from "../core/command.ts";
 import { planOptions } from "../core/input.ts";
 import type { DefineOptions } from "../environment/define.ts";
+
+function durationOrOff(text: string): string {
+  if (text === "off" || durationMs(text) > 0) return text;
+  throw new InvalidArgumentError("Expected a duration such as 12h or 7d, or off.");
+}
 
 const environmentArgument = [
   "<environment>",
@@ -48,7 +54,11 @@ export const commands = [
     .option("--remove-include <environment>", "stop inheriting from it; repeatable", collect)
     .option("--remove-use <secret>", "undo a --use; repeatable", collect)
     .option("--remove-allow <variable>", "undo an --allow; repeatable", collect)
-    .option("--offline <duration>", "how long run may use an offline copy: up to 30d, or off")
+    .option(
+      "--offline <duration>",
+      "how long run may use an offline copy: up to 30d, or off",
+      durationOrOff,
+    )
     .addOptions(batchOptions)
     .details("Including an environment also includes the folders that it includes at that time.")
     .run(async (name: string, options: DefineOptions, self: Command) =>

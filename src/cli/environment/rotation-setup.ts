@@ -33,7 +33,7 @@ export async function setUpRotation(
 ): Promise<Output> {
   using session = await openEnvironment(await environmentOf(options.environment), "write", self);
   const { client } = session;
-  session.require(name);
+  for (const each of [name, ...(options.sameServer ?? [])]) session.require(each);
   if (options.superuser !== undefined) await client.describeSecret({ secretId: options.superuser });
   const plan = await planOf(session, name, options, self);
   const rows = plan.steps.map((step) => ({ ...step, detail: step.notes.join("; ") }));
