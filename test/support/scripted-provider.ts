@@ -9,6 +9,7 @@ import type { AddressInfo } from "node:net";
 import { SignJWT } from "jose";
 import { sendRequest } from "../../src/base/outbound-http.ts";
 import { hangMs } from "./waiting.ts";
+import { detached } from "./detached-keys.ts";
 
 export interface Account {
   readonly token: Readonly<Record<string, unknown>>;
@@ -21,7 +22,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 export const audience = "holdfast";
 
 export class ScriptedProvider implements AsyncDisposable {
-  readonly #keys = generateKeyPairSync("rsa", { modulusLength: 2048 });
+  readonly #keys = detached(generateKeyPairSync("rsa", { modulusLength: 2048 }));
   readonly #server = createServer((request, response) => {
     request.resume();
     void this.#respond(request.url ?? "").then(([status, body]) => {

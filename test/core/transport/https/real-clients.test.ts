@@ -14,6 +14,7 @@ import {
   type WholeNode,
 } from "../../../conformance/one-node-region.ts";
 import { requireProgram } from "../../../support/private-server.ts";
+import { detached } from "../../../support/detached-keys.ts";
 
 const run = promisify(execFile);
 
@@ -152,7 +153,7 @@ describe("clients that work against AWS", () => {
 
   it("registers a key set that also has keys which cannot verify a token", async () => {
     const [usable, unusable] = ["P-384", "secp256k1"].map((namedCurve) =>
-      generateKeyPairSync("ec", { namedCurve }).publicKey.export({ format: "jwk" }),
+      detached(generateKeyPairSync("ec", { namedCurve })).publicKey.export({ format: "jwk" }),
     );
     const put = (keys: readonly unknown[]): Promise<unknown> =>
       client.access("PutIdentityProvider", {
