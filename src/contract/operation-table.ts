@@ -69,11 +69,15 @@ const policyChange = {
 /** Needs no permission, because an approval rule decides. A Deny of the action still applies. */
 const requestChange = { kind: "write", on: "arn", since: 14, anyRegion: true } as const;
 
+/** Proposals are stored in the region that accepts the writes. */
+const onProposal = { on: "arn", since: 16, orActive: true } as const;
+
 /** The defaults of each gRPC service's rows. */
 export const serviceDefaults = {
   SecretsManager: { prefix: "secretsmanager", rate: "changeSecret" },
   Changes: { prefix: "holdfast", rate: "batchChange" },
   Environments: { prefix: "holdfast", rate: "getSecretValue" },
+  Proposals: { prefix: "holdfast", rate: "access" },
   Keys: { prefix: "kms", rate: "cluster" },
   Cluster: { prefix: "holdfast", rate: "cluster" },
   Reports: { prefix: "holdfast", rate: "cluster" },
@@ -698,6 +702,14 @@ export const publicRows: {
   ApproveAccessRequest: { ...requestChange, audit: ["id", "durationSeconds"] },
   RejectAccessRequest: { ...requestChange, audit: ["id"] },
   EndAccessRequest: { ...requestChange, audit: ["id"] },
+
+  // Proposals
+  CreateProposal: { ...onProposal, kind: "write", audit: ["folder", "dryRun"], retry: "token" },
+  ListProposals: { ...onProposal, kind: "read", audit: ["prefix"], isPage: true },
+  GetProposal: { ...onProposal, kind: "read", audit: ["proposalId", "withValues"] },
+  ApproveProposal: { ...onProposal, kind: "write", audit: ["proposalId"], retry: "read" },
+  RejectProposal: { ...onProposal, kind: "write", audit: ["proposalId"], retry: "read" },
+  WithdrawProposal: { ...onProposal, kind: "write", audit: ["proposalId"], retry: "read" },
 
   // People
   ListPeople: { kind: "read", on: "*", audit: ["who"] },

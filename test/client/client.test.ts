@@ -74,7 +74,7 @@ describe("HoldfastClient", () => {
     // prettier-ignore
     const services = [
       "SecretsManager", "Changes", "Cluster", "Rotation", "Webhooks", "Keys", "Access", "Regions",
-      "Reports", "Grants", "Incidents", "Leases", "People", "Environments",
+      "Reports", "Grants", "Incidents", "Leases", "People", "Environments", "Proposals",
     ] as const;
     const operations = services.flatMap((name) => Object.keys(publicService(name)));
     assert.deepEqual([...seen, "Status"].sort(), [...operations, "RecreateSecret"].sort());
