@@ -8,6 +8,8 @@ export const encryptedFields = {
   lease: "lease",
   /** The OAuth client secret for one identity provider. */
   signOn: "sign-on",
+  /** The batch of one proposal. */
+  proposal: "proposal",
 } as const;
 
 export type EncryptedField = keyof typeof encryptedFields;

@@ -147,6 +147,13 @@ export const storedState = {
     emptyRegion: "Found in the database, once the region is the secret's primary",
     olderRelease: "0.2.0 or earlier creates none, and returns the settings as the value",
   },
+  proposals: {
+    title: "Proposals",
+    ...regional,
+    failover: "Pending ones are cancelled: propose them again in the survivor",
+    failback: "Pending ones are cancelled",
+    restore: "Pending ones are cancelled",
+  },
   orphans: { title: "Orphans", ...regional, failover: "Retained when the lost region returns" },
   followUps: {
     title: "What a disaster has left to do",

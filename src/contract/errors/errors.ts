@@ -11,6 +11,7 @@ import { secretErrors, watchErrors } from "./secrets.ts";
 import { webhookErrors } from "./webhooks.ts";
 import { leaseErrors } from "./leases.ts";
 import { environmentErrors } from "./environments.ts";
+import { proposalErrors } from "./proposals.ts";
 import { grantErrors } from "./grants.ts";
 
 export const errorTable = {
@@ -20,6 +21,7 @@ export const errorTable = {
   ...grantErrors,
   ...leaseErrors,
   ...keyErrors,
+  ...proposalErrors,
   ...regionErrors,
   ...requestErrors,
   ...rotationErrors,
