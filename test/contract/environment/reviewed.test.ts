@@ -10,7 +10,12 @@ function rows(name: string, action: string, was?: string, now?: string): unknown
     ...(was !== undefined && { before: { secretString: was } }),
     ...(now !== undefined && { after: { secretString: now } }),
   };
-  return reviewedRows("shop/prod/", change).map((row) => [row.action, row.name, row.before, row.after]);
+  return reviewedRows("shop/prod/", change).map((row) => [
+    row.action,
+    row.name,
+    row.before,
+    row.after,
+  ]);
 }
 
 describe("a reviewed change, as variables", () => {
@@ -28,7 +33,9 @@ describe("a reviewed change, as variables", () => {
   });
 
   it("shows what is stored where the variables would look unchanged", () => {
-    assert.deepEqual(rows("db", "update", '{"a":1}', '{"a":"1"}'), [["update", "DB_A", "1", '"1"']]);
+    assert.deepEqual(rows("db", "update", '{"a":1}', '{"a":"1"}'), [
+      ["update", "DB_A", "1", '"1"'],
+    ]);
     for (const now of ['{ "a":1}', '{"a":7,"a":1,"b":2}']) {
       assert.deepEqual(rows("db", "update", '{"a":1}', now), [["update", "db", '{"a":1}', now]]);
     }
@@ -36,12 +43,24 @@ describe("a reviewed change, as variables", () => {
 
   it("has one row for a definition, and for a change without its values", () => {
     const now = '{"allow":["PATH"]}';
-    assert.deepEqual(rows(".environment", "update", "{}", now), [["update", ".environment", "{}", now]]);
+    assert.deepEqual(rows(".environment", "update", "{}", now), [
+      ["update", ".environment", "{}", now],
+    ]);
     assert.deepEqual(rows("db", "delete"), [["delete", "db", undefined, undefined]]);
   });
 
   it("spells different values differently, in printable ASCII", () => {
-    const values = ["a", "a ", "a\u200b", "a\\u200b", "\u0430", "a\n", "a\x7f", "binary 61", Uint8Array.of(97)];
+    const values = [
+      "a",
+      "a ",
+      "a\u200b",
+      "a\\u200b",
+      "\u0430",
+      "a\n",
+      "a\x7f",
+      "binary 61",
+      Uint8Array.of(97),
+    ];
     const shown = values.map(visibleValue);
     assert.equal(new Set(shown).size, values.length);
     assert.match(shown.join(""), /^[ -~]+$/);

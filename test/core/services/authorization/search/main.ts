@@ -5,6 +5,7 @@ import { compareDenials } from "./compare-denials.ts";
 import { comparePredictions } from "./compare-predictions.ts";
 import type { Order } from "./random-region.ts";
 import { seekEscalation } from "./seek-escalation.ts";
+import { seekProposalFaults } from "./seek-proposal-faults.ts";
 import { seekTeamFaults } from "./seek-team-faults.ts";
 
 const all = {
@@ -12,6 +13,7 @@ const all = {
   denials: async (order: Order) => ({ operationsDenied: (await compareDenials(order)).size }),
   escalation: seekEscalation,
   teams: seekTeamFaults,
+  proposals: seekProposalFaults,
 };
 
 const values = new Command("npm run test:authorization --")
