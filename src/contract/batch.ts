@@ -1,6 +1,6 @@
 // The limits of one ChangeSecrets request. The server enforces them, and the command line splits
 // larger work by them.
-import { batchLimits } from "./batch-limits.ts";
+import { batchLimits, maxProposalBytes } from "./batch-limits.ts";
 import { encodeRequest } from "./codec.ts";
 import { refuseCall } from "./errors/errors.ts";
 import type { DraftOf } from "./operations.ts";
@@ -16,6 +16,15 @@ export function changeBytes(change: DraftChange): number {
   const json = encodeRequest("ChangeSecrets", { changes: [change] });
   json.fill(0);
   return json.length + (versions.length + labels.length) * (stepBytes + 2 * name.length);
+}
+
+/** Throws `proposal_too_large`. */
+export function requireProposalSize({ changes = [], plainEnvironments }: DraftOf<"CreateProposal">): void {
+  const limits = { maxChanges: batchLimits.changes, maxBytes: maxProposalBytes };
+  const fits =
+    changes.length <= limits.maxChanges &&
+    encodeRequest("ChangeSecrets", { changes, plainEnvironments }).fill(0).length <= limits.maxBytes;
+  if (!fits) throw refuseCall("proposal_too_large", limits);
 }
 
 /** Throws `batch_too_large`. */

@@ -1,4 +1,5 @@
 // Parses untrusted JSON. Depth, token count and keys are checked before any value is built.
+import { hasBatch } from "./batch-limits.ts";
 import { textOf } from "../base/bytes.ts";
 import { refuseCall, type RefusedError } from "./errors/errors.ts";
 import { tokenAt } from "../base/json-tokens.ts";
@@ -15,7 +16,7 @@ export const requestJsonLimits: JsonLimits = { depth: 32, tokens: 10_000 };
 
 /** A batch has hundreds of secrets with their tags; contract/batch.ts limits its size. */
 export function jsonLimitsOf(operation: string): JsonLimits {
-  return operation === "ChangeSecrets" ? responseJsonLimits : requestJsonLimits;
+  return hasBatch(operation) ? responseJsonLimits : requestJsonLimits;
 }
 
 /** For responses between nodes: fits a page of 100 secrets with all their tags and labels. */

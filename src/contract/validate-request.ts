@@ -1,7 +1,8 @@
 // Checks a request against the service model's constraints, and reports all violations in one error
 // with AWS's messages. The services check what the fields mean and whether they fit the state.
 import { callFields } from "../generated/call-fields.ts";
-import { requireBatchSize } from "./batch.ts";
+import { hasBatch } from "./batch-limits.ts";
+import { requireBatchSize, requireProposalSize } from "./batch.ts";
 import { aboutSecret, refuseCall, RefusedError } from "./errors/errors.ts";
 import { beginningOf, characterCount } from "../base/bytes.ts";
 import { operations, type DraftOf, type OperationName, type RequestOf } from "./operations.ts";
@@ -32,7 +33,8 @@ export function validateRequest<Name extends OperationName>(
   draft: DraftOf<Name>,
 ): RequestOf<Name> {
   checkTokens(draft, jsonLimitsOf(operation));
-  if (operation === "ChangeSecrets") validateBatch(draft as DraftOf<"ChangeSecrets">);
+  if (operation === "CreateProposal") requireProposalSize(draft as DraftOf<"CreateProposal">);
+  if (hasBatch(operation)) validateBatch(draft as DraftOf<"ChangeSecrets">);
   const violations = violationsOfMembers(draft, operations[operation].input, "");
   if (violations.length > 0) throw refusalOf(violations);
   // The cast is safe: the fields were just checked against the shapes that define the type.

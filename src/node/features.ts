@@ -6,6 +6,7 @@ import { grants } from "../features/grants/feature.ts";
 import { incidents } from "../features/incidents/feature.ts";
 import { leases } from "../features/leases/feature.ts";
 import { people } from "../features/people/feature.ts";
+import { proposals } from "../features/proposals/feature.ts";
 import { replication } from "../features/replication/feature.ts";
 import { rotation } from "../features/rotation/feature.ts";
 import { search } from "../features/search/feature.ts";
@@ -23,6 +24,7 @@ const list = [
   core,
   search,
   environments,
+  proposals,
   undo,
   watch,
   usage,

@@ -7,6 +7,7 @@ import { searchHandlers } from "../../src/features/search/feature.ts";
 import { environmentHandlers } from "../../src/features/environments/feature.ts";
 import { undoHandlers } from "../../src/features/undo/feature.ts";
 import { usageHandlers } from "../../src/features/usage/feature.ts";
+import { proposalHandlers } from "../../src/features/proposals/handlers.ts";
 import { grantHandlers } from "../../src/features/grants/feature.ts";
 import { peopleHandlers } from "../../src/features/people/feature.ts";
 import { handlersIn } from "../../src/core/services/handlers-in.ts";
@@ -18,6 +19,7 @@ export const serviceHandlers: Handlers = {
   ...environmentHandlers,
   ...undoHandlers,
   ...usageHandlers,
+  ...proposalHandlers(),
   ...grantHandlers,
   ...peopleHandlers,
   ...handlersIn(exposures),

@@ -13,10 +13,10 @@ export const proposalErrors = {
     notFound,
     "This region has no such proposal, or you may not describe its secrets.",
   ),
-  proposal_too_large: error<{ maxBytes: number }>(
+  proposal_too_large: error<{ maxBytes: number; maxChanges: number }>(
     invalidParameter,
-    ({ maxBytes }) =>
-      `The proposal is too large: its changes exceed ${maxBytes} bytes. Split it into several.`,
+    ({ maxBytes, maxChanges }) =>
+      `The proposal is too large: it can have ${maxChanges} changes and ${maxBytes} bytes. Split it into several.`,
   ),
   too_many_proposals: error<{ what: "pending" | "weekly"; limit: number }>(
     limitExceeded,

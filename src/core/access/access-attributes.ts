@@ -7,6 +7,8 @@ export interface AccessAttributes {
   readonly caller: CallerAttributes;
   readonly connection: ConnectionAttributes;
   readonly request: RequestContext;
+  /** Whether the request is a step of a proposal. No caller can set it. */
+  readonly isReviewed?: boolean;
   /**
    * Absent if the operation has no secret, or the secret does not exist. A secret that is about to
    * be created is described as it will be, with its tags.

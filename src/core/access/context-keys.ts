@@ -74,6 +74,7 @@ export const globalKeyReaders: Readonly<Record<string, KeyReader>> = {
   "aws:ViaAWSService": () => false,
   "aws:userid": ({ caller }) => caller.userId,
   "aws:username": ({ caller }) => caller.userName,
+  "holdfast:Reviewed": ({ isReviewed = false }) => isReviewed,
 };
 
 function secondsBetween(from: number | undefined, to: number): number | undefined {

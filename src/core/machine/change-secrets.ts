@@ -20,6 +20,7 @@ import {
 } from "../secrets/secret.ts";
 import { acceptDefinition, type AcceptDefinition } from "../secrets/commands/accept-definition.ts";
 import type { AppliedAndCounted } from "./applied.ts";
+import { changeRecords, type ChangeRecords } from "./change-records.ts";
 import { changedRows, countersAfter, historyRows, type FoundSecret } from "./changed-rows.ts";
 import type { Command, Reply } from "./command.ts";
 import { dataKeyRows, isSealedInTime } from "./data-keys.ts";
@@ -36,6 +37,8 @@ export interface ChangeSecrets {
   readonly secrets: readonly BatchedSecret[];
   /** Stored with the changes, so that a retry is recognized and gets the same response. */
   readonly receipt: QueuedRecord;
+  /** From feature level 16: records that change together with the secrets. */
+  readonly records?: Pick<ChangeRecords, "expected" | "writes">;
 }
 
 export interface BatchedSecret {
@@ -71,7 +74,7 @@ export function applyToSecret(
  */
 export function changeSecrets(
   view: StateView,
-  { secrets, receipt }: ChangeSecrets,
+  { secrets, receipt, records }: ChangeSecrets,
   counters: Counters,
 ): AppliedAndCounted {
   const isPlanValid =
@@ -80,8 +83,11 @@ export function changeSecrets(
     secrets.every((each) => isAsExpected(view.secret(each.name), each));
   if (!isPlanValid) return { changes: [], counters, outcome: refuse("records_changed", {}) };
 
-  const changes = [...enqueue(view, receiptTable, [receipt])];
-  let counted = counters;
+  const recorded = records && changeRecords(view, { kind: "change_records", ...records }, counters);
+  if (recorded?.outcome.ok === false) return recorded;
+
+  const changes = [...enqueue(view, receiptTable, [receipt]), ...(recorded?.changes ?? [])];
+  let counted = recorded?.counters ?? counters;
   for (const { name, steps } of secrets) {
     const before = view.secret(name);
     let change: SecretChange = { secret: before, putValues: [], dropValues: [] };

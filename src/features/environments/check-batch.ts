@@ -6,7 +6,7 @@ import type { Variable } from "../../contract/environment/variables.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { folderOf, ResolveError } from "../../contract/references.ts";
 import { sourceTerm } from "../../core/secrets/queries/index-entries.ts";
-import type { Environments, PlannedSecret } from "../../core/services/extensions.ts";
+import type { PlannedSecret } from "../../core/services/extensions.ts";
 import { partialNotice } from "../../core/services/listing/visible-secrets.ts";
 import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
 import { overriding } from "../../core/services/secrets/batch-steps.ts";
@@ -14,11 +14,17 @@ import { plannedValue } from "./accept-definitions.ts";
 import { findDefinition, indexedDefinitions, maySeeDefinition } from "./definitions.ts";
 import { missingFolders, Resolution } from "./resolution.ts";
 import { takeSnapshot, type Target } from "./snapshot.ts";
-import { isDescribable, ReadLimitError } from "./sources.ts";
+import { isDescribable, ReadLimitError, Sources } from "./sources.ts";
 
 const maxNamed = 5;
 
-export const checkBatch: Environments["checkBatch"] = async (call, planned, folderLists) => {
+/** With `skip`, it checks only the environments in which the caller may read every secret. */
+export async function checkBatch(
+  call: OperationCall,
+  planned: ReadonlyMap<string, PlannedSecret>,
+  folderLists: readonly (readonly string[])[],
+  unreadable: "peek" | "skip" = "peek",
+): Promise<number> {
   const names = [...planned.keys()];
   const afterwards = withPlanned(call, planned);
   const lists = folderLists.filter((list) =>
@@ -33,6 +39,10 @@ export const checkBatch: Environments["checkBatch"] = async (call, planned, fold
         : target.every((folder) => !partialNotice(call, folder).isPartial);
     if (!isKnown) hidden += 1;
     if (!isKnown || problems.length >= maxNamed) continue;
+    const isOpen =
+      unreadable === "peek" ||
+      ((await isReadable(call, target, [])) && (await isReadable(afterwards, target, names)));
+    if (!isOpen) continue;
     const found = await problemsOf(afterwards, target, names);
     const earlier = found.size === 0 ? found : await problemsOf(call, target, []);
     const label = [target].flat().join(" + ");
@@ -42,7 +52,22 @@ export const checkBatch: Environments["checkBatch"] = async (call, planned, fold
   }
   if (problems.length === 0) return hidden;
   throw refuseCall("environments_broken", { problems: problems.slice(0, maxNamed) });
-};
+}
+
+async function isReadable(
+  call: OperationCall,
+  target: Target,
+  planned: readonly string[],
+): Promise<boolean> {
+  if (typeof target === "string" && findDefinition(call, target) === undefined) return true;
+  try {
+    const [{ folders }, sources] = [await takeSnapshot(call, target, planned), new Sources(call)];
+    return folders.every(({ members }) => members.every((each) => sources.mayRead(each)));
+  } catch (error) {
+    if (isProblem(error)) return false;
+    throw error;
+  }
+}
 
 /** The same call, on the state that the batch would leave. */
 function withPlanned(
@@ -60,7 +85,7 @@ function withPlanned(
 }
 
 /** The environments that have, include or use one of the secrets. No other secret is looked at. */
-async function reachedBy(
+export async function reachedBy(
   call: OperationCall,
   names: readonly string[],
 ): Promise<readonly string[]> {

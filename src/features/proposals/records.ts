@@ -12,7 +12,6 @@ import { proposalTables } from "./tables.ts";
 export const proposalLimits = {
   pendingMs: 7 * dayMs,
   retentionMs: 30 * dayMs,
-  bytes: 512 * 1024,
   /** Of one person. */
   pending: 20,
   weekly: 500,
@@ -69,4 +68,20 @@ export function closeProposal(
   records.put(proposalTables.proposal, proposal.id, closed);
   records.remove(proposalTables.proposalBatch, proposal.id);
   return closed;
+}
+
+/** Stores that a proposal has expired or is outdated. Returns its status. */
+export function closeIfStale(
+  view: Pick<StateView, "secret">,
+  records: PlannedRecords,
+  id: string,
+  now: number,
+): string | undefined {
+  const proposal = records.get(proposalTables.proposal, id);
+  if (proposal === undefined) return undefined;
+  const outcome = outcomeOf(view, proposal, now);
+  if (outcome.status !== proposal.status) {
+    closeProposal(records, proposal, { ...outcome, decided: serverStep(now) });
+  }
+  return outcome.status;
 }

@@ -1,7 +1,7 @@
 // Decides one permission: gathers the policies that apply and the condition keys, and calls the
 // evaluator in access/. Which permissions a request needs is decided in ../requirements.ts.
 import type { RequestContext } from "../../access/access-attributes.ts";
-import { decide, type DecidingStatement, type Decision } from "../../access/decide.ts";
+import { decide, type AttachedPolicy, type DecidingStatement, type Decision } from "../../access/decide.ts";
 import { describeExplanation, explainDecision } from "../../access/explain-decision.ts";
 import type { Clock } from "../../../base/clock.ts";
 import type { Entropy } from "../../../base/entropy.ts";
@@ -37,6 +37,8 @@ export interface Requester extends Pick<
   /** Do not record a denial; the caller gets no decision ID. */
   readonly silent?: true | undefined;
   readonly simulation?: Simulation | undefined;
+  /** Set while a proposal is planned. `grant` counts as one more identity policy. */
+  readonly review?: { readonly grant: AttachedPolicy | undefined };
 }
 
 /** For TestAccess. */

@@ -59,15 +59,17 @@ function evaluationIn(
 ): Evaluation {
   const { effective, known, now } = state;
   const { requester, action, resource } = translateToRegion(permission, state.region, region);
-  const { principal, sourceIp, userAgent, context = {}, awsActions, simulation } = requester;
+  const { principal, sourceIp, userAgent, context = {}, awsActions, simulation, review } = requester;
   const keys = contextKeysOf(action, {
     caller: callerAttributesOf(principal, effective),
     connection: { region, time: now, isSecure: true, sourceIp, userAgent },
     request: context,
+    isReviewed: review !== undefined,
     secret: resource && secretAttributesOf(resource, context, { here: state.region, region }),
   });
   const attached = isRepair(requester, action) ? undefined : policyOf(known, resource);
-  const { identity, boundary, session } = effective;
+  const { boundary, session } = effective;
+  const identity = review?.grant ? [...effective.identity, review.grant] : effective.identity;
   const policies = { identity, boundary, session, resource: attached };
   return {
     request: {

@@ -229,11 +229,12 @@ const codecs: { readonly [Kind in CommandKind]: CommandCodec<Kind> } = {
     }),
   },
   change_secrets: {
-    encode: ({ secrets, receipt: { id, content } }) => ({
+    encode: ({ secrets, records, receipt: { id, content } }) => ({
       changeSecrets: {
         secrets: secrets.map((each) => batchedTo(each, commandTo)),
         receiptId: id,
         receipt: content,
+        records: records && recordsTo(records),
       },
     }),
   },
@@ -398,6 +399,7 @@ const decoders: Readonly<Record<Field, (message: Decoded) => Command>> = {
       id: textOr(changeSecrets?.receiptId),
       content: changeSecrets?.receipt ?? new Uint8Array(),
     },
+    ...(changeSecrets?.records && { records: recordsFrom(changeSecrets.records) }),
   }),
   changeRecords: ({ changeRecords }) => ({
     kind: "change_records",

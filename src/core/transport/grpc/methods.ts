@@ -2,6 +2,7 @@
 //
 // Requests are checked before they are decoded: protobufjs accepts a truncated string as a shorter
 // one and replaces invalid UTF-8, so the value stored would not be the value sent.
+import { hasBatch } from "../../../contract/batch-limits.ts";
 import { isUtf8 } from "node:buffer";
 import protobuf from "protobufjs/light.js";
 import { RefusedError, refuseCall } from "../../../contract/errors/errors.ts";
@@ -104,7 +105,7 @@ export function strict(service: PublicService): PublicService {
 
 function strictMethod(method: PublicMethod): PublicMethod {
   const request = fieldsOf(method.requestName);
-  const left = method.requestName === "ChangeSecretsRequest" ? batchFieldLimit : fieldLimit;
+  const left = hasBatch(method.requestName.slice(0, -"Request".length)) ? batchFieldLimit : fieldLimit;
   return {
     ...method,
     requestDeserialize: (bytes) => {

@@ -5,6 +5,7 @@
 //        /console/api/…                  signing in and out: sign-in-routes.ts
 //   GET  anything else                   static files
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { hasBatch } from "../../../contract/batch-limits.ts";
 import { join } from "node:path";
 import { originOf, type TrustedProxies } from "../../../core/api/auth/client-address.ts";
 import { malformedHead } from "../../../core/api/auth/sigv4.ts";
@@ -160,7 +161,7 @@ export class ConsoleGateway {
 
 async function readRequest(exchange: Exchange, operation: CallName): Promise<object> {
   using body = await exchange.readBody(
-    operation === "ChangeSecrets" ? maxBatchBytes : bodyLimitBytes,
+    hasBatch(operation) ? maxBatchBytes : bodyLimitBytes,
   );
   return normalized(`${operation}Request`, decodeConsoleRequest(operation, body.bytes));
 }

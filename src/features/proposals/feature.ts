@@ -1,0 +1,23 @@
+// Reviewed changes: one stored batch, which another person's approval applies. See DESIGN.md.
+import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
+import { environments } from "../environments/feature.ts";
+import { proposalHandlers } from "./handlers.ts";
+import { proposalRequirements } from "./requirements.ts";
+import { startProposalSweep } from "./sweep.ts";
+import { proposalTables } from "./tables.ts";
+
+interface Node extends NodeParts {
+  readonly consoleSettings: { readonly enabled: boolean; readonly url: string };
+}
+
+export const proposals = defineFeature({
+  name: "proposals",
+  needs: [environments],
+  requirements: proposalRequirements,
+  tables: proposalTables,
+  start(node: Node) {
+    const { enabled, url } = node.consoleSettings;
+    const sweep = startProposalSweep(node);
+    return { handlers: proposalHandlers(enabled ? url : undefined), close: () => sweep.close() };
+  },
+});

@@ -1,0 +1,98 @@
+// The operations on proposals, and a proposal as each caller sees it.
+import { optionalTime } from "../../base/ids.ts";
+import type { OperationOf, RequestOf, ResponseOf } from "../../contract/operations.ts";
+import { contentsOf } from "../../core/services/all-records.ts";
+import type { AuthorizedCall, HandlersFor } from "../../core/services/operation-call.ts";
+import { openPosition, sealPosition } from "../../core/services/page-token.ts";
+import { isMet } from "../../core/services/requirements.ts";
+import type { StoredProposal } from "../../generated/record-types.ts";
+import { createProposal } from "./create-proposal.ts";
+import { approve, decline, needProposal, outcomeNow } from "./decide.ts";
+import { isByCaller, mayDecide, maySee, toCall } from "./requirements.ts";
+import { reviewOf } from "./review.ts";
+import { proposalTables } from "./tables.ts";
+
+type Proposal = NonNullable<ResponseOf<"GetProposal">["proposal"]>;
+
+/** Bounds the cost of a page, which may therefore be short or empty. */
+const pageLimits = { proposals: 100, scannedSecrets: 2_000 };
+
+export function proposalHandlers(consoleUrl?: string): HandlersFor<OperationOf<"Proposals">> {
+  const view = (call: AuthorizedCall, proposal: StoredProposal): Proposal => ({
+    ...viewOf(call, proposal),
+    link: consoleUrl && `${consoleUrl}/console/proposals?id=${proposal.id}`,
+  });
+  return {
+    async CreateProposal(call, request) {
+      const proposal = await createProposal(call, request);
+      return { proposal: proposal && view(call, proposal) };
+    },
+    async ListProposals(call, request) {
+      const { found, nextToken } = await pageOf(call, request);
+      return { proposals: found.map((each) => view(call, each)), nextToken };
+    },
+    async GetProposal(call, { proposalId, withValues }) {
+      const found = needProposal(call, proposalId);
+      if (outcomeNow(call, found).status !== "pending") return { proposal: view(call, found) };
+      const review = await reviewOf(call, found, withValues === true ? "values" : "names");
+      const proposal = view(call, needProposal(call, proposalId));
+      return proposal.status === "pending" ? { proposal, ...review } : { proposal };
+    },
+    ApproveProposal: async (call, { proposalId }) => ({
+      proposal: view(call, await approve(call, proposalId)),
+    }),
+    RejectProposal: async (call, { proposalId, reason }) => ({
+      proposal: view(call, await decline(call, proposalId, "rejected", reason)),
+    }),
+    WithdrawProposal: async (call, { proposalId }) => ({
+      proposal: view(call, await decline(call, proposalId, "withdrawn")),
+    }),
+  };
+}
+
+async function pageOf(
+  call: AuthorizedCall,
+  { prefix = "", includeClosed = false, nextToken }: RequestOf<"ListProposals">,
+): Promise<{ readonly found: readonly StoredProposal[]; readonly nextToken?: string }> {
+  const { group, clock } = call.deps;
+  const listing = { operation: "ListProposals", query: [prefix, includeClosed] } as const;
+  // The cast is safe: only this function creates tokens for this listing.
+  const after = openPosition(call, listing, nextToken) as string | undefined;
+  const found: StoredProposal[] = [];
+  let scanned = 0;
+  for await (const [each, id] of contentsOf(group.view, proposalTables.proposal, "", after)) {
+    // All that follow are older.
+    if (!includeClosed && each.expiresAt <= clock.now()) break;
+    const isListed =
+      each.folder.startsWith(prefix) &&
+      (includeClosed || outcomeNow(call, each).status === "pending") &&
+      maySee(call, each) &&
+      isMet(call, toCall(call, "ListProposals", each.targets));
+    if (isListed) found.push(each);
+    scanned += each.targets.length;
+    if (found.length >= pageLimits.proposals || scanned >= pageLimits.scannedSecrets) {
+      return { found, nextToken: sealPosition(call, listing, id) };
+    }
+  }
+  return { found };
+}
+
+function viewOf(call: AuthorizedCall, proposal: StoredProposal): Proposal {
+  const { id, folder, reason, proposed, expiresAt, targets } = proposal;
+  const { status, decided, decisionReason } = outcomeNow(call, proposal);
+  return {
+    proposalId: id,
+    folder,
+    reason,
+    status,
+    proposer: proposed?.name,
+    createdDate: optionalTime(proposed?.at),
+    expiryDate: optionalTime(expiresAt),
+    decider: decided?.name === "" ? undefined : decided?.name,
+    decidedDate: optionalTime(decided?.at),
+    decisionReason,
+    changes: targets.map(({ name, action }) => ({ name, action })),
+    isOwn: isByCaller(call, proposed),
+    mayDecide: status === "pending" && mayDecide(call, proposal),
+  };
+}

@@ -1,0 +1,182 @@
+// Plans a proposal's batch as its proposer plus `write`, and as its approver. See DESIGN.md.
+import { assert } from "../../base/assert.ts";
+import { contentOf } from "../../contract/environment/evaluator.ts";
+import { sourcesIn, type Source } from "../../contract/environment/variables.ts";
+import { concernsDefinition } from "../../contract/environment/definition.ts";
+import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
+import { policyAction } from "../../contract/operations.ts";
+import type { AttachedPolicy } from "../../core/access/decide.ts";
+import { compileGrant } from "../../core/access/grant-policy.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import type { Authorize } from "../../core/services/authorization/authorization.ts";
+import {
+  isPersonRevoked,
+  isSessionRevoked,
+  sessionsEndedOf,
+} from "../../core/services/authorization/effective-policies.ts";
+import type { Environments } from "../../core/services/extensions.ts";
+import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
+import { hasWayIn } from "../../core/services/prediction/callers.ts";
+import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
+import { requireActive } from "../../core/services/regions/new-secrets.ts";
+import { completeTags } from "../../core/services/request-tags.ts";
+import { isDenial, isMet, own } from "../../core/services/requirements.ts";
+import { planAll } from "../../core/services/secrets/batch-change.ts";
+import type { Change, PlannedChange } from "../../core/services/secrets/batch-steps.ts";
+import type { StoredProposal } from "../../generated/record-types.ts";
+import { checkBatch } from "../environments/check-batch.ts";
+import { Resolution, withSnapshot } from "../environments/resolution.ts";
+import { isDescribable } from "../environments/sources.ts";
+import { environmentAround, invalidChange, targetOf, type Batch } from "./batch.ts";
+import { reviewed, toPropose } from "./requirements.ts";
+
+type Plan = readonly PlannedChange[];
+/** Whether a check may depend on values that the caller may not read. */
+type Unreadable = "peek" | "skip";
+
+/** A definition's new sources are checked with the caller's real rights, never with `grant`. */
+function planReviewed(
+  call: OperationCall,
+  { versionId }: StoredProposal,
+  { changes }: Batch,
+  grant?: AttachedPolicy,
+): Promise<Plan> {
+  const { deps } = reviewed(call, grant);
+  const { environments } = deps.extensions;
+  assert(environments !== undefined, "proposals need environments");
+  for (const { name, tags } of changes) {
+    requireActive(deps, deps.group.view.secret(name) ?? { name, tags: completeTags(tags ?? []) });
+  }
+  // Allowing a guarded name needs `manage`, which only the approver must have.
+  const authorize: Authorize = (requester, action, resource) =>
+    action === policyAction("PutGrant")
+      ? deps.authorize({ ...requester, allowedByDefault: grant && true }, action, resource)
+      : call.deps.authorize(requester, action, resource);
+  const acceptanceOf: Environments["acceptanceOf"] = (_call, planned) =>
+    environments.acceptanceOf(callWith(call, { deps: { ...deps, authorize } }), planned);
+  const extensions = { ...deps.extensions, environments: { ...environments, acceptanceOf } };
+  return planAll(callWith(call, { deps: { ...deps, extensions } }), changes, versionId);
+}
+
+export async function planAsProposer(
+  call: OperationCall,
+  proposal: StoredProposal,
+  batch: Batch,
+): Promise<Plan> {
+  const policy = compileGrant({ level: "write", prefix: proposal.folder });
+  assert(policy !== undefined, "write is a level");
+  const planned = await planReviewed(call, proposal, batch, { name: "proposal", policy });
+  const mayRead = (secret: SecretRecord): boolean => {
+    const resource = { named: secret.name, arn: secret.arn, secret };
+    return isMet(call, [own({ operation: "GetSecretValue", context: {} }, resource)]);
+  };
+  for (const { before, after } of planned.map(({ secret }) => secret)) {
+    if (before === undefined || after?.arn !== before.arn) continue;
+    if (mayRead(before) || !mayRead(after)) continue;
+    throw invalidChange(before.name, "With that tag, a policy would let the proposer read it.");
+  }
+  return planned;
+}
+
+/** The same call, whose denials are not recorded. */
+export function silently(call: OperationCall): OperationCall {
+  const authorize: Authorize = (requester, action, resource) =>
+    call.deps.authorize({ ...requester, silent: true, onAllowed: undefined }, action, resource);
+  return callWith(call, { deps: { ...call.deps, authorize, isSimulated: true } });
+}
+
+/** Undefined once they could no longer propose it. A session that has merely ended still counts. */
+function proposerOf(call: OperationCall, proposal: StoredProposal): OperationCall | undefined {
+  const [{ known }, { requestId, deadlineMs }] = [call.deps.access, call.caller];
+  const principal = decodePrincipal(proposal.proposer);
+  const caller = { principal, ...decodeOrigin(proposal.proposer), requestId, deadlineMs };
+  const proposer = silently(callWith(call, { caller }));
+  const { session, person } = principal;
+  const signIn = { binding: session?.signIn?.binding };
+  const hasLeft =
+    sessionsEndedOf(principal, known) !== proposal.sessionsEnded ||
+    isPersonRevoked(person, known) ||
+    (session !== undefined && isSessionRevoked({ ...session, signIn }, known)) ||
+    !isMet(proposer, toPropose(proposer, proposal.targets)) ||
+    !hasWayIn(call.deps, principal);
+  return hasLeft ? undefined : proposer;
+}
+
+/** Throws `proposal_not_allowed`, and what planning and checking the batch as the caller throw. */
+export async function planApproval(
+  call: OperationCall,
+  proposal: StoredProposal,
+  batch: Batch,
+): Promise<Plan> {
+  const notAllowed = (): RefusedError =>
+    refuseCall("proposal_not_allowed", { proposer: proposal.proposed?.name ?? "" });
+  const proposer = proposerOf(call, proposal);
+  if (proposer === undefined) throw notAllowed();
+  // An inner folder may have become an environment since.
+  for (const change of batch.changes) targetOf(call, proposal.folder, change);
+  await planAsProposer(proposer, proposal, batch).catch((error: unknown) => {
+    const isRevoked = error instanceof RefusedError && error.refusal.code === "unrecognized_client";
+    throw isRevoked || isDenial(error) ? notAllowed() : error;
+  });
+  const planned = await planReviewed(call, proposal, batch);
+  await checkEnvironments(call, { ...batch, folder: proposal.folder }, planned, "peek");
+  // Planning yields, so the proposer may have been offboarded meanwhile.
+  if (proposerOf(call, proposal) === undefined) throw notAllowed();
+  return planned;
+}
+
+/** Throws `environments_broken`, and `invalid_change` if the batch would hide a rotated login. */
+export async function checkEnvironments(
+  call: OperationCall,
+  { folder, changes, plainEnvironments = [] }: Batch & { readonly folder: string },
+  planned: Plan,
+  unreadable: Unreadable,
+): Promise<void> {
+  for (const { source, hidden } of await overridesOf(call, folder, changes, unreadable)) {
+    if (hidden.rotation?.isEnabled !== true || !hidden.name.startsWith(source.prefix)) continue;
+    const login = isDescribable(call, hidden) ? hidden.name : "another secret";
+    throw invalidChange(source.secret.name, `It would hide a variable of ${login}, which is rotated.`);
+  }
+  const lists = plainEnvironments.map(({ folders = [] }) => folders);
+  const isCovered =
+    environmentAround(call, folder) !== undefined ||
+    changes.some(({ name }) => concernsDefinition(name)) ||
+    lists.some((list) => list.includes(folder));
+  const secrets = new Map(planned.map(({ batched, secret }) => [batched.name, secret]));
+  await checkBatch(call, secrets, isCovered ? lists : [...lists, [folder]], unreadable);
+}
+
+/** The variables that a change sets. */
+export function sourcesOf(prefix: string, { name, versions: [version] = [] }: Change): Source[] {
+  if (version === undefined || concernsDefinition(name)) return [];
+  const { secretString, secretBinary } = version;
+  return sourcesIn(prefix, { name, value: secretBinary ? contentOf(secretBinary) : secretString });
+}
+
+export interface Override {
+  readonly source: Source;
+  /** The other secret that supplies the variable now. */
+  readonly hidden: SecretRecord;
+}
+
+export async function overridesOf(
+  call: OperationCall,
+  folder: string,
+  changes: readonly Change[],
+  unreadable: Unreadable,
+): Promise<readonly Override[]> {
+  const home = environmentAround(call, folder);
+  const sources = changes.flatMap((change) => sourcesOf(home ?? folder, change));
+  if (sources.length === 0) return [];
+  return withSnapshot(call, home ?? [folder], async (snapshot) => {
+    const resolution = new Resolution(call, snapshot, { unreadable, outside: "skip" });
+    const variables = await resolution.variables();
+    return sources.flatMap((source) => {
+      const current = variables.get(source.name);
+      return (current ? [current, ...current.rivals] : [])
+        .filter(({ secret }) => secret.name !== source.secret.name)
+        .flatMap(({ secret }) => resolution.member(secret.name) ?? [])
+        .map((hidden) => ({ source, hidden }));
+    });
+  });
+}

@@ -1,0 +1,223 @@
+// Derives the review from the stored batch, so that a proposer cannot show one thing and apply another.
+import { unmintedArn } from "../../base/arn.ts";
+import {
+  concernsDefinition,
+  definitionText,
+  parseDefinition,
+} from "../../contract/environment/definition.ts";
+import { contentOf } from "../../contract/environment/evaluator.ts";
+import { isReservedInProject, powerOf } from "../../contract/environment/guarded-names.ts";
+import { referencesIn } from "../../contract/environment/links.ts";
+import { isNamedByValue } from "../../contract/environment/variables.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
+import { markIn, plainTag } from "../../contract/sensitive.ts";
+import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { openingMaterial, sealingMaterial } from "../../core/services/keys/key-of-secret.ts";
+import { chosenKey, keyUse } from "../../core/services/keys/key-use.ts";
+import type { AuthorizedCall } from "../../core/services/operation-call.ts";
+import { completeTags } from "../../core/services/request-tags.ts";
+import { isMet, own, required, type Requirement } from "../../core/services/requirements.ts";
+import type { Change } from "../../core/services/secrets/batch-steps.ts";
+import { lookUpSecret } from "../../core/services/secrets/find-secret.ts";
+import { readVersion } from "../../core/services/secrets/read-secret.ts";
+import { secretRequirements } from "../../core/services/secrets/requirements.ts";
+import type { StoredProposal } from "../../generated/record-types.ts";
+import { reachedBy } from "../environments/check-batch.ts";
+import { maySeeDefinition, readDefinition } from "../environments/definitions.ts";
+import { isDescribable, versionIdOf } from "../environments/sources.ts";
+import { environmentAround, openBatch } from "./batch.ts";
+import { overridesOf, planApproval, silently, sourcesOf, type Override } from "./planning.ts";
+import { outcomeOf } from "./records.ts";
+import { mayDecide } from "./requirements.ts";
+
+type Review = Omit<ResponseOf<"GetProposal">, "proposal">;
+type Reviewed = NonNullable<Review["review"]>[number];
+type Note = NonNullable<Reviewed["notes"]>[number];
+
+/** Of the replaced values in one response. Listed in docs/reference/limits.md. */
+const maxBeforeBytes = 2 * 1024 * 1024;
+
+/** Call it in the turn of the event loop that found the proposal pending. */
+export async function reviewOf(
+  call: AuthorizedCall,
+  proposal: StoredProposal,
+  wanted: "values" | "names",
+): Promise<Review> {
+  const { id, folder, targets } = proposal;
+  using batch = openBatch(call, id);
+  const reached = await reachedBy(call, targets.map(({ name }) => name));
+  const environments = reached.filter((each) => maySeeDefinition(call, each));
+  const overrides = await overridesOf(call, folder, batch.changes, "skip").catch(
+    (error: unknown) => void messageOf(error),
+  );
+  const obstacle = mayDecide(call, proposal)
+    ? await planApproval(silently(call), proposal, batch).then(() => undefined, messageOf)
+    : undefined;
+  // The rest is one turn of the event loop, so each "before" is the pinned one.
+  if (outcomeOf(call.deps.group.view, proposal, call.deps.clock.now()).status !== "pending") {
+    return {};
+  }
+  const reviewer = new Reviewer(call, proposal, overrides ?? []);
+  const review = batch.changes.map((change, at) => ({
+    name: change.name,
+    action: targets[at]?.action,
+    ...reviewer.review(change, wanted),
+  }));
+  const hiddenEnvironments = reached.length - environments.length;
+  return { review, environments, hiddenEnvironments, obstacle };
+}
+
+function messageOf(error: unknown): string {
+  if (error instanceof RefusedError) return error.message;
+  throw error;
+}
+
+function note(kind: string, text: string): Note {
+  return { kind, text };
+}
+
+class Reviewer {
+  readonly #call: AuthorizedCall;
+  readonly #proposal: StoredProposal;
+  readonly #overrides: readonly Override[];
+  readonly #home: string;
+  #beforeBytes = 0;
+
+  constructor(call: AuthorizedCall, proposal: StoredProposal, overrides: readonly Override[]) {
+    this.#call = call;
+    this.#proposal = proposal;
+    this.#overrides = overrides;
+    this.#home = environmentAround(call, proposal.folder) ?? proposal.folder;
+  }
+
+  review(change: Change, wanted: "values" | "names"): Reviewed {
+    const { secret } = lookUpSecret(this.#call, change.name);
+    const notes = [...notesOnMetadata(this.#home, change, secret)];
+    if (concernsDefinition(change.name)) return this.#definition(change, secret, notes);
+    const isWithheld = !isMet(this.#call, this.#toRead(change, secret));
+    const isShown = wanted === "values" && !isWithheld;
+    if (isShown || !isNamedByValue(this.#home, change)) notes.push(...this.#notesOnNames(change));
+    if (!isShown) return { isWithheld, notes };
+    const references = sourcesOf(this.#home, change)
+      .flatMap(({ value }) => (typeof value === "string" ? referencesIn(value) : []))
+      .map(({ secretId, key }) => (key === undefined ? secretId : `${secretId}#${key}`));
+    if (references.length > 0) {
+      const text = `It refers to ${[...new Set(references)].join(", ")}. What is stored there becomes part of this value.`;
+      notes.push(note("reference", text));
+    }
+    const before = secret && this.#before(secret, notes);
+    return { isWithheld, notes, before, after: this.#after(change, secret) };
+  }
+
+  #arnOf({ name }: Change, secret: SecretRecord | undefined): string {
+    return secret?.arn ?? unmintedArn(this.#call.deps.identity, name);
+  }
+
+  /** The secret as it is, and as it would be. Throws if one of its keys is not enabled. */
+  *#toRead(change: Change, secret: SecretRecord | undefined): Generator<Requirement> {
+    const [call, arn, { versionId }] = [this.#call, this.#arnOf(change, secret), this.#proposal];
+    const { name, tags: added = [], removeTagKeys = [], kmsKeyId = secret?.kmsKeyId } = change;
+    const context = { secretId: name };
+    if (secret !== undefined) {
+      yield* required(secretRequirements, call, "GetSecretValue", context);
+      const current = secret.versions.get(versionIdOf(secret) ?? "");
+      if (current !== undefined) openingMaterial(call, current.keyRef);
+    }
+    const replaced = new Set([...removeTagKeys, ...added.map(({ key }) => key)]);
+    const kept = secret?.tags?.filter(({ key }) => !replaced.has(key)) ?? [];
+    const tags = [...kept, ...completeTags(added)];
+    const resource = { named: name, arn, keptTags: tags, secret: secret && { ...secret, tags } };
+    yield own({ operation: "GetSecretValue", context }, resource);
+    yield* keyUse(call, chosenKey(call, kmsKeyId), ["Decrypt"], { arn, versionId });
+    sealingMaterial(call, kmsKeyId);
+  }
+
+  #before(secret: SecretRecord, notes: Note[]): Reviewed["before"] {
+    const versionId = versionIdOf(secret);
+    if (versionId === undefined) return undefined;
+    if (this.#beforeBytes > maxBeforeBytes) {
+      notes.push(note("omitted", "Its current value is not shown, because the review is too large."));
+      return undefined;
+    }
+    const { secretString, secretBinary } = readVersion(this.#call, secret, { versionId, label: undefined });
+    this.#beforeBytes += Buffer.byteLength(secretString ?? secretBinary ?? "");
+    this.#audit(secret.arn, versionId);
+    return { secretString, secretBinary };
+  }
+
+  /** The bytes are copied, because the batch is wiped. */
+  #after(change: Change, secret: SecretRecord | undefined): Reviewed["after"] {
+    const [version] = change.versions ?? [];
+    if (version === undefined) return undefined;
+    this.#audit(this.#arnOf(change, secret), this.#proposal.versionId);
+    const { secretString, secretBinary } = version;
+    return { secretString, secretBinary: secretBinary && Uint8Array.from(secretBinary) };
+  }
+
+  /** The pipeline records each as a GetSecretValue before the response leaves. */
+  #audit(arn: string, versionId: string): void {
+    const { subject } = this.#call;
+    subject.reads = [...(subject.reads ?? []), { arn, versionId }];
+  }
+
+  *#notesOnNames(change: Change): Generator<Note> {
+    for (const { name } of sourcesOf(this.#home, change)) {
+      if (isReservedInProject(name)) yield note("guarded", `${name} controls ${powerOf(name)}.`);
+    }
+    for (const { source, hidden } of this.#overrides) {
+      if (source.secret.name !== change.name || !isDescribable(this.#call, hidden)) continue;
+      const rotated = hidden.rotation?.isEnabled === true ? ", which is rotated" : "";
+      yield note("override", `Until now, ${source.name} comes from ${hidden.name}${rotated}.`);
+    }
+  }
+
+  /** A definition holds no credential. Any other value under its name is never shown. */
+  #definition(change: Change, secret: SecretRecord | undefined, notes: Note[]): Reviewed {
+    const { folder } = this.#proposal;
+    if (!maySeeDefinition(this.#call, folder)) return { isWithheld: true, notes };
+    const old = secret && definesEnvironment(secret) ? readDefinition(this.#call, secret) : undefined;
+    const before = old && { secretString: definitionText(old) };
+    const { secretString = "", secretBinary } = change.versions?.[0] ?? {};
+    const text = secretBinary ? String(contentOf(secretBinary)) : secretString;
+    const next = parseDefinition(folder, text);
+    if (typeof next === "string") {
+      notes.push(note("definition", `${folder} will no longer be an environment.`));
+      return { isWithheld: false, before, notes };
+    }
+    const added = (list: "include" | "uses" | "allow"): readonly string[] =>
+      next[list].filter((each) => old?.[list].includes(each) !== true);
+    notes.push(
+      note("definition", `It ${old ? "replaces" : "creates"} the definition of ${folder}.`),
+      ...added("include").map((each) => note("source", `It includes the folder ${each}.`)),
+      ...added("uses").map((each) => note("source", `It lets values refer to ${each}.`)),
+      ...added("allow").map((each) => note("guarded", `It allows the guarded name ${each}.`)),
+    );
+    return { isWithheld: false, before, after: { secretString: text }, notes };
+  }
+}
+
+function* notesOnMetadata(
+  home: string,
+  change: Change,
+  secret: SecretRecord | undefined,
+): Generator<Note> {
+  const { name, kmsKeyId, versions = [], removeTagKeys = [], recoveryWindowInDays: days } = change;
+  const hasValue = versions.length > 0;
+  const mark = markIn([...completeTags(change.tags ?? []), ...((hasValue && secret?.tags) || [])]);
+  if (removeTagKeys.includes(plainTag)) {
+    yield note("mark", "It will no longer be marked as a setting.");
+  } else if (mark !== undefined) {
+    const which = hasValue ? "The new value" : "The value stays, and";
+    yield note("mark", `${which} is marked as a setting (${plainTag}=${mark}), which is not masked.`);
+  }
+  if (kmsKeyId) yield note("key", `It is encrypted with the key ${kmsKeyId}.`);
+  if (days !== undefined) yield note("restore", `It can be restored for ${days} days.`);
+  if (secret === undefined || !hasValue) return;
+  if (secret.deletion !== undefined) {
+    yield note("restore", "It restores a deleted secret, with its earlier versions and its policy.");
+  } else if (isNamedByValue(home, secret) && !concernsDefinition(name)) {
+    yield note("override", "It replaces the whole secret, which may hold several variables.");
+  }
+}
