@@ -52,7 +52,7 @@ export async function createProposal(
     receiptsWithRoom(call, new PlannedRecords(call.deps.group.view), author);
     return undefined;
   }
-  return changeRecords(call, (records) => {
+  return await changeRecords(call, (records) => {
     const concurrent = repeated(records);
     if (concurrent !== undefined) return concurrent;
     if (activeRegion(call.deps.group.view) !== active) throw refuseCall("records_changed", {});

@@ -20,7 +20,7 @@ const pageLimits = { proposals: 100, scannedSecrets: 2_000 };
 export function proposalHandlers(consoleUrl?: string): HandlersFor<OperationOf<"Proposals">> {
   const view = (call: AuthorizedCall, proposal: StoredProposal): Proposal => ({
     ...viewOf(call, proposal),
-    link: consoleUrl && `${consoleUrl}/console/proposals?id=${proposal.id}`,
+    link: consoleUrl && `${consoleUrl}/console/proposals/${proposal.id}`,
   });
   return {
     async CreateProposal(call, request) {
