@@ -103,6 +103,7 @@ export const limitNames = [
   "approval_rules",
   "pending_requests",
   "daily_requests",
+  "proposed_changes",
   "policy_versions",
   "join_tokens",
   "webhooks",

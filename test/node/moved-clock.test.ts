@@ -56,6 +56,19 @@ describe("a whole node on a clock that the test moves", () => {
     assert.equal(await node.holdfast("secret get later --value-only"), "restored");
   });
 
+  it("closes a proposal after seven days, and forgets it after 30", async () => {
+    const changes = [{ name: "new/KEY", action: "create", versions: [{ secretString: "value" }] }];
+    await node.client.createProposal({ folder: "new/", reason: "A launch", changes });
+    const listed = async () => (await node.client.listProposals({ includeClosed: true })).proposals[0];
+
+    clock.advance(7 * dayMs + minuteMs);
+    await until("it is closed", async () => (await listed())?.decidedDate !== undefined);
+    assert.equal((await listed())?.status, "expired");
+
+    clock.advance(24 * dayMs);
+    await until("it is gone", async () => (await listed()) === undefined);
+  });
+
   it("runs its hourly jobs on that clock's timers", async () => {
     for (let hour = 0; hour < 3; hour += 1) {
       await pass(60 * minuteMs, "grants");

@@ -34,7 +34,7 @@ import type { Resource } from "./authorization/resource.ts";
 import type { ServiceDeps } from "./deps.ts";
 import type { AuthorizedCall, Handler, OperationCall } from "./operation-call.ts";
 
-export interface Permission extends Pick<Requester, "context" | "awsActions" | "allowedByDefault"> {
+export interface Permission extends Pick<Requester, "context" | "awsActions" | "allowedByDefault" | "review"> {
   readonly action: string;
   /** Absent: `*`. */
   readonly resource: Resource | undefined;
@@ -153,6 +153,7 @@ const denials: ReadonlyMap<RefusalCode, boolean> = new Map<RefusalCode, boolean>
   ["grant_to_self", true],
   ["denied_inside_folder", true],
   ["access_request_denied", true],
+  ["own_proposal", false],
   ["secret_managed", false],
   ["secret_name_reserved", false],
 ]);
@@ -168,7 +169,7 @@ export function requirePermission(
   permission: Permission,
   silent?: true,
 ): void {
-  const { action, resource, principal, context, awsActions, allowedByDefault } = permission;
+  const { action, resource, principal, context, awsActions, allowedByDefault, review } = permission;
   const isCaller = principal === undefined;
   const requester: Requester = {
     principal: principal ?? caller.principal,
@@ -179,6 +180,7 @@ export function requirePermission(
     context,
     awsActions,
     allowedByDefault,
+    review,
     silent,
     simulation: undefined,
   };

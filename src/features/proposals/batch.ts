@@ -14,6 +14,7 @@ import { hasDefinitionTag } from "../../core/secrets/commands/accept-definition.
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { wipeBinary } from "../../core/services/dispatch/dispatcher.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
+import type { CallerInState } from "../../core/services/requirements.ts";
 import type { Change } from "../../core/services/secrets/batch-steps.ts";
 import { lookUpSecret } from "../../core/services/secrets/find-secret.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
@@ -49,8 +50,7 @@ export function environmentAround(call: OperationCall, name: string): string | u
 }
 
 /** Throws `invalid_change`. It looks at no stored value. */
-export function targetOf(call: OperationCall, folder: string, change: Change): ProposalTarget {
-  const { versions = [], ...outline } = change;
+export function requireProposable(call: OperationCall, folder: string, change: Change): void {
   const { name } = change;
   const { secret } = lookUpSecret(call, name);
   const problem =
@@ -59,13 +59,18 @@ export function targetOf(call: OperationCall, folder: string, change: Change): P
     (secret && problemOfSecret(change, secret)) ??
     (change.action === "delete" ? undefined : problemOfWrite(change, secret));
   if (problem !== undefined) throw invalidChange(name, problem);
+}
+
+export function targetOf(call: CallerInState, { versions = [], ...change }: Change): ProposalTarget {
+  const { name } = change;
+  const { secret } = lookUpSecret(call, name);
   const written = secret === undefined ? "create" : secret.deletion ? "restore" : "update";
   return {
     name,
     action: change.action === "delete" ? "delete" : written,
     pin: pinOf(secret),
     hasValue: versions.length > 0,
-    outline: JSON.stringify(outline),
+    outline: JSON.stringify(change),
   };
 }
 

@@ -13,7 +13,7 @@ import { encodePrincipal, storedPrincipal } from "../../core/services/principal-
 import { activeRegion } from "../../core/services/regions/new-secrets.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import type { ProposalReceipt, StoredProposal } from "../../generated/record-types.ts";
-import { targetOf } from "./batch.ts";
+import { requireProposable, targetOf } from "./batch.ts";
 import { checkEnvironments, planAsProposer } from "./planning.ts";
 import { closeIfStale, idAt, proposalLimits } from "./records.ts";
 import { stepOf } from "./requirements.ts";
@@ -45,6 +45,7 @@ export async function createProposal(
   const first = repeated(recordsIn(view));
   if (first !== undefined) return first;
 
+  for (const change of changes) requireProposable(call, folder, change);
   const [proposal, active] = [newProposal(call, request), activeRegion(view)];
   const planned = await planAsProposer(call, proposal, batch);
   await checkEnvironments(call, { ...batch, folder }, planned, "skip");
@@ -79,7 +80,7 @@ function newProposal(
     status: "pending",
     proposed,
     expiresAt: proposed.at + proposalLimits.pendingMs,
-    targets: changes.map((change) => targetOf(call, folder, change)),
+    targets: changes.map((change) => targetOf(call, change)),
     versionId: entropy.uuid(),
     proposer: encodePrincipal(principal, call.caller),
     sessionsEnded: sessionsEndedOf(principal, access.known),

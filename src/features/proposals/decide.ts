@@ -11,14 +11,13 @@ import {
 } from "../../core/services/change-records.ts";
 import { propose, type AuthorizedCall } from "../../core/services/operation-call.ts";
 import { activeRegion, standbyStatus } from "../../core/services/regions/new-secrets.ts";
-import { enforce } from "../../core/services/requirements.ts";
 import { receiptDigestBytes } from "../../core/services/secrets/batch-change.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import type { StoredProposal } from "../../generated/record-types.ts";
 import { openBatch } from "./batch.ts";
 import { planApproval } from "./planning.ts";
 import { closeProposal, outcomeOf, type Outcome } from "./records.ts";
-import { isByCaller, maySee, reviewed, stepOf, toChange } from "./requirements.ts";
+import { isByCaller, maySee, stepOf } from "./requirements.ts";
 import { proposalTables } from "./tables.ts";
 
 /** Throws `proposal_not_found`, or in a standby `region_inactive`. */
@@ -50,10 +49,8 @@ export function approve(call: AuthorizedCall, id: string): Promise<StoredProposa
   return planUntilApplied(call, async () => {
     const [records, active] = [new PlannedRecords(group.view), activeRegion(group.view)];
     const [proposal, decided] = [needProposal(call, id, records), stepOf(call)];
-    if (isByCaller(call, proposal.proposed)) throw refuseCall("own_proposal", {});
     if (proposal.status === "applied" && isByCaller(call, proposal.decided)) return proposal;
     requirePending(outcomeNow(call, proposal));
-    enforce(reviewed(call), toChange(call, proposal));
 
     using batch = openBatch(call, id);
     // Planning yields. If it was overtaken, the next attempt says by what.
@@ -92,10 +89,8 @@ export function decline(
     if (proposal.status === status && isByCaller(call, proposal.decided)) return proposal;
     const isOwn = isByCaller(call, proposal.proposed);
     if (status === "withdrawn" && !isOwn) throw refuseCall("proposal_denied", { cause: "not_own" });
-    if (status === "rejected" && isOwn) throw refuseCall("own_proposal", {});
     const outcome = outcomeNow(call, proposal);
     if (outcome.status !== "outdated") requirePending(outcome);
-    if (!isOwn) enforce(reviewed(call), toChange(call, proposal));
     return closeProposal(records, proposal, { status, decided, decisionReason });
   });
 }

@@ -6,7 +6,6 @@ import { concernsDefinition } from "../../contract/environment/definition.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { policyAction } from "../../contract/operations.ts";
 import type { AttachedPolicy } from "../../core/access/decide.ts";
-import { compileGrant } from "../../core/access/grant-policy.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import type { Authorize } from "../../core/services/authorization/authorization.ts";
 import {
@@ -27,8 +26,8 @@ import type { StoredProposal } from "../../generated/record-types.ts";
 import { checkBatch } from "../environments/check-batch.ts";
 import { Resolution, withSnapshot } from "../environments/resolution.ts";
 import { isDescribable } from "../environments/sources.ts";
-import { environmentAround, invalidChange, targetOf, type Batch } from "./batch.ts";
-import { reviewed, toPropose } from "./requirements.ts";
+import { environmentAround, invalidChange, requireProposable, type Batch } from "./batch.ts";
+import { toPropose, writeGrant } from "./requirements.ts";
 
 type Plan = readonly PlannedChange[];
 /** Whether a check may depend on values that the caller may not read. */
@@ -41,7 +40,9 @@ function planReviewed(
   { changes }: Batch,
   grant?: AttachedPolicy,
 ): Promise<Plan> {
-  const { deps } = reviewed(call, grant);
+  const reviewed: Authorize = (requester, action, resource) =>
+    call.deps.authorize({ ...requester, review: { grant } }, action, resource);
+  const deps = { ...call.deps, authorize: reviewed };
   const { environments } = deps.extensions;
   assert(environments !== undefined, "proposals need environments");
   for (const { name, tags } of changes) {
@@ -50,7 +51,7 @@ function planReviewed(
   // Allowing a guarded name needs `manage`, which only the approver must have.
   const authorize: Authorize = (requester, action, resource) =>
     action === policyAction("PutGrant")
-      ? deps.authorize({ ...requester, allowedByDefault: grant && true }, action, resource)
+      ? reviewed({ ...requester, allowedByDefault: grant && true }, action, resource)
       : call.deps.authorize(requester, action, resource);
   const acceptanceOf: Environments["acceptanceOf"] = (_call, planned) =>
     environments.acceptanceOf(callWith(call, { deps: { ...deps, authorize } }), planned);
@@ -63,9 +64,7 @@ export async function planAsProposer(
   proposal: StoredProposal,
   batch: Batch,
 ): Promise<Plan> {
-  const policy = compileGrant({ level: "write", prefix: proposal.folder });
-  assert(policy !== undefined, "write is a level");
-  const planned = await planReviewed(call, proposal, batch, { name: "proposal", policy });
+  const planned = await planReviewed(call, proposal, batch, writeGrant(proposal.folder));
   const mayRead = (secret: SecretRecord): boolean => {
     const resource = { named: secret.name, arn: secret.arn, secret };
     return isMet(call, [own({ operation: "GetSecretValue", context: {} }, resource)]);
@@ -113,7 +112,7 @@ export async function planApproval(
   const proposer = proposerOf(call, proposal);
   if (proposer === undefined) throw notAllowed();
   // An inner folder may have become an environment since.
-  for (const change of batch.changes) targetOf(call, proposal.folder, change);
+  for (const change of batch.changes) requireProposable(call, proposal.folder, change);
   await planAsProposer(proposer, proposal, batch).catch((error: unknown) => {
     const isRevoked = error instanceof RefusedError && error.refusal.code === "unrecognized_client";
     throw isRevoked || isDenial(error) ? notAllowed() : error;

@@ -1,5 +1,6 @@
 // Who may propose, see and decide. Each operation is allowed unless a policy denies it on one of
 // the proposal's secrets. Nothing here needs a value, so a listing decrypts nothing.
+import { compileGrant } from "../../core/access/grant-policy.ts";
 import type { AttachedPolicy } from "../../core/access/decide.ts";
 import {
   federatedPersonOf,
@@ -9,9 +10,7 @@ import {
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { OperationOf } from "../../contract/operations.ts";
 import { displayName } from "../../core/services/access/holder-names.ts";
-import type { Authorize } from "../../core/services/authorization/authorization.ts";
 import { provenAddresses } from "../../core/services/authorization/persons.ts";
-import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
 import {
   isMet,
   own,
@@ -19,7 +18,8 @@ import {
   unlessDenied,
   type CallerInState,
   type Requirement,
-  type Requirements,
+  type PartialRequest,
+  type Scope,
   type RequirementTable,
 } from "../../core/services/requirements.ts";
 import type { Change } from "../../core/services/secrets/batch-steps.ts";
@@ -28,10 +28,10 @@ import {
   secretRequirements,
   secretResource,
 } from "../../core/services/secrets/requirements.ts";
-import type { ProposalStep, StoredProposal } from "../../generated/record-types.ts";
+import type { ProposalStep, ProposalTarget, StoredProposal } from "../../generated/record-types.ts";
+import { targetOf } from "./batch.ts";
 import { proposalTables } from "./tables.ts";
 
-type Name = OperationOf<"Proposals">;
 type Secrets = readonly { readonly name: string }[];
 
 /** With the person's former addresses, which link accounts that an administrator has merged. */
@@ -56,7 +56,7 @@ export function isByCaller(call: CallerInState, step: ProposalStep | undefined):
 
 export function* toCall(
   call: CallerInState,
-  operation: Name,
+  operation: Scope["operation"],
   secrets: Secrets,
 ): Generator<Requirement> {
   for (const secretId of secrets.length === 0 ? [undefined] : secrets.map(({ name }) => name)) {
@@ -79,56 +79,70 @@ export function maySee(call: CallerInState, { proposed, targets }: StoredProposa
   return isByCaller(call, proposed) || isMet(call, toDescribe(call, targets));
 }
 
-/** The same call with `holdfast:Reviewed` true, and with `grant` among the caller's policies. */
-export function reviewed(call: OperationCall, grant?: AttachedPolicy): OperationCall {
-  const authorize: Authorize = (requester, action, resource) =>
-    call.deps.authorize({ ...requester, review: { grant } }, action, resource);
-  return callWith(call, { deps: { ...call.deps, authorize } });
+/** What a proposer is planned with, in addition to their own policies. */
+export function writeGrant(prefix: string): AttachedPolicy {
+  return { name: "proposal", policy: compileGrant({ level: "write", prefix }) ?? { statements: [] } };
 }
 
-/** What the batch's steps require. An approval also plans the batch, which has the last word. */
-export function* toChange(call: CallerInState, proposal: StoredProposal): Generator<Requirement> {
-  for (const { name, action, hasValue, outline } of proposal.targets) {
-    const change = JSON.parse(outline) as Change;
-    const { tags, removeTagKeys: tagKeys } = change;
-    const request = { ...change, secretId: name, clientRequestToken: proposal.versionId };
-    const steps = [
-      ["CreateSecret", action === "create"],
-      ["DeleteSecret", action === "delete"],
-      ["RestoreSecret", action === "restore"],
-      ["PutSecretValue", action !== "create" && hasValue],
-      ["TagResource", action !== "create" && tags !== undefined],
-    ] as const;
-    for (const [operation, isStep] of steps) {
-      if (isStep) yield* required(secretRequirements, call, operation, request);
-    }
-    if (tagKeys) yield* required(secretRequirements, call, "UntagResource", { secretId: name, tagKeys });
-    yield inBatch(secretResource(call, request));
+/** What the steps of a change require. Planning the batch has the last word. */
+function* toWrite(call: CallerInState, { action, hasValue, outline }: ProposalTarget): Generator<Requirement> {
+  const { name, tags, kmsKeyId, removeTagKeys: tagKeys, recoveryWindowInDays } = JSON.parse(outline) as Change;
+  const [table, secretId] = [secretRequirements, name];
+  if (action === "create") yield* required(table, call, "CreateSecret", { name, tags, kmsKeyId });
+  if (action === "restore") yield* required(table, call, "RestoreSecret", { secretId });
+  if (action === "delete") {
+    yield* required(table, call, "DeleteSecret", { secretId, recoveryWindowInDays });
+  } else if (action !== "create") {
+    if (hasValue) yield* required(table, call, "PutSecretValue", { secretId });
+    if (tags) yield* required(table, call, "TagResource", { secretId, tags });
+  }
+  if (tagKeys) yield* required(table, call, "UntagResource", { secretId, tagKeys });
+  yield inBatch(secretResource(call, { secretId }));
+}
+
+function* toChange(call: CallerInState, targets: readonly ProposalTarget[], grant?: AttachedPolicy): Generator<Requirement> {
+  for (const target of targets) {
+    for (const each of toWrite(call, target)) yield { ...each, review: { grant } };
   }
 }
 
-export function mayDecide(call: OperationCall, proposal: StoredProposal): boolean {
+export function mayDecide(call: CallerInState, { proposed, targets }: StoredProposal): boolean {
   return (
     idsOf(call).length > 0 &&
-    !isByCaller(call, proposal.proposed) &&
-    isMet(call, toCall(call, "ApproveProposal", proposal.targets)) &&
-    isMet(reviewed(call), toChange(call, proposal))
+    !isByCaller(call, proposed) &&
+    isMet(call, toCall(call, "ApproveProposal", targets)) &&
+    isMet(call, toChange(call, targets))
   );
 }
 
 /** A proposal that the caller may not see is authorized as one that does not exist. */
-function onProposal(operation: Name): Requirements<"ApproveProposal"> {
-  return (scope, { proposalId }) => {
-    const found = proposalId && scope.records.get(proposalTables.proposal, proposalId);
-    return toCall(scope, operation, found && maySee(scope, found) ? found.targets : []);
-  };
+function* onProposal(scope: Scope, { proposalId }: PartialRequest<"ApproveProposal">): Generator<Requirement, StoredProposal | undefined> {
+  const found = proposalId && scope.records.get(proposalTables.proposal, proposalId);
+  const proposal = found && maySee(scope, found) ? found : undefined;
+  yield* toCall(scope, scope.operation, proposal?.targets ?? []);
+  return proposal;
 }
 
-export const proposalRequirements: RequirementTable<Name> = {
-  CreateProposal: (scope, { changes = [] }) => toPropose(scope, changes),
+function* toDecide(scope: Scope, request: PartialRequest<"ApproveProposal">): Generator<Requirement> {
+  const proposal = yield* onProposal(scope, request);
+  if (proposal === undefined) return;
+  if (isByCaller(scope, proposal.proposed)) throw refuseCall("own_proposal", {});
+  if (["pending", "outdated"].includes(proposal.status)) yield* toChange(scope, proposal.targets);
+}
+
+function* toCreate(scope: Scope, { folder, changes = [] }: PartialRequest<"CreateProposal">): Generator<Requirement> {
+  yield* toPropose(scope, changes);
+  if (folder === undefined) return;
+  // The handler rejects the others as invalid.
+  const inside = changes.filter(({ name }) => name.startsWith(folder));
+  yield* toChange(scope, inside.map((change) => targetOf(scope, change)), writeGrant(folder));
+}
+
+export const proposalRequirements: RequirementTable<OperationOf<"Proposals">> = {
+  CreateProposal: toCreate,
   ListProposals: (scope) => toCall(scope, "ListProposals", []),
-  GetProposal: onProposal("GetProposal"),
-  ApproveProposal: onProposal("ApproveProposal"),
-  RejectProposal: onProposal("RejectProposal"),
-  WithdrawProposal: onProposal("WithdrawProposal"),
+  GetProposal: onProposal,
+  ApproveProposal: toDecide,
+  RejectProposal: toDecide,
+  WithdrawProposal: onProposal,
 };

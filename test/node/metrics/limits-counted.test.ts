@@ -383,6 +383,7 @@ const causes: Readonly<Record<Exclude<LimitName, OfPeers>, Cause>> = {
   approval_rules: refused("access_limit", { what: "approval_rules", limit: 2 }),
   pending_requests: refused("access_limit", { what: "pending_requests", limit: 2 }),
   daily_requests: refused("access_limit", { what: "daily_requests", limit: 2 }),
+  proposed_changes: refused("too_many_proposals", { what: "pending", limit: 2 }),
   policy_versions: refused("access_limit", { what: "policy_versions", limit: 2 }),
   join_tokens: refused("too_many_join_tokens", { limit: 1 }),
   lease_holders: refused("lease_limit", { limit: 1 }),

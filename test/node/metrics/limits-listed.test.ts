@@ -109,6 +109,7 @@ const single: readonly LimitName[] = [
   "key_versions",
   "join_tokens",
   "lease_holders",
+  "proposed_changes",
   "webhooks",
 ];
 

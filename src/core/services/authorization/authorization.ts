@@ -38,7 +38,7 @@ export interface Requester extends Pick<
   readonly silent?: true | undefined;
   readonly simulation?: Simulation | undefined;
   /** Set while a proposal is planned. `grant` counts as one more identity policy. */
-  readonly review?: { readonly grant: AttachedPolicy | undefined };
+  readonly review?: { readonly grant: AttachedPolicy | undefined } | undefined;
 }
 
 /** For TestAccess. */

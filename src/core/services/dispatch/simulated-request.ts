@@ -3,6 +3,7 @@
 import { secretNameIn } from "../../../base/arn.ts";
 import { utf8 } from "../../../base/bytes.ts";
 import { awsActions } from "../../../contract/aws-actions.ts";
+import { hasBatch } from "../../../contract/batch-limits.ts";
 import { decodeConsoleRequest } from "../../../contract/codec.ts";
 import { RefusedError, refuseCall } from "../../../contract/errors/errors.ts";
 import {
@@ -13,6 +14,7 @@ import {
   type CallName,
   type RequestOf,
 } from "../../../contract/operations.ts";
+import { folderOf } from "../../../contract/references.ts";
 import { validateRequest } from "../../../contract/validate-request.ts";
 import { entityNamed } from "../entity-names.ts";
 import type { ServiceDeps } from "../deps.ts";
@@ -171,10 +173,11 @@ const otherTargetFields = [
 function targetField(deps: ServiceDeps, operation: CallName, resource: string): Fields {
   const { input, on } = operations[operation];
   if (resource === "*") return {};
-  const plain = ["secretId", "id", "member"].find((field) => field in input);
+  const plain = ["secretId", "id", "proposalId", "member"].find((field) => field in input);
   if (plain !== undefined) return { [plain]: resource };
-  if (operation === "ChangeSecrets") {
+  if (hasBatch(operation)) {
     return {
+      ...("folder" in input && { folder: folderOf(nameIn(resource)) }),
       changes: [{ name: nameIn(resource), action: "put", versions: [{ secretString: "value" }] }],
     };
   }

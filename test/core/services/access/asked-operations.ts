@@ -39,6 +39,7 @@ const written: Partial<Drafts> = {
   TagKey: { ...key, tags: [] },
   UpdateKeyDescription: { ...key, description: "" },
   GetEnvironment: { folders: ["none/"] },
+  CreateProposal: { folder: "none/", clientRequestToken: token(4) },
   InviteMember: { nodeId: "n1" },
   RevokeJoinToken: { tokenId: "0".repeat(16) },
   RecreateSecret: {

@@ -16,6 +16,7 @@ const services = [
   "holdfast.v1.Keys",
   "holdfast.v1.Leases",
   "holdfast.v1.People",
+  "holdfast.v1.Proposals",
   "holdfast.v1.Cluster",
   "holdfast.v1.Regions",
   "holdfast.v1.Reports",

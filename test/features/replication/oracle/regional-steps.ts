@@ -61,7 +61,14 @@ async function discardOrphans({ client }: StepContext): Promise<void> {
   for (const { id = "" } of orphans) await client.discardOrphan({ id });
 }
 
+export const proposeAndWithdraw = step("Propose a change, and withdraw it", async ({ client }) => {
+  const changes = [{ name: "app/proposed/KEY", action: "create", versions: [{ secretString: "a" }] }];
+  const { proposal } = await client.createProposal({ folder: "app/proposed/", reason: "A test", changes });
+  await client.withdrawProposal({ proposalId: proposal?.proposalId ?? "" });
+});
+
 export const regionalSteps = {
+  proposals: [proposeAndWithdraw],
   orphans: [step("Discard every orphan", discardOrphans, "healthy")],
   // Every run also delivers the events of its steps.
   webhooks: [step("TestWebhook", ({ client }) => client.testWebhook({ name: webhookName }))],

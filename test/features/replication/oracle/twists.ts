@@ -2,6 +2,7 @@
 // standby that lags, a second failover and a theft, with rotations and the steps of a team.
 import type { StateKind } from "../../../../src/contract/stored-state.ts";
 import type { Chance } from "../../../simulation/chance.ts";
+import { proposeAndWithdraw } from "./regional-steps.ts";
 import { from, to } from "../protected-fleet.ts";
 import { createRotated, rehearse, rotate } from "./rotation-steps.ts";
 import type { Disaster, Entry, Phase } from "./script.ts";
@@ -65,6 +66,8 @@ export function withTwists(base: readonly Entry[], chance: Chance): readonly Ent
       if (chance.happens(0.3)) add(make({ chance, number: 0, earlier: 0 }), "grants");
     }
   }
+  // Last, so that the scripts of known seeds stay as they are.
+  add(proposeAndWithdraw(), "proposals");
   return entries;
 }
 

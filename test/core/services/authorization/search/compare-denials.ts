@@ -13,6 +13,7 @@ import type { Outcome, Region } from "./region.ts";
 const ofOneself: ReadonlySet<string> = new Set([
   ...["CreateConsoleLink", "GetSignOnCredentials", "CallRegion"],
   ...["ListGrants", "ListApprovalRules", "ListAccessRequests"],
+  ...["ListProposals", "GetProposal", "ApproveProposal", "RejectProposal", "WithdrawProposal"],
 ]);
 
 /** A batch needs no Allow either, but its steps do. */

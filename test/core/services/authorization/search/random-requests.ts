@@ -59,6 +59,8 @@ const vocabulary: Readonly<Record<string, readonly unknown[]>> = {
     ["approvers", "requesters", "PutApprovalRule.breakGlass"],
     [...principals, ...groups].map((name) => [name]),
   ),
+  "CreateProposal.folder": ["team/"],
+  "CreateProposal.name": ["team/a", "team/new", "db"],
   level: ["read", "list", "write", "manage"],
   group: groups,
   role: ["role/ops", "role/own", "role/new"],
@@ -80,6 +82,7 @@ const always: Partial<Record<PublicOperationName, Fields>> = {
   PutIdentityProvider: { issuer: "https://ci.invalid/id", audience: "a", keys: providerKeys },
   RegisterRotationFunction: { builtin: "random-value" },
   CreateWebhook: { url: "https://hooks.invalid/" },
+  CreateProposal: { reason: "text" },
 };
 
 /** Optional fields that few valid requests combine with the others. */

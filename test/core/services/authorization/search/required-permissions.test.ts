@@ -38,6 +38,11 @@ const ofParties = {
   ListGrants: "*",
   ListApprovalRules: "*",
   ListAccessRequests: "*",
+  ListProposals: "*",
+  GetProposal: "*",
+  ApproveProposal: "*",
+  RejectProposal: "*",
+  WithdrawProposal: "*",
   RequestAccess: folder,
   DescribeAccessRequest: folder,
   ApproveAccessRequest: folder,
@@ -146,6 +151,15 @@ function rowsFor(one: string, two: string): Partial<Record<PublicOperationName, 
       batch({ name: "db", action: "update", labels: [{ label: "a", versionId: token(1) }] }, db, [
         sm("UpdateSecretVersionStage"),
       ]),
+    ],
+    CreateProposal: [
+      {
+        with: { changes: [{ name: "team/new", action: "create", versions: [{ secretString }] }] },
+        also: [
+          sm("DescribeSecret", folder),
+          ...["holdfast:CreateProposal", "holdfast:ChangeSecrets", "secretsmanager:CreateSecret"].map((action) => denyOnly(action, folder)),
+        ],
+      },
     ],
     CreateKey: [
       { with: { tags }, also: kms(newKey, "TagResource") },

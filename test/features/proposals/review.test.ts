@@ -1,0 +1,96 @@
+// What the review shows and withholds, and what is checked when a change is proposed.
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { beforeEach, describe, it } from "mocha";
+import type { SecretChange } from "../../../src/generated/public-contract.ts";
+import { assertRefused } from "../../core/services/service-node.ts";
+import { team, type Team } from "../grants/team.ts";
+
+const folder = "shop/prod/";
+const plain = [{ key: "holdfast:plain", value: "true" }];
+const readsSettings = {
+  Effect: "Allow",
+  Action: "secretsmanager:GetSecretValue",
+  Resource: "*",
+  Condition: { StringEquals: { "aws:ResourceTag/holdfast:plain": "true" } },
+};
+
+function put(name: string, secretString: string, more?: SecretChange): SecretChange {
+  return { name: folder + name, action: "put", versions: [{ secretString }], ...more };
+}
+
+describe("a proposed change", () => {
+  let t: Team;
+  beforeEach(async () => {
+    t = await team();
+    await t.grant("group/developers", "list", folder);
+    await t.grant("group/leads", "write", folder);
+  });
+
+  async function propose(change: SecretChange, by = t.dana): Promise<{ proposalId: string }> {
+    const request = { clientRequestToken: randomUUID(), folder, reason: "Why", changes: [change] };
+    const { proposal } = await t.node.call("CreateProposal", request, by);
+    return { proposalId: proposal?.proposalId ?? "" };
+  }
+  const reviewed = async (id: { proposalId: string }, by = t.lee) =>
+    (await t.node.call("GetProposal", { ...id, withValues: true }, by)).review?.[0];
+
+  it("has its mark, key, guarded name and references pointed out", async () => {
+    await t.node.call("CreateKey", { aliasName: "alias/own" });
+    const more = { tags: plain, kmsKeyId: "alias/own" };
+    const id = await propose(put("NODE_OPTIONS", "{{holdfast:./db}}", more));
+
+    const kinds = async (by = t.lee) => (await reviewed(id, by))?.notes?.map(({ kind }) => kind);
+    assert.deepEqual(await kinds(), ["mark", "key", "guarded", "reference"]);
+    assert.deepEqual(await kinds(t.dana), ["mark", "key", "guarded"]);
+  });
+
+  it("is withheld while its key is disabled", async () => {
+    const { keyId } = (await t.node.call("CreateKey", {})).keyMetadata ?? {};
+    const id = await propose(put("KEY", "new", { kmsKeyId: keyId }));
+    assert.equal((await reviewed(id))?.after?.secretString, "new");
+
+    await t.node.call("DisableKey", { keyId });
+
+    assert.equal((await reviewed(id))?.after, undefined);
+  });
+
+  it("opens no secret to someone whose policy lets them read settings", async () => {
+    await t.region.putPolicy("user/dana", [readsSettings]);
+    const name = `${folder}db`;
+    await assertRefused(propose({ name, action: "update", tags: plain }), "invalid_change");
+
+    await t.node.call("TagResource", { secretId: name, tags: plain });
+    const id = await propose(put("db", "new", { removeTagKeys: ["holdfast:plain"] }), t.lee);
+
+    assert.equal((await reviewed(id, t.dana))?.isWithheld, true);
+  });
+
+  it("allows a guarded name only with a manager's approval", async () => {
+    const tags = [{ key: "holdfast:environment", value: "true" }];
+    const id = await propose(put(".environment", '{"allow":["PATH"]}', { tags }));
+    await assertRefused(t.node.call("ApproveProposal", id, t.lee), "access_denied");
+
+    await t.grant("user/lee", "manage", folder);
+
+    assert.equal((await t.node.call("ApproveProposal", id, t.lee)).proposal?.status, "applied");
+  });
+
+  it("is checked at once for a proposer who may read the whole folder", async () => {
+    const broken = put("URL", "{{holdfast:./MISSING}}");
+
+    await propose(broken);
+    await assertRefused(propose(broken, t.lee), "environments_broken");
+  });
+
+  it("no longer counts against the limit once it is outdated", async () => {
+    const first = await propose(put("KEY", "new"));
+    for (let count = 1; count < 20; count += 1) await propose(put("KEY", "new"));
+    await t.node.call("ApproveProposal", first, t.lee);
+
+    await propose(put("KEY", "newer"));
+    await propose(put("OTHER", "new"));
+
+    assert.equal((await t.node.call("ListProposals", {}, t.lee)).proposals?.length, 2);
+  });
+});
