@@ -33,6 +33,10 @@ const topLevel: Record<string, Record<string, readonly [summary: string, load: L
     history: ["show who changed a variable", environment],
     diff: ["compare environments, prefixes or regions", changes],
     promote: ["copy variables to another environment", environment],
+    proposal: [
+      "review changes that were made with --propose",
+      () => import("./commands/proposal.ts"),
+    ],
     env: ["define environments, and what they inherit", () => import("./commands/env.ts")],
     export: ["export a .env file, or secrets to Vault, OpenBao or AWS", transfer],
   },
@@ -90,7 +94,7 @@ const unlisted: Record<string, Loader> = {
 
 /** What a developer does every day, in the order in which they first do it. */
 const daily =
-  "login setup import run list get set unset edit diff promote env export secret access console";
+  "login setup import run list get set unset edit diff promote proposal env export secret access console";
 
 function shortHelp(): string {
   const summaries = new Map(Object.values(topLevel).flatMap((each) => Object.entries(each)));

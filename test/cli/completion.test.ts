@@ -15,6 +15,7 @@ const shells = {
 
 /** What is typed, and the arguments that result. */
 const lines = [
+  ["prop\tapp\tx --sh\t", "proposal approve x --show-values"],
   ["export va\t--from pr\tk\t", "export value.txt --from prod/key"],
   ["secret put x --value-file=va\t", "secret put x --value-file=value.txt"],
   ["secr\tg\tpr\td\t--fie\tx", "secret get prod/db --field x"],

@@ -28,6 +28,13 @@ const guesses: Readonly<Record<string, string>> = {
   "secrets rename OLD NEW": 'change its name in "holdfast edit"',
   "secrets generate SESSION_KEY": '"holdfast random-password"',
   "secrets copy API_KEY --from dev": '"holdfast promote ',
+  "change-requests": '"holdfast proposal list"',
+  proposals: '"holdfast proposal list"',
+  "proposal merge abc": '"holdfast proposal approve ID"',
+  "proposal cancel abc": '"holdfast proposal withdraw ID"',
+  "proposal create": "Add --propose",
+  "propose API_KEY=hunter2": "Add --propose",
+  "proposal show abc --reveal": "Use --show-values",
   // Vault
   "operator rotate": '"holdfast key rotate KMS-KEY"',
   "kv metadata get secret/api": '"holdfast secret versions SECRET"',

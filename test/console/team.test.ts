@@ -23,7 +23,10 @@ import { dialogOf, navigate, shown, submitDialog, watchCalls } from "./steps.ts"
 import { until } from "../support/waiting.ts";
 
 const manual = readFileSync(join(packageFolder(), "docs/start/teams.md"), "utf8");
-const [setUp = ""] = [...manual.matchAll(/^```sh\n([^]*?)^```$/gm)].map(([, block]) => block);
+const [setUp = "", , grants = "", proposal = "", review = "", , fourEyes = ""] = [
+  ...manual.matchAll(/^```sh\n([^]*?)^```$/gm),
+].map(([, block]) => block);
+const [, policy = ""] = /^```json\n([^]*?)^```$/m.exec(manual) ?? [];
 const [, awsConfig = ""] = /^```ini\n([^]*?)^```$/m.exec(manual) ?? [];
 
 /** Prints the value, or the error, whenever that changes. */
@@ -416,6 +419,25 @@ describeConsole(
       await run("dana", read, 1);
       await logIn("dana");
       await run("dana", read);
+    });
+
+    it("takes a developer's change into production through a lead, and a lead's too", async () => {
+      const change = async (person: string, value: string) => {
+        const printed = await run(person, `echo ${value} | ${proposal}`);
+        const [, id = ""] = /proposal approve (\S+)/.exec(printed) ?? [];
+        await run("lee", review.replaceAll("ID", id));
+        assert.equal(await storedValue(harness, "shop/prod/MAPS_KEY"), value);
+      };
+      await run("admin", `${grants}holdfast setup shop`);
+      for (const person of ["devi", "lee"]) await logIn(person);
+      await change("devi", "first");
+      await run("devi", "holdfast get -e prod MAPS_KEY", 1);
+
+      writeFileSync(join(folder, "reviewed.json"), policy);
+      await run("admin", fourEyes);
+      await logIn("lee");
+      assert.match(await run("lee", "holdfast set -e prod MAPS_KEY=alone", 1), /--propose/);
+      await change("dana", "second");
     });
   },
   // A cluster of its own.

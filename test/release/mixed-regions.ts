@@ -95,6 +95,16 @@ function describeRegions(version: Version, older: string): void {
       await untilHas(replicaRegion, "first");
     });
 
+    if (older === primaryRegion) {
+      it("reject a proposal in the earlier release, and do not apply it", async () => {
+        for (const line of ["set -e app/ A=new --propose --reason why", "proposal list"]) {
+          const result = runCli(holdfastProgram, line.split(" "), environmentOf(primaryRegion));
+          await assert.rejects(result, /does not have proposals/);
+        }
+        await untilHas(primaryRegion, "first");
+      });
+    }
+
     if (hasGrants) {
       it("share a person's grant, and their offboarding", async () => {
         await using provider = await ScriptedProvider.start();

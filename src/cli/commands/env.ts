@@ -3,7 +3,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { durationMs } from "../../base/time-text.ts";
 import { collect, command } from "../core/command.ts";
-import { planOptions } from "../core/input.ts";
+import { planOptions, proposeOptions, requireReason } from "../core/input.ts";
 import type { DefineOptions } from "../environment/define.ts";
 
 function durationOrOff(text: string): string {
@@ -59,7 +59,8 @@ export const commands = [
       "how long run may use an offline copy: up to 30d, or off",
       durationOrOff,
     )
-    .addOptions(batchOptions)
+    .addOptions([...proposeOptions, ...batchOptions])
+    .hook("preAction", requireReason)
     .details("Including an environment also includes the folders that it includes at that time.")
     .run(async (name: string, options: DefineOptions, self: Command) =>
       (await import("../environment/define.ts")).update(name, options, self),

@@ -2,7 +2,14 @@
 // too. The work is in ../environment, which loads only when one of them runs.
 import type { Command } from "commander";
 import { command } from "../core/command.ts";
-import { breakOption, environmentOption, planOptions, yesOption } from "../core/input.ts";
+import {
+  breakOption,
+  environmentOption,
+  planOptions,
+  proposeOptions,
+  requireReason,
+  yesOption,
+} from "../core/input.ts";
 import type { EnvironmentOptions } from "../environment/session.ts";
 import type { SetupOptions } from "../environment/setup.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -37,11 +44,13 @@ export const commands = [
     "set variables, all or none",
     "LOG_LEVEL=debug PORT=3000",
     "-e prod STRIPE_KEY",
+    '-e prod MAPS_KEY --propose --reason "Maps go live"',
     "cat key.pem | holdfast set SIGNING_KEY",
   )
     .argument("<name=value...>", "a name without = takes its value from a prompt or a pipe")
     .option("--plain", "mark them as settings, which are shown in lists and are not masked")
-    .addOptions([environmentOption, breakOption, ...planOptions])
+    .addOptions([environmentOption, breakOption, ...proposeOptions, ...planOptions])
+    .hook("preAction", requireReason)
     .details(
       "A value may refer to another variable as {{holdfast:./NAME}}.\nA value from a pipe loses its one final newline.",
     )
@@ -55,7 +64,8 @@ export const commands = [
 
   command("unset", "remove variables, all or none", "OLD_FLAG")
     .argument("<variable...>", "their names")
-    .addOptions([environmentOption, breakOption, ...planOptions])
+    .addOptions([environmentOption, breakOption, ...proposeOptions, ...planOptions])
+    .hook("preAction", requireReason)
     .details(
       `A variable's secret can be restored for 30 days, with ${quotedCommand("secret restore")}.`,
     )
@@ -71,7 +81,8 @@ export const commands = [
     ),
 
   command("edit", "edit the environment as a .env file, in $VISUAL or $EDITOR", "", "-e staging")
-    .addOptions([environmentOption, breakOption, yesOption])
+    .addOptions([environmentOption, breakOption, ...proposeOptions, yesOption])
+    .hook("preAction", requireReason)
     .details("Changes that cannot be saved are kept, and the next edit begins with them.")
     .run(async (options: EnvironmentOptions, self: Command) =>
       (await import("../environment/edit.ts")).edit(options, self),
@@ -86,7 +97,8 @@ export const commands = [
     .argument("<environment>", "where to copy from: an environment of holdfast.yaml, or a folder")
     .argument("<destination>", "another one")
     .argument("[variable...]", "the variables; default: those that the destination lacks")
-    .addOptions([breakOption, ...planOptions])
+    .addOptions([breakOption, ...proposeOptions, ...planOptions])
+    .hook("preAction", requireReason)
     .run(async (...[from, to, names, options, self]: [string, string, string[], object, Command]) =>
       (await import("../environment/promote.ts")).promote([from, to], names, options, self),
     ),

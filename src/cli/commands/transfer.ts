@@ -11,7 +11,9 @@ import {
   environmentOption,
   inFile,
   planOptions,
+  proposeOptions,
   readText,
+  requireReason,
   modeAndOwner,
   fileSettingsOf,
 } from "../core/input.ts";
@@ -39,6 +41,7 @@ interface Options extends TransferOptions {
 }
 
 interface ImportOptions extends Options {
+  readonly propose?: true;
   readonly into?: string;
   readonly currentOnly?: true;
   readonly policies: boolean;
@@ -92,7 +95,8 @@ export const commands = [
     .option("--current-only", "leave out earlier versions, version IDs, dates and ARNs")
     .option("--no-policies", "leave out the resource policies of AWS")
     .option("--kms-key <kms-key>", "the key that encrypts the new secrets")
-    .addOptions([breakOption, ...sharedOptions])
+    .addOptions([breakOption, ...proposeOptions, ...sharedOptions])
+    .hook("preAction", requireReason)
     .details(
       `${locations}\nIn an environment, the plan replaces values that differ unless --existing says otherwise.\nTo resume an import, run it again.`,
     )
@@ -175,6 +179,9 @@ async function importSecrets(
     const existing = self.getOptionValueSource("existing") === "cli" ? options.existing : "merge";
     const format = await variablesFormat(source, options);
     return importEnvironment(source, environment, { ...options, existing, format }, self);
+  }
+  if (options.propose) {
+    throw new UsageError("--propose applies only to the import of a file into an environment");
   }
   collectGarbageEarly();
   const access = ownRegion(self);

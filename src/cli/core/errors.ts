@@ -85,6 +85,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   secret_deleted: `Run ${quotedCommand("secret restore")} to cancel the deletion.`,
   secret_has_orphans: `Run ${quotedCommand("region orphans list")} to see them.`,
   environments_broken: "Correct that first, or add --force.",
+  proposal_not_found: `Run ${quotedCommand("proposal list", { all: true })} to see the proposals.`,
   policy_malformed: validate,
   policy_too_broad: validate,
   rotation_not_configured: `Run ${quotedCommand("secret rotate", "SECRET", { function: "FUNCTION" })} to configure it.`,
@@ -103,6 +104,9 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   credentials_expired: `Sign in again with ${quotedCommand("login")}, or get a new token.`,
   unreachable: "Check HOLDFAST_ENDPOINT or --endpoint, and HOLDFAST_CA_FILE.",
 };
+
+/** For a denial: what a command has found to work, which goes before the server's advice. */
+export const firstRemedies = new WeakMap<Error, string>();
 
 /** As `--output json` prints it. */
 interface Failure {
@@ -144,8 +148,11 @@ export function reportFailure(error: unknown, command: Command, advice = ""): nu
     /(?<![.?])$/,
     ".",
   );
+  const withRemedy = (rest: string): string =>
+    [firstRemedies.get(error as Error) ?? [], rest].flat().join(" ");
   if (command.optsWithGlobals()["output"] === "json") {
-    printErr(`${JSON.stringify({ Error: { ...failure, Message: message } })}\n`);
+    const Hint = withRemedy(failure.Hint);
+    printErr(`${JSON.stringify({ Error: { ...failure, Message: message, Hint } })}\n`);
   } else {
     const request = failure.RequestId === undefined ? "" : `, request ${failure.RequestId}`;
     const type = failure.Type === undefined ? "" : ` (${failure.Type}${request})`;
@@ -153,7 +160,7 @@ export function reportFailure(error: unknown, command: Command, advice = ""): nu
     const what = styled(
       "stderr",
       "red",
-      oneLine(denial ? `Access denied. ${denial.remedy}` : message),
+      oneLine(denial ? `Access denied. ${withRemedy(denial.remedy)}` : message),
     );
     const details = denial ? `\n${oneLine(denial.details)}` : "";
     void printEscaped("stderr", `${what}${details} ${oneLine(`${failure.Hint}${type}`)}\n`);
@@ -203,7 +210,7 @@ function hintFor({ code, decisionId }: HoldfastError, command: Command): string 
 function outcomeHint(command: Command): string {
   const group = command.parent?.name() ?? "";
   if (group === "cluster") return `${members} the outcome.`;
-  return ["webhook", "key", "access", "lease"].includes(group) ||
+  return ["webhook", "key", "access", "lease", "proposal"].includes(group) ||
     command.parent?.parent?.name() === "access"
     ? "Check whether it took effect before you repeat it."
     : `Run ${quotedCommand("secret show", "SECRET")} to see the outcome.`;

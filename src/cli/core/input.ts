@@ -1,6 +1,6 @@
 // What a command reads besides its arguments: files, standard input, policies and confirmations.
 import { open } from "node:fs/promises";
-import { Option } from "commander";
+import { InvalidArgumentError, Option, type Command } from "commander";
 import { concat } from "../../base/bytes.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { decodeText, TextError } from "../../base/text-file.ts";
@@ -139,6 +139,32 @@ export const breakOption = new Option(
 );
 export const planOptions = [dryRunOption, yesOption];
 
+export interface ProposeOptions extends PlanOptions {
+  readonly propose?: true;
+  readonly reason?: string | undefined;
+}
+
+export const maxReasonLength = 500;
+
+export function reasonOption(description: string): Option {
+  return new Option("--reason <text>", description).argParser((text) => {
+    if (text.trim() !== "" && text.length <= maxReasonLength) return text;
+    throw new InvalidArgumentError(`Expected 1 to ${maxReasonLength} characters.`);
+  });
+}
+
+/** A command that has them also needs the hook `requireReason`. */
+export const proposeOptions = [
+  new Option("--propose", "change nothing until another person approves").conflicts("force"),
+  reasonOption("with --propose: why, for the reviewer"),
+];
+
+export function requireReason(self: Command): void {
+  const { propose, reason, dryRun } = self.opts<ProposeOptions>();
+  if (propose && !(reason ?? dryRun)) throw new UsageError("--propose needs --reason TEXT");
+  if (!propose && reason) throw new UsageError("--reason goes with --propose");
+}
+
 /** Shows the plan on standard error. Throws `UsageError` unless the operator agrees. */
 export async function confirmPlan(plan: string, options: PlanOptions): Promise<void> {
   printErr(`${plan}\n`);
@@ -152,17 +178,22 @@ export async function confirm(
   consequence?: string,
 ): Promise<void> {
   if (yes === true || dryRun === true) return;
+  const question = `${consequence ?? ""} Type ${expected} to continue: `;
+  if ((await promptForLine(oneLine(question).trimStart())) === expected) return;
+  throw new UsageError(`Nothing was changed: type "${expected}" to confirm, or use --yes`);
+}
+
+/** Without the white space around it. */
+export async function promptForLine(question: string): Promise<string> {
   const { createInterface } = await import("node:readline");
   const lines = createInterface({ input: process.stdin, output: process.stderr });
-  const question = `Type ${expected} to continue: `;
   const typed = await new Promise<string>((resolve) => {
     // A pipe may end without a line.
     lines.once("line", resolve).once("close", () => {
       resolve("");
     });
-    lines.question(oneLine(`${consequence ?? ""} ${question}`).trimStart(), resolve);
+    lines.question(question, resolve);
   });
   lines.close();
-  if (typed.trim() === expected) return;
-  throw new UsageError(`Nothing was changed: type "${expected}" to confirm, or use --yes`);
+  return typed.trim();
 }

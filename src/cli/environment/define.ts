@@ -14,17 +14,18 @@ import { extended, planDefinition, planDeletion } from "../../contract/environme
 import { planLines } from "../changes/plan.ts";
 import type { Change } from "../core/batches.ts";
 import { CommandFailure, unlessDenied, UsageError } from "../core/errors.ts";
-import { confirmPlan, type PlanOptions } from "../core/input.ts";
+import { confirmPlan, type ProposeOptions } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
 import { emptyDefinition } from "../../contract/environment/defined.ts";
 import { definable, viewOf } from "./definitions.ts";
+import { offerProposal, propose } from "./propose.ts";
 import { deleteOfflineCopies, openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
 
 type Flag = "include" | "use" | "allow";
 
-export type DefineOptions = PlanOptions & {
+export type DefineOptions = ProposeOptions & {
   readonly force?: true;
   readonly offline?: string;
 } & Readonly<Partial<Record<Flag | `remove${Capitalize<Flag>}`, readonly string[]>>>;
@@ -102,12 +103,24 @@ async function define(
     verbs: before ? ["Would update", "Updated"] : ["Would create", "Created"],
     needsConsent,
   };
-  const text = await apply(session, plan, options, self);
-  const isShortened = durationMs(wanted.offline ?? "0s") < durationMs(before?.offline ?? "0s");
-  if (isShortened && options.dryRun !== true) {
+  const proposed = { ...plan, json: { ...json, Changed: false, LockedOut: readers } };
+  const consent = needsConsent ? options : ({ ...options, yes: true } as const);
+  if (options.propose) return propose(session, proposed, consent);
+  let text: string;
+  try {
+    text = await apply(session, plan, options, self);
+  } catch (error) {
+    const offer = await offerProposal(error, session, changes, self);
+    return propose(session, proposed, { ...consent, ...offer });
+  }
+  if (offlineMs(wanted) < offlineMs(before) && options.dryRun !== true) {
     await deleteOfflineCopies(session.environment, self);
   }
   return { json: { ...json, Changed: true, LockedOut: readers }, text };
+}
+
+function offlineMs(definition: Definition | undefined): number {
+  return durationMs(definition?.offline ?? "0s");
 }
 
 function differences(before: Definition, after: Definition): readonly string[] {

@@ -70,7 +70,9 @@ function noteOn(variable: Variable, { home }: Session, value: string | undefined
   const { name, secret, prefix, rivals } = variable;
   const origins = [...rivals, variable].map(originOf).join(" and ");
   if (value === undefined) {
-    return remarks([`${name}, from ${origins}, cannot be shown, and stays.`]);
+    return remarks([
+      `${name}, from ${origins}, cannot be shown, and stays unless you set it here.`,
+    ]);
   }
   if (secret.isRotated === true) return remarks([`From ${origins}, which is rotated:`]);
   return prefix === home ? "" : remarks([`From ${origins}; a change applies only here:`]);

@@ -63,7 +63,7 @@ export async function importEnvironment(
     : { plan: await planFor(session, wanted, options), skipped: [] };
   if (options.existing === "fail") requireNew(session, plan.steps, wanted);
   const output = await save(session, plan, { ...options, skipped }, self);
-  if (options.dryRun === true) return output;
+  if (options.dryRun === true || output.json?.["ProposalId"] !== undefined) return output;
   for (const { name } of skipped) wanted.delete(name);
   const { Mismatches, Unverified } = await readBack(await session.reopened(), wanted);
   const Verified = wanted.size - Mismatches.length - Unverified.length;

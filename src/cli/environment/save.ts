@@ -28,27 +28,43 @@ import { projectOverrides } from "../run/env-files.ts";
 import { attempt } from "../core/attempt.ts";
 import { labelOf } from "../run/project.ts";
 import { prepared } from "./checked-batch.ts";
+import { offerProposal, propose } from "./propose.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type Wishes = ReadonlyMap<string, Wanted>;
 
-interface Choices extends Pick<EnvironmentOptions, "force"> {
+interface Choices extends Pick<EnvironmentOptions, "force" | "propose"> {
   readonly kmsKey?: string | undefined;
   /** Whether the caller has just typed a reference to this secret. By default, to none. */
   readonly isTyped?: (secretId: string) => boolean;
 }
 
+export interface SavablePlan extends Plan {
+  /** Plans it again with a writer's marks, which the caller may be unable to set directly. */
+  readonly asProposal: () => Promise<Plan>;
+}
+
 export async function planFor(
   session: Session,
   wanted: Wishes,
-  { force, kmsKey: kmsKeyId, isTyped = () => false }: Choices,
+  choices: Choices,
+): Promise<SavablePlan> {
+  const asProposal = (): Promise<Plan> => planned(session, wanted, { ...choices, propose: true });
+  return { ...(await planned(session, wanted, choices)), asProposal };
+}
+
+async function planned(
+  session: Session,
+  wanted: Wishes,
+  { force, propose: isProposed, kmsKey: kmsKeyId, isTyped = () => false }: Choices,
 ): Promise<Plan> {
   await session.read(neededFor(session, wanted));
   const resource =
     session.home + ([...wanted.keys()].find((name) => /^\w{1,99}$/.test(name)) ?? "A");
   const checks = [{ action: "secretsmanager:TagResource", resource }];
-  const [marksSettings = false] = (await session.client.checkPermissions({ checks })).allowed;
+  const marksSettings =
+    isProposed ?? (await session.client.checkPermissions({ checks })).allowed[0] === true;
   const plan = changesFor(session.folders, wanted, { marksSettings, kmsKeyId, force });
   const prefixes = session.folders.map(({ prefix }) => prefix);
   const ids = force
@@ -122,7 +138,7 @@ export async function planOfPossible(
   session: Session,
   wanted: Wishes,
   choices: Choices,
-): Promise<{ readonly plan: Plan; readonly skipped: readonly Step[] }> {
+): Promise<{ readonly plan: SavablePlan; readonly skipped: readonly Step[] }> {
   const [left, skipped] = [new Map(wanted), [] as Step[]];
   for (;;) {
     const plan = await planFor(session, left, choices);
@@ -140,27 +156,53 @@ export interface SaveOptions extends EnvironmentOptions {
 /** Throws if a step is `cannot`, and before the prompt if the server would reject the batch. */
 export async function save(
   session: Session,
+  plan: SavablePlan,
+  options: SaveOptions,
+  self: Command,
+): Promise<Output> {
+  const isBroken = plan.steps.some(({ obstacle }) => obstacle === "reference");
+  if (session.definition && isBroken && !options.propose) {
+    // The rejection advises --force, so a dry run first names every environment that would break.
+    await prepared(session, plan, { force: true, isEarly: true }, self).catch((error: unknown) => {
+      if (!isCallError(error)) throw error;
+    });
+  }
+  requirePossible(session, plan.steps, options);
+  if (session.isBareFolder && session.folders.at(-1)?.secrets.length === 0) {
+    await (await import("../guesses/names.ts")).warnIfMistyped(session.client, session.home, self);
+  }
+  try {
+    return await submit(session, plan, options, self);
+  } catch (error) {
+    if (options.propose) throw error;
+    const offer = await offerProposal(error, session, plan.changes, self);
+    return submit(session, await plan.asProposal(), { ...options, ...offer }, self);
+  }
+}
+
+async function submit(
+  session: Session,
   plan: Plan,
   options: SaveOptions,
   self: Command,
 ): Promise<Output> {
   const { steps, changes } = plan;
   const { skipped = [], dryRun = false, yes = false } = options;
-  if (session.definition && steps.some(({ obstacle }) => obstacle === "reference")) {
-    // The rejection advises --force, so a dry run first names every environment that would break.
-    await prepared(session, plan, { force: true, isEarly: true }, self).catch((error: unknown) => {
-      if (!isCallError(error)) throw error;
-    });
-  }
-  requirePossible(session, steps);
-  if (session.isBareFolder && session.folders.at(-1)?.secrets.length === 0) {
-    await (await import("../guesses/names.ts")).warnIfMistyped(session.client, session.home, self);
-  }
-  const rows = [...steps, ...skipped].map(rowOf);
+  const rows = [...steps, ...skipped].map((step) =>
+    rowOf(options.propose ? withUnreadNoted(session, step) : step),
+  );
   const made = steps.filter(({ action }) => action !== "unchanged");
   const lines = planLines(rows.filter(({ action }) => action !== "unchanged"));
   const prompts = !dryRun && !yes && changes.length > 0;
   const Batches = splitIntoBatches(changes).length;
+  const json = {
+    Environment: session.environment.name,
+    Folder: session.home,
+    Plan: rows.map(({ name, action, detail }) => ({ Name: name, Action: action, Detail: detail })),
+    Batches,
+    DryRun: dryRun,
+  };
+  if (options.propose && Batches > 0) return propose(session, { changes, lines, json }, options);
   const apply = await prepared(
     session,
     plan,
@@ -174,25 +216,20 @@ export async function save(
   }
   if (!dryRun) await apply();
   warnOfOverrides(session, made, self);
-  const Plan = rows.map(({ name, action, detail }) => ({
-    Name: name,
-    Action: action,
-    Detail: detail,
-  }));
   return {
-    json: {
-      Environment: session.environment.name,
-      Folder: session.home,
-      Plan,
-      Batches,
-      DryRun: dryRun,
-    },
+    json,
     text: [...(prompts ? [] : lines), summary(dryRun ? "Would change" : "Changed")].join("\n"),
   };
 }
 
 export function isConflict(error: unknown): boolean {
   return isCallError(error) && ["version_conflict", "secret_exists"].includes(error.code);
+}
+
+function withUnreadNoted({ variables, unreadable }: Session, step: Step): Step {
+  const isUnread = unreadable.has(variables.get(step.name)?.secret.name ?? "");
+  if (!isUnread || step.action !== "update") return step;
+  return { ...step, notes: [...step.notes, "replaces a value that you cannot read"] };
 }
 
 function rowOf({
@@ -214,7 +251,11 @@ function summaryOf(verb: string, { environment }: Session, made: number, all: nu
 const maxListedProblems = 50;
 
 /** Throws `CommandFailure`. */
-export function requirePossible(session: Session, steps: readonly Step[]): void {
+export function requirePossible(
+  session: Session,
+  steps: readonly Step[],
+  choices: Choices = {},
+): void {
   const [first, ...others] = steps.filter(({ action }) => action === "cannot");
   if (first === undefined) return;
   for (const { name, notes } of others.splice(0, maxListedProblems)) {
@@ -223,13 +264,14 @@ export function requirePossible(session: Session, steps: readonly Step[]): void 
   if (others.length > 0) printErr(`${others.length} more cannot be changed.\n`);
   const message = `Nothing was changed. ${first.name}: ${first.notes.join("; ")}`;
   const code = first.obstacle === "missing" ? "variable_not_found" : "variable_rejected";
-  throw new CommandFailure(code, message, remedyFor(session, first));
+  throw new CommandFailure(code, message, remedyFor(session, first, choices));
 }
 
-function remedyFor(session: Session, { name, obstacle, source }: Step): string {
+function remedyFor(session: Session, { name, obstacle, source }: Step, choices: Choices): string {
   if (obstacle === "missing") return session.adviceFor(name);
   if (obstacle === "reference") {
-    return "Set what it refers to, or change it in the same command. --force saves it anyway.";
+    const force = choices.propose ? "" : " --force saves it anyway.";
+    return `Set what it refers to, or change it in the same command.${force}`;
   }
   if (source === undefined) return "Correct it, or leave it out.";
   if (obstacle === "shared") {

@@ -13,7 +13,7 @@ import {
 import { ResolveError } from "../../contract/references.ts";
 import { readProblem } from "../changes/read-secrets.ts";
 import { CommandFailure } from "../core/errors.ts";
-import type { PlanOptions } from "../core/input.ts";
+import type { ProposeOptions } from "../core/input.ts";
 import { printWarning } from "../core/output.ts";
 import { referenceTo } from "../../contract/environment/binding.ts";
 import { emptyShared, resolveIn } from "../run/listed-variables.ts";
@@ -21,7 +21,7 @@ import { Listing, type ListedFolder } from "../run/listing.ts";
 import type { Environment } from "../run/project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
-export interface EnvironmentOptions extends PlanOptions {
+export interface EnvironmentOptions extends ProposeOptions {
   readonly environment?: string | undefined;
   readonly force?: true;
 }

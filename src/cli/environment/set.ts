@@ -2,14 +2,15 @@
 import { existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
-import { isVariableName, type Plan } from "../../contract/environment/changes.ts";
+import { isVariableName } from "../../contract/environment/changes.ts";
 import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
 import { applyChanges } from "../core/batches.ts";
 import { UsageError } from "../core/errors.ts";
 import { promptForValues, splitAssignment } from "../core/typed-values.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
-import { isConflict, planFor, requirePossible, save } from "./save.ts";
+import { offerProposal, sendProposal } from "./propose.ts";
+import { isConflict, planFor, requirePossible, save, type SavablePlan } from "./save.ts";
 import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -36,12 +37,7 @@ export async function set(
   }
   using session = await openEnvironment(await environmentOf(options.environment), "write", self);
   const values = new Map(given.map(([name, value]) => [name, value ?? crypto.randomUUID()]));
-  if (prompted.length > 0) {
-    // What is typed at the prompt must not be lost to an error that was known before.
-    const plan = await planOf(session, values, options);
-    requirePossible(session, plan.steps);
-    await applyChanges(session.client, plan.changes, { dryRun: true });
-  }
+  const chosen = prompted.length > 0 ? await rehearse(session, values, options, self) : options;
   const typed = await promptForValues(prompted);
   for (const [at, name] of prompted.entries()) {
     values.set(name, typed[at]?.replace(/\r?\n$/, "") ?? "");
@@ -49,9 +45,30 @@ export async function set(
   return await change(
     prompted.length > 0 ? await session.reopened() : session,
     values,
-    options,
+    chosen,
     self,
   );
+}
+
+/**
+ * What is typed at the prompt must not be lost to an error that was known before. Returns the
+ * options to continue with.
+ */
+async function rehearse(
+  session: Session,
+  values: Values,
+  options: SetOptions,
+  self: Command,
+): Promise<SetOptions> {
+  const { steps, changes } = await planOf(session, values, options);
+  requirePossible(session, steps, options);
+  if (options.propose) return sendProposal(session, changes, { dryRun: true }).then(() => options);
+  try {
+    await applyChanges(session.client, changes, { dryRun: true });
+    return options;
+  } catch (error) {
+    return { ...options, ...(await offerProposal(error, session, changes, self)) };
+  }
 }
 
 /** No message quotes an argument, which may be a value. */
@@ -89,7 +106,7 @@ export async function unset(
 
 type Values = ReadonlyMap<string, string | undefined>;
 
-function planOf(session: Session, values: Values, options: SetOptions): Promise<Plan> {
+function planOf(session: Session, values: Values, options: SetOptions): Promise<SavablePlan> {
   const isSetting = options.plain === true;
   const wanted = new Map(Array.from(values, ([name, value]) => [name, { value, isSetting }]));
   return planFor(session, wanted, { ...options, isTyped: () => true });

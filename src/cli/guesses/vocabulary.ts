@@ -106,6 +106,11 @@ export const phrases: Readonly<Partial<Record<CommandPath, string>>> = {
   "access revoke": "unshare, access delete, permission delete, grant delete, grant revoke",
   "access grants":
     "access, access list, permission, permission list, grant list, access show permission",
+  "proposal list": "proposal, review, change request, change list",
+  "proposal show": "proposal diff, proposal get, proposal review",
+  "proposal approve": "proposal merge, proposal accept, proposal apply, change approve",
+  "proposal reject": "proposal deny, proposal decline, change reject",
+  "proposal withdraw": "proposal cancel, proposal close, proposal delete",
   "access requests": "request list, approval pending, pending",
   "access request": "request create, break glass, breakglass, sudo, elevate",
   "access reject": "deny, decline, request deny, request reject",
@@ -169,7 +174,8 @@ export const notes: Readonly<Record<string, string>> = {
   "configure, project show": `The project is in holdfast.yaml, and ${quotedCommand("env list")} shows its environments.`,
   "server start, server restart, node start, node restart": `To restart a node, run the command line that first started it. For a new one, run ${quotedCommand("server init")}, or ${quotedCommand("server dev")} for development.`,
   move: `To rename a variable, change its name in ${quotedCommand("edit")}.`,
-  "environment disable, environment lock": `To protect an environment, grant only read on it, and let people request more: ${quotedCommand("access approval set")}.`,
+  "environment disable, environment lock": `To protect an environment, grant only list or read on it. People then change it with ${quotedCommand("set", { propose: true })}.`,
+  "propose, proposal create": `Add --propose to the command that makes the change, as in ${quotedCommand("set", "NAME", { propose: true, reason: "TEXT" })}.`,
 };
 
 /** Our flags, and those that mean the same. The first that the command has is offered. */
@@ -198,6 +204,8 @@ export const flagSynonyms: readonly (readonly [ours: string, theirs: string])[] 
   ["--principal", "user actor who"],
   ["--prefix", "path folder"],
   ["--reason", "message m justification"],
+  ["--propose", "review request proposal"],
+  ["--show-values", "reveal values"],
   ["--follow", "tail"],
   ["--include-deleted", "deleted all include-planned-deletion"],
   ["--out", "o out-file output-file"],

@@ -68,6 +68,14 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
     unmatched: { left: "the other side's secrets are the difference", right: "the same" },
   }),
   promote: use("shop/dev/ shop/stage/ API_KEY --yes"),
+  "proposal list": use(["--all", "-e shop/dev/"], {
+    before: ["set LEVEL=warn -e shop/dev/ --propose --reason why"],
+    unmatched: { "--environment": emptyList },
+  }),
+  "proposal show": use("0000000000000000", unknownId),
+  "proposal approve": use("0000000000000000", unknownId),
+  "proposal reject": use("0000000000000000", unknownId),
+  "proposal withdraw": use("0000000000000000", unknownId),
   export: use([
     "- -e shop/dev/",
     "- --from shop/json --format json",

@@ -1,5 +1,6 @@
 // The rows that a reviewer sees never hide a difference between two stored values.
 import assert from "node:assert/strict";
+import { describe, it } from "mocha";
 import { reviewedRows, visibleValue } from "../../../src/contract/environment/reviewed.ts";
 
 function rows(name: string, action: string, was?: string, now?: string): unknown[][] {

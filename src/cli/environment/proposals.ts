@@ -1,0 +1,115 @@
+// The `proposal` commands. A proposal is stored only in the region that takes its environment's
+// writes, so they look for it in every configured region.
+import type { Command } from "commander";
+import { isOutage } from "../../client/call-errors.ts";
+import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
+import type { Proposal } from "../../generated/public-contract.ts";
+import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
+import { isCallError } from "../core/errors.ts";
+import { confirmPlan } from "../core/input.ts";
+import { printWarning, reply, type Output } from "../core/output.ts";
+import { environmentOf } from "../run/project.ts";
+import { mayPrompt, rethrowExplained } from "./propose.ts";
+import { openEnvironment } from "./regions.ts";
+import { reviewOf } from "./review.ts";
+import type { EnvironmentOptions } from "./session.ts";
+
+interface Options extends EnvironmentOptions {
+  readonly all?: true;
+  readonly showValues?: true;
+}
+
+function regionsOf(self: Command): readonly ClientOptions[] {
+  const { otherRegions = [], ...near } = clientOptionsOf(self);
+  return [near, ...otherRegions];
+}
+
+export async function list({ environment, all }: Options, self: Command): Promise<Output> {
+  const listIn = async (client: HoldfastClient, prefix?: string): Promise<readonly Proposal[]> => {
+    const { proposals } = await allPages("proposals", (nextToken) =>
+      client.listProposals({ prefix, includeClosed: all, nextToken }),
+    );
+    return proposals.filter(({ folder }) => folder === (prefix ?? folder));
+  };
+  if (environment !== undefined) {
+    const named = { ...(await environmentOf(environment)), isUnread: true } as const;
+    using session = await openEnvironment(named, "write", self);
+    return tableOf(await listIn(session.client, session.home).catch(rethrowExplained));
+  }
+  const [regions, found, gaps] = [regionsOf(self), [] as Proposal[], [] as string[]];
+  for (const region of regions) {
+    using client = await connect(region);
+    try {
+      found.push(...(await listIn(client)));
+    } catch (error) {
+      if (!isCallError(error) || gaps.length === regions.length - 1) rethrowExplained(error);
+      gaps.push(`The region at ${region.endpoints.join()} is left out: ${error.message}`);
+    }
+  }
+  for (const gap of gaps) printWarning(gap, self);
+  return { ...tableOf(found), isFailure: gaps.length > 0 };
+}
+
+function tableOf(proposals: readonly Proposal[]): Output {
+  return {
+    json: { Proposals: proposals.map((each) => reply("Proposal", each).json) },
+    columns: ["Proposals", "ProposalId", "Status", "Folder", "Proposer", "CreatedDate", "Reason"],
+  };
+}
+
+/** "Not found" is reported only if every region says so. */
+async function inItsRegion(
+  self: Command,
+  work: (client: HoldfastClient) => Promise<Output>,
+): Promise<Output> {
+  let failure: unknown;
+  for (const region of regionsOf(self)) {
+    using client = await connect(region);
+    try {
+      return await work(client);
+    } catch (error) {
+      if (!isCallError(error)) throw error;
+      if (["proposal_not_found", "unknown_operation"].includes(error.code)) failure ??= error;
+      else if (isOutage(error.code)) failure = error;
+      else rethrowExplained(error);
+    }
+  }
+  return rethrowExplained(failure);
+}
+
+export function show(proposalId: string, options: Options, self: Command): Promise<Output> {
+  return inItsRegion(self, async (client) =>
+    reviewOf(await client.getProposal({ proposalId, withValues: true }), options),
+  );
+}
+
+export function approve(proposalId: string, options: Options, self: Command): Promise<Output> {
+  return inItsRegion(self, async (client) => {
+    if (mayPrompt(self)) {
+      const response = await client.getProposal({ proposalId, withValues: true });
+      const { isOwn = false, decidedDate } = response.proposal ?? {};
+      // Otherwise the call below cannot apply anything, and its error says why.
+      if (!isOwn && decidedDate === undefined) {
+        await confirmPlan(reviewOf(response, options).text, {});
+      }
+    }
+    return decided(await client.approveProposal({ proposalId }));
+  });
+}
+
+export function reject(proposalId: string, { reason }: Options, self: Command): Promise<Output> {
+  return inItsRegion(self, (client) => client.rejectProposal({ proposalId, reason }).then(decided));
+}
+
+export function withdraw(proposalId: string, _options: Options, self: Command): Promise<Output> {
+  return inItsRegion(self, (client) => client.withdrawProposal({ proposalId }).then(decided));
+}
+
+function decided({
+  proposal = { changes: [] },
+}: {
+  readonly proposal?: Proposal | undefined;
+}): Output {
+  const { proposalId, folder, status } = proposal;
+  return reply("Proposal", proposal, `The proposal ${proposalId} for ${folder} is ${status}.`);
+}

@@ -1,0 +1,128 @@
+// Sends a plan's changes for review instead of applying them, and offers that after a denial.
+import type { Command } from "commander";
+import { oneLine, printErr } from "../../base/terminal.ts";
+import { commandLine } from "../../contract/commands/remedy.ts";
+import { plainTag } from "../../contract/sensitive.ts";
+import type { Proposal } from "../../generated/public-contract.ts";
+import { splitIntoBatches, type Change } from "../core/batches.ts";
+import { CommandFailure, firstRemedies, isCallError } from "../core/errors.ts";
+import { confirmPlan, maxReasonLength, promptForLine } from "../core/input.ts";
+import { isStructured, type Output } from "../core/output.ts";
+import { labelOf } from "../run/project.ts";
+import { listsAround } from "./checked-batch.ts";
+import type { EnvironmentOptions, Session } from "./session.ts";
+
+interface Planned {
+  readonly changes: readonly Change[];
+  readonly lines: readonly string[];
+  readonly json: object;
+}
+
+/** Throws before the prompt if the server would reject the proposal. */
+export async function propose(
+  session: Session,
+  { changes, lines, json }: Planned,
+  options: EnvironmentOptions,
+): Promise<Output> {
+  const { dryRun = false, yes = false, reason } = options;
+  const label = labelOf(session.environment);
+  if (dryRun || !yes) {
+    await sendProposal(session, changes, { dryRun: true });
+    const text = [...lines, `Would propose this for ${label}.`].join("\n");
+    if (dryRun) return { json: { ...json }, text };
+    await confirmPlan(text, options);
+  }
+  const { proposalId = "", link } = (await sendProposal(session, changes, { reason })) ?? {};
+  const text = [
+    ...(yes ? lines : []),
+    `Proposed for ${label}. Nothing has changed yet: another person must approve it.`,
+    ...(link === undefined ? [] : [`  ${link}`]),
+    `  ${commandLine("proposal approve", proposalId)}`,
+  ].join("\n");
+  return { json: { ...json, ProposalId: proposalId, Link: link }, text };
+}
+
+export async function sendProposal(
+  session: Session,
+  changes: readonly Change[],
+  request: Pick<EnvironmentOptions, "dryRun" | "reason">,
+): Promise<Proposal | undefined> {
+  requireProposable(changes);
+  const plainEnvironments = (await listsAround(session)).map((folders) => ({ folders }));
+  const { proposal } = await session.client
+    .createProposal({ ...request, folder: session.home, changes, plainEnvironments })
+    .catch(rethrowExplained);
+  return proposal;
+}
+
+function requireProposable(changes: readonly Change[]): void {
+  if (splitIntoBatches(changes).length > 1) {
+    const message = "Nothing was proposed: the changes do not fit into one batch";
+    throw new CommandFailure("proposal_too_large", message, "Propose them in several parts.");
+  }
+  const renamed = changes.find(
+    ({ action, description, kmsKeyId, tags = [] }) =>
+      description !== undefined ||
+      tags.some(({ key }) => key !== plainTag) ||
+      (action !== "create" && kmsKeyId !== undefined),
+  );
+  if (renamed === undefined) return;
+  throw new CommandFailure(
+    "invalid_change",
+    `Nothing was proposed: a proposal cannot carry a variable's key, tags or description to ${renamed.name}`,
+    "Ask someone who may write the environment to rename it.",
+  );
+}
+
+/** Replaces the errors whose usual advice does not apply to a proposal. */
+export function rethrowExplained(error: unknown): never {
+  if (isCallError(error) && error.code === "unknown_operation") {
+    const message = "The server runs a release that does not have proposals";
+    throw new CommandFailure(error.code, message, "Upgrade all of the region's nodes first.");
+  }
+  if (isCallError(error) && error.code === "environments_broken") {
+    throw new CommandFailure(error.code, error.message, "Correct that first.");
+  }
+  throw error;
+}
+
+/** Whether a person is there to respond, and has not asked to go without prompts. */
+export function mayPrompt(self: Command): boolean {
+  const { yes, dryRun } = self.opts<EnvironmentOptions>();
+  return process.stdin.isTTY && process.stderr.isTTY && !(yes ?? dryRun) && !isStructured(self);
+}
+
+/** Returns the options with which to propose the denied changes instead, or rethrows `error`. */
+export async function offerProposal(
+  error: unknown,
+  session: Session,
+  changes: readonly Change[],
+  self: Command,
+): Promise<{ readonly propose: true; readonly reason: string }> {
+  const hasFlag = self.options.some(({ long }) => long === "--propose");
+  if (!isCallError(error) || error.code !== "access_denied" || !hasFlag) throw error;
+  if (self.opts<EnvironmentOptions>().force || !(await couldPropose(session, changes))) throw error;
+  firstRemedies.set(error, "To have the change reviewed, add --propose --reason TEXT.");
+  if (!mayPrompt(self)) throw error;
+  const label = oneLine(labelOf(session.environment));
+  printErr(`You may not make this change in ${label}, but you can propose it for review.\n`);
+  for (;;) {
+    const reason = await promptForLine("Reason for the reviewer (leave empty to cancel): ");
+    if (reason === "") throw error;
+    if (reason.length <= maxReasonLength) return { propose: true, reason };
+    printErr(`A reason has at most ${maxReasonLength} characters.\n`);
+  }
+}
+
+async function couldPropose(session: Session, changes: readonly Change[]): Promise<boolean> {
+  try {
+    // Checks first, because a denied call is audited and could raise an alarm.
+    const checks = [{ action: "secretsmanager:DescribeSecret", resource: changes[0]?.name ?? "" }];
+    if ((await session.client.checkPermissions({ checks })).allowed[0] !== true) return false;
+    await sendProposal(session, changes, { dryRun: true });
+    return true;
+  } catch (error) {
+    if (isCallError(error) || error instanceof CommandFailure) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,95 @@
+// A proposal as its reviewer sees it. As in `diff`, secret values need --show-values.
+import { jsonIfAny } from "../../base/json-object.ts";
+import { oneLine } from "../../base/terminal.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { definitionName } from "../../contract/environment/definition.ts";
+import { reviewedRows, visibleValue } from "../../contract/environment/reviewed.ts";
+import type { Content } from "../../contract/environment/variables.ts";
+import { looksLikeSetting } from "../../contract/obvious-settings.ts";
+import type { GetProposalResponse, ReviewedChange } from "../../generated/public-contract.ts";
+import { isoDate, reply, type Output } from "../core/output.ts";
+
+interface Choices {
+  readonly showValues?: true;
+}
+
+export function reviewOf(
+  response: GetProposalResponse,
+  choices: Choices,
+): Output & { readonly text: string } {
+  const { proposal = { changes: [] }, review, obstacle } = response;
+  const { proposalId = "", folder = "" } = proposal;
+  // A closed proposal has no review, but still names its secrets.
+  const changes: readonly ReviewedChange[] =
+    review.length > 0 ? review : proposal.changes.map((each) => ({ ...each, notes: [] }));
+  const shown = changes.map((change) => shownChange(folder, change, choices));
+  const lines = [...headOf(response), "", ...shown.flatMap((each) => each.lines)];
+  if (shown.some(({ isMasked }) => isMasked)) {
+    const command = quotedCommand("proposal show", proposalId, { showValues: true });
+    lines.push("", `To see the masked values, run ${command}.`);
+  }
+  if (obstacle !== undefined) lines.push("", `It cannot be approved now: ${obstacle}`);
+  const json = {
+    ...reply("Proposal", proposal).json,
+    Review: shown.map((each) => each.json),
+    Environments: response.environments,
+    HiddenEnvironments: response.hiddenEnvironments,
+    Obstacle: obstacle,
+  };
+  return { json, text: lines.map(oneLine).join("\n") };
+}
+
+function headOf({
+  proposal = { changes: [] },
+  environments,
+  hiddenEnvironments: hidden = 0,
+}: GetProposalResponse): string[] {
+  const { status, decider, decisionReason, createdDate = 0, expiryDate = 0 } = proposal;
+  const outcome = [status, decider && ` by ${decider}`, decisionReason && `: ${decisionReason}`];
+  return Object.entries({
+    Proposal: `${proposal.proposalId} for ${proposal.folder}`,
+    Status: status === "pending" ? `pending until ${isoDate(expiryDate)}` : outcome.join(""),
+    Proposer: `${proposal.proposer}, at ${isoDate(createdDate)}`,
+    Reason: proposal.reason,
+    Reaches: environments.concat(hidden > 0 ? `${hidden} that you may not see` : []).join(", "),
+    Link: proposal.link,
+  }).flatMap(([label, text]) => (text ? `${label}:`.padEnd(10) + text : []));
+}
+
+interface Shown {
+  readonly lines: readonly string[];
+  readonly json: object;
+  readonly isMasked: boolean;
+}
+
+function shownChange(folder: string, change: ReviewedChange, { showValues }: Choices): Shown {
+  const isDefinition = change.name === definitionName(folder);
+  const spelled = (value: Content): string =>
+    isDefinition ? JSON.stringify(jsonIfAny(String(value)) ?? value) : visibleValue(value);
+  const rows = reviewedRows(folder, change).map(({ name, origin, action, before, after }) => {
+    const isSecret = (value: Content | undefined): boolean =>
+      value !== undefined &&
+      (origin !== undefined || typeof value !== "string" || !looksLikeSetting(name, value));
+    const isMasked = !showValues && !isDefinition && [before, after].some(isSecret);
+    const values = Object.entries({ "-": before, "+": after }).flatMap(([sign, value]) =>
+      value === undefined ? [] : `  ${sign} ${isMasked ? "*****" : spelled(value)}`,
+    );
+    const [Before, After] = (isMasked ? [] : [before, after]).map((value) =>
+      value instanceof Uint8Array ? Buffer.from(value).toString("base64") : value,
+    );
+    const where = origin === undefined ? "" : `  in ${visibleValue(origin).slice(1, -1)}`;
+    const json = { Name: name, Origin: origin, Action: action, Before, After };
+    return { lines: [`${action.padEnd(7)}  ${name}${where}`, ...values], json, isMasked };
+  });
+  const { name: Name, isWithheld: IsWithheld = false, notes } = change;
+  const Notes = notes.map(({ kind, text }) => ({ Kind: kind, Text: text }));
+  return {
+    lines: [
+      ...rows.flatMap(({ lines }) => lines),
+      ...(IsWithheld ? ["  You may not read its values."] : []),
+      ...notes.map(({ text }) => `  Note: ${text}`),
+    ],
+    json: { Name, IsWithheld, Variables: rows.map(({ json }) => json), Notes },
+    isMasked: rows.some(({ isMasked }) => isMasked),
+  };
+}
