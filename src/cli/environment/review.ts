@@ -71,7 +71,8 @@ function shownChange(folder: string, change: ReviewedChange, { showValues }: Cho
       value !== undefined &&
       (origin !== undefined || typeof value !== "string" || !looksLikeSetting(name, value));
     const isMasked = !showValues && !isDefinition && [before, after].some(isSecret);
-    const values = Object.entries({ "-": before, "+": after }).flatMap(([sign, value]) =>
+    const isKept = action === "update" && after === undefined;
+    const values = Object.entries({ [isKept ? "=" : "-"]: before, "+": after }).flatMap(([sign, value]) =>
       value === undefined ? [] : `  ${sign} ${isMasked ? "*****" : spelled(value)}`,
     );
     const [Before, After] = (isMasked ? [] : [before, after]).map((value) =>

@@ -175,7 +175,7 @@ export const notes: Readonly<Record<string, string>> = {
   "server start, server restart, node start, node restart": `To restart a node, run the command line that first started it. For a new one, run ${quotedCommand("server init")}, or ${quotedCommand("server dev")} for development.`,
   move: `To rename a variable, change its name in ${quotedCommand("edit")}.`,
   "environment disable, environment lock": `To protect an environment, grant only list or read on it. People then change it with ${quotedCommand("set", { propose: true })}.`,
-  "propose, proposal create": `Add --propose to the command that makes the change, as in ${quotedCommand("set", "NAME", { propose: true, reason: "TEXT" })}.`,
+  "propose, propose =, propose set, proposal create": `Add --propose to the command that makes the change, as in ${quotedCommand("set", "NAME", { propose: true, reason: "TEXT" })}.`,
 };
 
 /** Our flags, and those that mean the same. The first that the command has is offered. */

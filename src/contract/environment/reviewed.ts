@@ -24,9 +24,9 @@ export function reviewedRows(folder: string, change: ReviewedChange): readonly R
     (value) => value?.secretString ?? value?.secretBinary,
   );
   const whole = [{ name: name.slice(folder.length), action, before, after }];
-  // A change of the mark alone may come without a new value.
-  const hasResult = after !== undefined || action === "delete";
-  if (!hasResult || name === definitionName(folder) || hasRepeatedKey(after)) return whole;
+  // A change of the mark alone has no new value, and a large review leaves out old ones.
+  const lacksSide = action === "update" && [before, after].includes(undefined);
+  if (lacksSide || name === definitionName(folder) || hasRepeatedKey(after)) return whole;
   const [was, now] = [partsOf(folder, name, before), partsOf(folder, name, after)];
   const rows = [...new Map([...was, ...now])].flatMap(([id, { variable, origin }]) => {
     const [old, next] = [was.get(id), now.get(id)];

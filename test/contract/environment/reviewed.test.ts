@@ -47,6 +47,7 @@ describe("a reviewed change, as variables", () => {
     assert.deepEqual(rows(".environment", "update", "{}", now), [
       ["update", ".environment", "{}", now],
     ]);
+    assert.deepEqual(rows("A", "update", undefined, "x"), [["update", "A", undefined, "x"]]);
     assert.deepEqual(rows("db", "delete"), [["delete", "db", undefined, undefined]]);
   });
 
