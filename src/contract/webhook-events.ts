@@ -20,6 +20,8 @@ const subscribable = {
   "access.requested": "Access Requested",
   "access.decided": "Access Request Decided",
   "access.break_glass": "Break-Glass Access Granted",
+  "change.proposed": "Change Proposed",
+  "change.decided": "Proposal Decided",
 } as const;
 
 export const detailTypes = {

@@ -69,6 +69,7 @@ export async function history(
     ({ date = 0, principal, changes, versionIds, labels, tagKeys, isMerged, ...by }) => ({
       Date: isoDate(date),
       Principal:
+        (by.proposedBy === undefined ? "" : `${by.proposedBy}, approved by `) +
         (by.person === undefined ? "" : `${by.personName ?? by.person} as `) +
         (principal?.replace(/^arn:aws:\w+::\d+:/, "") ?? "unknown"),
       Changes: changes.join(", ") + (isMerged === true ? " (merged)" : ""),

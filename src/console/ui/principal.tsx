@@ -8,15 +8,18 @@ export function principalOf({
   principal = "Unknown",
   person: id,
   personName: person = id,
+  proposedBy,
 }: {
   readonly principal?: string;
   readonly person?: string;
   readonly personName?: string;
+  readonly proposedBy?: string;
 }): ReactNode {
   const name = principal.slice(principal.lastIndexOf(":") + 1);
   const who =
     person?.includes("@") === true
       ? shownName(person)
       : [person, name].filter(Boolean).join(" as ");
-  return <span title={principal}>{breakable(who)}</span>;
+  const both = proposedBy === undefined ? who : `${shownName(proposedBy)}, approved by ${who}`;
+  return <span title={principal}>{breakable(both)}</span>;
 }

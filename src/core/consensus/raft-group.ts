@@ -7,7 +7,7 @@ import type { Command, CommandOutcome, Reply, ReplyTo } from "../machine/command
 import type { QueryView } from "../machine/state-view.ts";
 import type { RaftState } from "../raft/state.ts";
 import type { Space } from "../storage/disk-space.ts";
-import type { Principal } from "../access/principal.ts";
+import type { Authors } from "../machine/history.ts";
 
 export interface RaftGroup {
   /** The replicated state as this node has applied it. Read it only behind `readBarrier`. */
@@ -59,11 +59,9 @@ export interface WaitOptions {
   readonly deadlineMs: number;
 }
 
-export interface ProposalOptions extends WaitOptions {
+export interface ProposalOptions extends WaitOptions, Authors {
   /** Rejects with `no_leader` if this node lost leadership after this term, even if regained. */
   readonly inTerm?: Term | undefined;
-  /** The caller, recorded in the history of the secrets that the command changes. */
-  readonly principal?: Principal | undefined;
 }
 
 export interface BarrierOptions extends WaitOptions {

@@ -49,6 +49,13 @@ const onManySecrets: ReadonlySet<Command["kind"]> = new Set([
 /** History entries use state time unless it is more than this far ahead of the clock. */
 const toleratedLeadMs = 1_000;
 
+export interface Authors {
+  /** The caller, recorded in the history of the secrets that the command changes. */
+  readonly principal?: Principal | undefined;
+  /** The person whose change the caller has approved, as `personOf` gives them. */
+  readonly proposer?: string | undefined;
+}
+
 /**
  * The history fields that a proposer adds to an envelope. State time never decreases, so it stays
  * ahead after a fast clock is corrected; the history then takes its timestamps from the clock.
@@ -56,10 +63,10 @@ const toleratedLeadMs = 1_000;
 export function historyStamp(
   view: Pick<StateView, "configuration" | "member">,
   command: Command,
-  principal: Principal | undefined,
+  authors: Authors,
   times: Readonly<Record<"state" | "clock", EpochMs>>,
 ): Pick<Envelope, "author" | "clockAt"> {
-  const author = authorOf(view, command, principal);
+  const author = authorOf(view, command, authors);
   if (author === undefined) return {};
   const isAhead = times.state - times.clock > toleratedLeadMs;
   return isAhead && isShared(view) ? { author, clockAt: times.clock } : { author };
@@ -72,23 +79,31 @@ function isShared(view: Pick<StateView, "configuration" | "member">): boolean {
 function authorOf(
   view: Pick<StateView, "configuration" | "member">,
   command: Command,
-  principal: Principal | undefined,
+  { principal, proposer }: Authors,
 ): string | undefined {
   const changesSecrets = "arn" in command || onManySecrets.has(command.kind);
   if (!changesSecrets || dataFeatureLevel(view) < since.batch) return undefined;
   if (principal === undefined) return "";
+  const start =
+    proposer === undefined
+      ? principal.arn
+      : `${principal.arn} proposed-by=${proposer.replace(/[ %]/g, encodeURIComponent)}`;
   const isDirect = (principal.session ?? principal.person) === undefined;
-  if (isDirect || dataFeatureLevel(view) < since.accountability) return principal.arn;
-  return `${principal.arn} ${personOf(principal)}`;
+  if (isDirect || dataFeatureLevel(view) < since.accountability) return start;
+  return `${start} ${personOf(principal)}`;
 }
 
-/** An author is an ARN (no spaces), then a space and the person if that is not the caller. */
+/**
+ * An author is an ARN (no spaces), then a space and the person if that is not the caller. In an
+ * approved change, `proposed-by=PERSON` precedes the person, who begins with an issuer or a kind of
+ * principal and so cannot imitate it. Earlier releases store it, and show it as part of the person.
+ */
 export function parseAuthor(
   by: string,
-): Readonly<Record<"principal" | "person", string | undefined>> {
-  const space = by.indexOf(" ");
-  if (space === -1) return { principal: by === "" ? undefined : by, person: undefined };
-  return { principal: by.slice(0, space), person: by.slice(space + 1) };
+): Readonly<Record<"principal" | "person" | "proposer", string | undefined>> {
+  const [, principal, proposer, person] =
+    /^([^ ]+)(?: proposed-by=([^ ]+))?(?: (.*))?$/s.exec(by) ?? [];
+  return { principal, person, proposer: proposer?.replace(/%2[05]/g, decodeURIComponent) };
 }
 
 type Stamp = Pick<HistoryEntry, "at" | "by" | "latest" | "batch" | "earliest">;

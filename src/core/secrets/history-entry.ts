@@ -6,7 +6,7 @@ export type LabelChange = readonly [label: string, from: string, to: string];
 export interface HistoryEntry {
   /** By the clock of the region that applied the change. */
   readonly at: number;
-  /** An ARN, then the person if that is not the caller; empty if unknown. */
+  /** The author, which `parseAuthor` reads; empty if unknown. */
   readonly by: string;
   /** The change kinds that changes.proto lists for `HistoryEntry.changes`. */
   readonly changes: readonly string[];
@@ -61,7 +61,7 @@ export function purgedName(id: string): string | undefined {
 }
 
 /** Whether a node made the change: a rotation, or a document that came without its history. */
-export function isByNode({ by }: HistoryEntry): boolean {
+export function isByNode({ by }: Pick<HistoryEntry, "by">): boolean {
   return /^[^ /]*:node\//.test(by);
 }
 

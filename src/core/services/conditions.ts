@@ -7,6 +7,7 @@ import type { SecretEvent } from "../secrets/secret-event.ts";
 import type { IndexName } from "../secrets/queries/index-entries.ts";
 import type { SecretRecord } from "../secrets/secret.ts";
 import { isReplica, isHiddenTombstone } from "../secrets/placement.ts";
+import type { CallerInState } from "./requirements.ts";
 
 export interface Condition extends WebhookEvent {
   /** The condition is announced once while this stays the same. Default: `key`. */
@@ -42,8 +43,10 @@ export interface WebhookEvent {
   readonly detail: Readonly<Record<string, string | number | boolean | null>>;
   /** The secret that the event concerns, with its tags at the time of the event. */
   readonly secret?: Pick<SecretEvent, "name" | "arn" | "tags">;
-  /** The prefix of an access request. */
+  /** The prefix of an access request, or the folder of a proposal. */
   readonly folder?: string;
+  /** Replaces the usual check of whether a webhook's creator may see the event. */
+  readonly isVisibleTo?: (creator: CallerInState) => boolean;
   /** A page of the console. */
   readonly url?: string | undefined;
 }

@@ -125,7 +125,7 @@ function contentsOf(event: SecretEvent): readonly Content[] {
 export function bodyOf(webhook: Webhook, event: WebhookEvent, identity: RegionIdentity): string {
   const { region, account } = identity;
   const { type, summary } = event;
-  if (webhook.format === "slack") return slackBody(`Holdfast ${region}: ${summary}`, event.url);
+  if (webhook.format === "slack") return slackBody(`Holdfast ${region}: ${summary}`, event);
   return JSON.stringify({
     version: "0",
     id: eventId(webhook, event),
@@ -144,7 +144,8 @@ export function bodyOf(webhook: Webhook, event: WebhookEvent, identity: RegionId
 const maxSlackText = 3_000;
 
 /** Escapes `<`, which Slack's mentions and links need. Plain text disables all other markup. */
-function slackBody(message: string, url: string | undefined): string {
+function slackBody(message: string, { type, url }: WebhookEvent): string {
+  const page = type === "change.proposed" || type === "change.decided" ? "proposal" : "request";
   const whole = message.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
   const start = whole.slice(0, maxSlackText - 1).replace(/&\w*$|[\ud800-\udbff]$/, "");
   const text = whole.length > maxSlackText ? `${start}…` : whole;
@@ -156,7 +157,7 @@ function slackBody(message: string, url: string | undefined): string {
       { type: "section", text: { type: "plain_text", text, emoji: false } },
       ...(url === undefined
         ? []
-        : [{ type: "section", text: { type: "mrkdwn", text: `<${url}|Open the request>` } }]),
+        : [{ type: "section", text: { type: "mrkdwn", text: `<${url}|Open the ${page}>` } }]),
     ],
   });
 }

@@ -20,7 +20,7 @@ export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[]
   return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);
 }
 
-type Subject = Pick<WebhookEvent, "type" | "secret" | "folder">;
+type Subject = Pick<WebhookEvent, "type" | "secret" | "folder" | "isVisibleTo">;
 
 /** A webhook's filters, and its creator's permissions as they are at the time of each call. */
 export class Subscription {
@@ -58,7 +58,8 @@ export class Subscription {
   /**
    * Secret events need Watch's permissions. Certificate and backup events need none, as in Status.
    */
-  maySee({ type, secret, folder }: Subject): boolean {
+  maySee({ type, secret, folder, isVisibleTo }: Subject): boolean {
+    if (isVisibleTo !== undefined) return isVisibleTo(this.#creator);
     if (folder !== undefined) return mayOnFolder(this.#creator, "ListAccessRequests", folder);
     if (type === "region.lagging") return this.#may("ListRegions", {});
     if (secret === undefined) return true;

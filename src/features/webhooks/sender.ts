@@ -16,6 +16,7 @@ import { changeEvents, eventId, restatedEvent, type ChangeEvent } from "./events
 import { MovedSecrets, type Doubt } from "./moved-secrets.ts";
 import { Subscription } from "./registry.ts";
 import { attemptTimeoutMs, send, type Attempt } from "./send.ts";
+import { batchedTypes, batchMessage, inBatches } from "./slack-changes.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { webhookTables } from "./tables.ts";
 import type { Condition, WebhookEvent } from "../../core/services/conditions.ts";
@@ -123,28 +124,48 @@ export class Sender {
     const moves = page.events.filter(
       ({ event }) => (isMove(event) || isArrival(event)) && this.#subscription.follows(event),
     );
-    const steps = [...changes, ...moves].sort((one, other) => one.index - other.index);
+    const batches =
+      this.webhook.format === "slack" ? inBatches(changes) : changes.map((each) => [each]);
+    const messages = batches.map((batch) => ({ index: batch[0]?.index ?? 0, batch }));
+    const steps = [...messages, ...moves].sort((one, other) => one.index - other.index);
     if (steps.length === 0) return;
     this.#moved.beginPage(
       page,
-      steps.map((step) => ("event" in step ? step.event : step.secret).name),
+      [...changes, ...moves].map((step) => ("event" in step ? step.event : step.secret).name),
     );
     for (const step of steps) {
       // Hold the cursor while restatements are pending, so that a new leader finds them again.
       if (this.#moved.doubts.size === 0) this.#update({ cursor: step.index - 1 });
-      if (!("event" in step)) await this.#sendChange(step);
+      if (!("event" in step)) await this.#sendTogether(step.batch);
       else if (isArrival(step.event)) await this.#moved.noteArrival(step);
       else if (this.#moved.note(step) === "gap") this.#countFailover();
     }
     await this.#restate();
   }
 
-  async #sendChange(event: ChangeEvent): Promise<void> {
-    const change: IndexedEvent = { index: logIndex(event.index), event: event.secret };
-    const outcome = await this.#deliver(event, async () => !(await this.#moved.isOutdated(change)));
-    if (outcome !== "skipped" || !this.#subscription.maySee(event)) return;
-    this.#drop(event);
-    this.#moved.doubt(change);
+  /** Sends the changes as one message. If one is no longer due, the others make a new message. */
+  async #sendTogether(events: readonly ChangeEvent[]): Promise<void> {
+    const [first] = events;
+    if (first === undefined) return;
+    const isSlack = this.webhook.format === "slack";
+    const message = isSlack ? await batchMessage(this.#deps.services, first, events) : first;
+    let due = events;
+    const isDue = async () => (due = await this.#stillDue(events)).length === events.length;
+    if ((await this.#deliver(message, isDue)) === "skipped") await this.#sendTogether(due);
+  }
+
+  async #stillDue(events: readonly ChangeEvent[]): Promise<readonly ChangeEvent[]> {
+    const subscription = this.#subscription;
+    const current: ChangeEvent[] = [];
+    for (const event of events) {
+      const change: IndexedEvent = { index: logIndex(event.index), event: event.secret };
+      if (!(await this.#moved.isOutdated(change))) current.push(event);
+      else if (subscription.maySee(event)) {
+        this.#drop(event);
+        this.#moved.doubt(change);
+      }
+    }
+    return current.filter((each) => subscription.maySee(each) || subscription.suspension());
   }
 
   /** Counts a gap: the lost region may have left changes unannounced, or announced lost ones. */
@@ -208,10 +229,15 @@ export class Sender {
     }
   }
 
-  /** Unlike a condition, what happened to an access request before the webhook existed is past. */
+  /** Unlike a condition, what happened to a request or proposal before the webhook existed is past. */
   #isWanted(condition: Condition): boolean {
     const isPast = condition.folder !== undefined && condition.at < this.webhook.createdAt;
-    return !isPast && this.#subscription.matches(condition);
+    // The message of the applied batch names both persons.
+    const isRepeated =
+      this.webhook.format === "slack" &&
+      condition.detail["state"] === "applied" &&
+      batchedTypes.every((type) => this.#subscription.matches({ type }));
+    return !isPast && !isRepeated && this.#subscription.matches(condition);
   }
 
   /** False if a later scan shows that the condition has ended, so that it is not announced late. */

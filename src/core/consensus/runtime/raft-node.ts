@@ -250,7 +250,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     return this.#proposer.propose(
       command,
       options,
-      historyStamp(this.view, command, options.principal, {
+      historyStamp(this.view, command, options, {
         state: this.stateTime(),
         clock: this.regionClock.now(),
       }),

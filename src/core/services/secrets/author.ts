@@ -3,13 +3,19 @@ import { parseAuthor } from "../../machine/history.ts";
 import { addressOf } from "../authorization/persons.ts";
 import type { OperationCall } from "../operation-call.ts";
 
-type Author = Readonly<Record<"principal" | "person" | "personName", string | undefined>>;
+type Author = Readonly<Record<"principal" | "person" | "personName", string | undefined>> & {
+  readonly proposedBy?: string;
+};
 
 /** A person is stored as ISSUER#SUBJECT, and shown by the address that they have now. */
-export function authorOf({ deps }: OperationCall, by: string): Author {
+export function authorOf({ deps }: Pick<OperationCall, "deps">, by: string): Author {
   const { known } = deps.access;
-  const author = parseAuthor(by);
-  const [, issuer, subject = ""] = /^([^#]*)#(.*)$/s.exec(author.person ?? "") ?? [];
-  const person = issuer === undefined ? undefined : known.person({ issuer, subject });
-  return { ...author, personName: person && addressOf(known.records, person) };
+  const nameOf = (id = ""): string | undefined => {
+    const [, issuer, subject = ""] = /^([^#]*)#(.*)$/s.exec(id) ?? [];
+    const person = issuer === undefined ? undefined : known.person({ issuer, subject });
+    return person && addressOf(known.records, person);
+  };
+  const { proposer, ...author } = parseAuthor(by);
+  const proposed = proposer !== undefined && { proposedBy: nameOf(proposer) ?? proposer };
+  return { ...author, personName: nameOf(author.person), ...proposed };
 }
