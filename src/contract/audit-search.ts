@@ -40,8 +40,7 @@ export function auditMatcher(filter: AuditFilter): (event: SearchedEvent) => boo
   const conditions: readonly ((event: SearchedEvent) => boolean)[] = [
     ({ eventTime }) => eventTime >= since && eventTime < until,
     ({ eventName }) => action === undefined || eventName.toLowerCase() === plainAction(action),
-    ({ userIdentity }) =>
-      principal === "" || namesOf(userIdentity).some((name) => name?.includes(principal)),
+    (event) => principal === "" || namesOf(event).some((name) => name?.includes(principal)),
     (event) => outcome === undefined || outcomeOf(event) === outcome,
     (event) => secret === undefined || secretsOf(event).some((id) => id.includes(secret)),
     (event) => secretName === undefined || secretsOf(event).map(secretNameIn).includes(secretName),
@@ -50,11 +49,15 @@ export function auditMatcher(filter: AuditFilter): (event: SearchedEvent) => boo
 }
 
 /** The caller, its credential, and everyone in its chain of sessions, also by ARN. */
-function namesOf(identity: SearchedEvent["userIdentity"]): readonly (string | undefined)[] {
+function namesOf(event: SearchedEvent): readonly (string | undefined)[] {
+  const { userIdentity: identity, additionalEventData: { proposedBy, proposedByName } = {} } =
+    event;
+  // The steps of an approved change are also its proposer's.
+  const proposer = typeof proposedBy === "string" ? [proposedBy, String(proposedByName)] : [];
   const { arn, accessKeyId, person, personName, sessionContext } = identity;
   const prefix = `arn:aws:iam::${arn?.split(":")[4] ?? ""}:`;
   const starters = sessionContext?.startedBy?.map((id) => prefix + id) ?? [];
-  return [arn, accessKeyId, person, personName, ...starters];
+  return [arn, accessKeyId, person, personName, ...starters, ...proposer];
 }
 
 /** Undefined if the caller's ARN already identifies the person. */

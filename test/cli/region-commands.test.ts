@@ -27,7 +27,7 @@ describe("holdfast region", () => {
       complete: dryRun === true || requests.filter(([name]) => name === "FailOver").length > 2,
     }),
     CheckReadiness: () => ({ findings }),
-    SwitchOver: () => ({ secrets: 0, waiting: ["db"], complete: false }),
+    SwitchOver: ({ dryRun }) => ({ cancelledProposals: dryRun === true ? ["p1 for shop/"] : [], secrets: 0, waiting: ["db"], complete: false }),
     FailBack: () => ({ to: ["us-east-1"], secrets: 1, complete: true }),
     CompareRegion: () => ({ repaired: 1, undecided: ["db"] }),
     ListPrincipals: () => ({ principals: [{ principal: "user/alice" }] }),
@@ -169,6 +169,13 @@ describe("holdfast region", () => {
       [confirmed.exitCode, scripted.exitCode, scripted.stderr, follows()],
       [0, 0, "", 2],
     );
+  });
+
+  it("lists the proposals that a switchover cancels, before it is confirmed", async () => {
+    for (const flags of [[], ["--dry-run"]]) {
+      const { stderr } = await run(["switchover", "--to", "us-east-1", ...flags]);
+      assert.match(stderr, /cancels these proposals:\n {2}p1 for shop\//);
+    }
   });
 
   it("ends with a failure when a secret has not moved in the time that was given", async () => {

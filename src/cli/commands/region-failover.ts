@@ -66,8 +66,12 @@ export const failoverCommands = [
         to,
         flags.force === true || flags.dryRun === true ? "warn" : "fail",
       );
+      if ((flags.yes ?? flags.dryRun) === undefined) {
+        printCancelled(await client.switchOver({ to, ...scopeOf(flags), dryRun: true }));
+      }
       await confirm(flags, to, `${to} will become the primary for this region's secrets.`);
       const moved = await move(flags, (scope) => client.switchOver({ to, ...scope }));
+      printCancelled(moved);
       const hint = flags.to === undefined && !moved.secrets ? await alreadyActive(client, to) : "";
       const text = movedText(flags, moved, to) + hint;
       return moveOutput("SwitchOverResponse", flags, moved, text);
@@ -117,7 +121,13 @@ export const failoverCommands = [
       ).hideHelp(),
     ])
     .call(async (client, { keepNew, takeNew, ...flags }: FailbackFlags) => {
-      const { to } = await client.failBack({ ...scopeOf(flags), keepNew, takeNew, dryRun: true });
+      const { to, ...plan } = await client.failBack({
+        ...scopeOf(flags),
+        keepNew,
+        takeNew,
+        dryRun: true,
+      });
+      printCancelled(plan);
       const back = to.join(", ");
       if (to.length > 0) await confirm(flags, back, `Secrets will fail back to ${back}.`);
       const moved = await move(flags, (scope) => client.failBack({ ...scope, keepNew, takeNew }));
@@ -206,6 +216,11 @@ function consultedText(
     .join("");
 }
 
+function printCancelled(plan: Pick<SwitchOverResponse, "cancelledProposals">): void {
+  const list = plan.cancelledProposals.map((each) => `  ${oneLine(each)}\n`).join("");
+  if (list !== "") printErr(`The move cancels these proposals:\n${list}`);
+}
+
 function problemsText({ problems }: { readonly problems: readonly string[] }): string {
   return problems.map((each) => `Problem: ${oneLine(each)}\n`).join("");
 }
@@ -249,7 +264,8 @@ function riskText({ from = "", heardAt }: FailOverResponse): string {
   const last = heardAt === undefined ? "never" : new Date(heardAt).toISOString();
   return (
     `Last contact with ${from}: ${last}. Writes that it had not replicated by then are missing ` +
-    "here. If it is still running, it accepts writes until it learns of the failover; they become orphans.\n"
+    "here. If it is still running, it accepts writes until it learns of the failover; they become orphans. " +
+    "Its pending proposals for what moves are cancelled: propose them again here.\n"
   );
 }
 

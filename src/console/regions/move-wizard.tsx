@@ -242,6 +242,9 @@ function Plan({
             "New primary region": to.join(", "),
             Scope: scope,
             "Secrets that move": secrets.toLocaleString("en"),
+            "Proposals that are cancelled": failover
+              ? `Those that are pending in ${failover.from}`
+              : (plan.cancelledProposals ?? []).join(", ") || "None",
           }}
         />
         {secrets === 0 && nothing}

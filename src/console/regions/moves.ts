@@ -10,6 +10,7 @@ export interface Moved {
   readonly complete?: boolean;
   readonly waiting: readonly string[];
   readonly problems?: readonly string[];
+  readonly cancelledProposals?: readonly string[];
   readonly failover?: FailOverResponse;
 }
 

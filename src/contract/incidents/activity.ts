@@ -11,6 +11,8 @@ const withValue = (side: "input" | "output"): readonly string[] =>
   callNames.filter((name) => "secretString" in operations[name][side]);
 export const valueReads = withValue("output");
 export const valueWrites = withValue("input");
+/** The operations that accept or show a proposed value, whose version may never come to exist. */
+export const proposalSightings: readonly string[] = ["CreateProposal", "GetProposal"];
 
 /** Equal for the rows that differ only in their count and time. */
 export function activityKey(activity: Activity): string {

@@ -1,5 +1,5 @@
 // What a leaver created, from the audit log, as far as it still exists.
-import { valueReads, valueWrites } from "./activity.ts";
+import { proposalSightings, valueReads, valueWrites } from "./activity.ts";
 import { codeOf, type Inquiry, type RegionActivity, type Row } from "./inquiry.ts";
 import { commandLine } from "../commands/remedy.ts";
 
@@ -71,7 +71,7 @@ const kinds: Readonly<Record<string, readonly [kind: string, Removal]>> = {
 };
 
 /** Their own requests are among what is revoked. */
-const leavingNothing = [...valueReads, ...valueWrites, "RequestAccess"];
+const leavingNothing = [...valueReads, ...valueWrites, ...proposalSightings, "RequestAccess"];
 
 /** `names`: the leaver's own. */
 export async function creations(

@@ -3,7 +3,7 @@
 import type { ComparedVersion, ValuePart } from "../../generated/public-contract.ts";
 import { pagesOf } from "../pages.ts";
 import type { Acceptance } from "./acceptance.ts";
-import { exposedStates, valueReads, valueWrites } from "./activity.ts";
+import { exposedStates, proposalSightings, valueReads, valueWrites } from "./activity.ts";
 import { someOf } from "./credentials.ts";
 import { batchesOf, type Inquiry, type RegionActivity } from "./inquiry.ts";
 
@@ -12,6 +12,8 @@ export interface Sighting {
   readonly name: string;
   readonly versionId: string;
   readonly how: "read" | "written";
+  /** It was seen in a proposal that is not known to have been applied. */
+  readonly isProposed: boolean;
   readonly at: number;
   readonly region: string;
 }
@@ -44,7 +46,10 @@ export async function knownValues(
   acceptance: Acceptance,
 ): Promise<KnownValues> {
   const search = new Search(inquiry, acceptance);
-  await search.compare(activities.flatMap(sightingIn));
+  const applied = new Set(
+    activities.filter(({ operation }) => operation === "ApproveProposal").map(({ id }) => id),
+  );
+  await search.compare(activities.flatMap((each) => sightingIn(each, applied)));
   await search.findCopies();
   const { exposures, sources } = search;
   return {
@@ -53,15 +58,14 @@ export async function knownValues(
   };
 }
 
-function sightingIn({
-  target: name = "",
-  id,
-  operation = "",
-  ...rest
-}: RegionActivity): Sighting[] {
-  if (!id || ![...valueReads, ...valueWrites].includes(operation)) return [];
-  const how = valueReads.includes(operation) ? "read" : "written";
-  return [{ name, versionId: id, how, at: rest.lastDate, region: rest.region }];
+function sightingIn(
+  { target: name = "", id, operation = "", ...rest }: RegionActivity,
+  applied: ReadonlySet<string | undefined>,
+): Sighting[] {
+  if (!id || ![...valueReads, ...valueWrites, ...proposalSightings].includes(operation)) return [];
+  const how = [...valueReads, "GetProposal"].includes(operation) ? "read" : "written";
+  const isProposed = proposalSightings.includes(operation) && !applied.has(`${name} ${id}`);
+  return [{ name, versionId: id, how, isProposed, at: rest.lastDate, region: rest.region }];
 }
 
 class Search {
@@ -95,14 +99,20 @@ class Search {
         for (const [at, seen] of batch.entries()) {
           const version = compared.versions[at] ?? { parts: [], references: [] };
           results.get(seen)?.push(version);
-          this.#note(seen, version, compared.digestKey);
+          if (!seen.isProposed || !version.isGone) this.#note(seen, version, compared.digestKey);
         }
       }
     });
+    const unapplied = new Set<string>();
     for (const [seen, versions] of results) {
       if (versions.some(({ isOpened }) => isOpened)) continue;
-      this.#unopened[versions.every(({ isGone }) => isGone) ? "gone" : "closed"].add(seen.name);
+      const gone = seen.isProposed ? unapplied : this.#unopened.gone;
+      (versions.every(({ isGone }) => isGone) ? gone : this.#unopened.closed).add(seen.name);
     }
+    if (unapplied.size === 0) return;
+    this.#inquiry.notes.add(
+      `They proposed or viewed changes whose values are not stored, and so were not searched for: ${someOf([...unapplied])}.`,
+    );
   }
 
   #note(seen: Sighting, version: ComparedVersion, key: string | undefined): void {

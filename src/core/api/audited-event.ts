@@ -126,10 +126,17 @@ function additionalDataOf(
 ): AuditFields | undefined {
   const { error } = outcome;
   const grantsAccessTo = subject?.grantsAccessTo;
+  const approval = subject?.approval;
   const additionalEventData =
-    (grantsAccessTo ?? accessRequestId ?? supersedes) === undefined
+    (grantsAccessTo ?? accessRequestId ?? supersedes ?? approval) === undefined
       ? outcome.additionalEventData
-      : { grantsAccessTo, accessRequestId, supersedes, ...outcome.additionalEventData };
+      : {
+          grantsAccessTo,
+          accessRequestId,
+          supersedes,
+          ...approval,
+          ...outcome.additionalEventData,
+        };
   if (allowedBy !== undefined) return { allowedBy, ...additionalEventData };
   const decisionId = decisionIn(error);
   return decisionId === undefined ? additionalEventData : { decisionId, ...additionalEventData };
@@ -275,6 +282,7 @@ interface Reply {
   readonly identityId?: string | undefined;
   /** An access request. */
   readonly request?: { readonly id?: string | undefined } | undefined;
+  readonly proposal?: object | undefined;
   readonly keyMetadata?: { readonly keyId?: string | undefined } | undefined;
   readonly errors?: readonly BatchError[] | undefined;
 }
@@ -294,18 +302,24 @@ export const respondedWith: typeof recordsOf = (request, response) => {
   const { reads, environments = [] } = request.subject ?? {};
   if (reads === undefined) return records;
   const one = { ...request, eventName: "GetSecretValue", source: sourceOf("GetSecretValue") };
+  const { versionId: proposed, proposalId } =
+    (response as ResponseOf<"GetProposal">).proposal ?? {};
   return [
     ...records.map(([each, outcome]) => {
       const isEnvironment = environments.includes(outcome.secrets?.[0] ?? "");
       return [isEnvironment ? { ...each, eventName: "GetEnvironment" } : each, outcome] as const;
     }),
-    ...reads.map(
-      (read) =>
-        [
-          { ...one, allowedBy: undefined, parameters: idOf(read.arn) },
-          reportOf(one, read),
-        ] as const,
-    ),
+    ...reads.map((read) => {
+      const each = { ...one, allowedBy: undefined, parameters: idOf(read.arn) };
+      if (read.versionId !== proposed) return [each, reportOf(one, read)] as const;
+      // A secret that a proposal would create has no ARN yet, and is recorded by its name.
+      const arn = read.arn.replace(/^.*:secret:(.*)-\?+$/, "$1");
+      const parameters = { ...idOf(arn), proposalId };
+      return [
+        { ...each, parameters, subject: undefined },
+        reportOf(one, { ...read, arn }),
+      ] as const;
+    }),
   ];
 };
 
@@ -317,6 +331,7 @@ function recordsOf(
   const reply: Reply = response;
   const own = [request, reportOf(request, reply)] as const;
   if (request.changes !== undefined) return [own, ...recordsOfBatch(request, response)];
+  if (reply.proposal !== undefined) return recordsOfProposal(request, response);
   const operation = publicOperationNamed(request.eventName ?? "");
   const each = operation && operations[operation].auditEach;
   if (each === undefined) return [own];
@@ -336,6 +351,20 @@ function recordsOf(
         ] as const,
     ),
   ];
+}
+
+/** The call's record, and one for each proposed value that its caller wrote. */
+function recordsOfProposal(
+  request: AuditedRequest,
+  { proposal = {} }: ResponseOf<"GetProposal">,
+): readonly (readonly [AuditedRequest, RequestOutcome])[] {
+  const { proposalId, proposer: proposedByName, versionId, changes = [] } = proposal;
+  const own = [request, { additionalEventData: { proposalId, proposedByName } }] as const;
+  if (request.eventName !== "CreateProposal") return [own];
+  const written = changes.filter(({ action }) => action !== "delete");
+  const each = attemptsOf({ ...request, subject: undefined, changes: written as DraftChange[] });
+  const outcome = { additionalEventData: { proposalId, versionId } };
+  return [own, ...each.map((one) => [one, outcome] as const)];
 }
 
 function recordsOfBatch(

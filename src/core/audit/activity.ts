@@ -74,15 +74,30 @@ export class ActivityCounter {
 }
 
 function activityOf(event: AuditEvent, filter: ActivityFilter): Activity | undefined {
-  const { userIdentity: identity, eventName: operation } = event;
+  const { userIdentity: identity } = event;
   const principal = principalOf(identity);
   if (principal === "" || event.eventTime < (filter.since ?? "")) return undefined;
+  const applied = filter.view === "exposure" ? appliedIn(event, filter) : undefined;
+  if (applied !== undefined) return applied;
   const detail = isBy(identity, principal, filter) ? views[filter.view](event) : undefined;
   if (detail === undefined) return undefined;
-  const { target, id, request } = detail;
+  const { operation = event.eventName, target, id, request } = detail;
   if ((filter.secretName ?? target) !== target) return undefined;
   const { personName } = identity;
   return { person: personOf(identity), personName, principal, operation, target, id, request };
+}
+
+/** Shows that a version, which its proposer or approver may have seen, came to exist. */
+function appliedIn(event: AuditEvent, filter: ActivityFilter): Activity | undefined {
+  const person = textOr(event.additionalEventData?.["proposedBy"]);
+  const id = textOr(event.responseElements?.["versionId"]);
+  if (person === undefined || id === undefined || filter.secretName !== undefined) return undefined;
+  const isTheirs =
+    isBy({ type: "Unknown", person }, person, filter) ||
+    isBy(event.userIdentity, principalOf(event.userIdentity), filter);
+  return isTheirs
+    ? { operation: "ApproveProposal", id: `${secretIn(event) ?? ""} ${id}` }
+    : undefined;
 }
 
 /** Empty unless it is a user, a role or a session. */
@@ -117,19 +132,33 @@ function isPerson(
   return isSubject || folded(personName) === folded(name);
 }
 
-type View = (event: AuditEvent) => Pick<Activity, "target" | "id" | "request"> | undefined;
+type View = (
+  event: AuditEvent,
+) => Pick<Activity, "operation" | "target" | "id" | "request"> | undefined;
 
 const views: Readonly<Record<ActivityFilter["view"], View>> = {
   reads: readIn,
   // Any other record still tells under which names the person is known.
   exposure: (event) =>
-    readIn(event) ?? writeIn(event) ?? creationIn(event) ?? accessChangeIn(event) ?? {},
+    proposalIn(event) ??
+    readIn(event) ??
+    writeIn(event) ??
+    creationIn(event) ??
+    accessChangeIn(event) ??
+    {},
   calls: callIn,
 };
 
 function readIn(event: AuditEvent): ReturnType<View> {
   if (!valueReads.includes(event.eventName) || event.errorCode !== undefined) return undefined;
   return versionIn(event, event.additionalEventData?.["versionId"]);
+}
+
+function proposalIn(event: AuditEvent): ReturnType<View> {
+  const { eventName, requestParameters, additionalEventData } = event;
+  if (eventName === "CreateProposal") return versionIn(event, additionalEventData?.["versionId"]);
+  const read = requestParameters?.["proposalId"] === undefined ? undefined : readIn(event);
+  return read && { ...read, operation: "GetProposal" };
 }
 
 function writeIn(event: AuditEvent): ReturnType<View> {

@@ -14,6 +14,7 @@ import { activeRegion } from "../../core/services/regions/new-secrets.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import type { ProposalReceipt, StoredProposal } from "../../generated/record-types.ts";
 import { requireProposable, targetOf } from "./batch.ts";
+import { epochsOf } from "./cancellation.ts";
 import { checkEnvironments, planAsProposer } from "./planning.ts";
 import { closeIfStale, idAt, proposalLimits } from "./records.ts";
 import { stepOf } from "./requirements.ts";
@@ -81,6 +82,7 @@ function newProposal(
     proposed,
     expiresAt: proposed.at + proposalLimits.pendingMs,
     targets: changes.map((change) => targetOf(call, change)),
+    epochs: epochsOf(call.deps.group.view, call.deps.identity.region, changes),
     versionId: entropy.uuid(),
     proposer: encodePrincipal(principal, call.caller),
     sessionsEnded: sessionsEndedOf(principal, access.known),

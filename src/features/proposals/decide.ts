@@ -9,11 +9,12 @@ import {
   PlannedRecords,
   planUntilApplied,
 } from "../../core/services/change-records.ts";
-import { propose, type AuthorizedCall } from "../../core/services/operation-call.ts";
+import type { AuthorizedCall } from "../../core/services/operation-call.ts";
 import { activeRegion, standbyStatus } from "../../core/services/regions/new-secrets.ts";
 import { receiptDigestBytes } from "../../core/services/secrets/batch-change.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import type { StoredProposal } from "../../generated/record-types.ts";
+import { applyAttributed } from "./attribution.ts";
 import { openBatch } from "./batch.ts";
 import { planApproval } from "./planning.ts";
 import { closeProposal, outcomeOf, type Outcome } from "./records.ts";
@@ -62,7 +63,7 @@ export function approve(call: AuthorizedCall, id: string): Promise<StoredProposa
     // Replication reads from a batch's receipt which secrets belong together.
     const results = planned.map(({ result }) => result);
     const content = concat([new Uint8Array(receiptDigestBytes), encodeResponse("ChangeSecrets", { results })]);
-    await propose(call, {
+    await applyAttributed(call, { proposal, changes: batch.changes, results }, {
       kind: "change_secrets",
       secrets: planned.map(({ batched, secret: { before } }) => ({
         ...batched,

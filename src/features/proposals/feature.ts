@@ -1,6 +1,7 @@
 // Reviewed changes: one stored batch, which another person's approval applies. See DESIGN.md.
 import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
 import { environments } from "../environments/feature.ts";
+import { proposalEvents } from "./events.ts";
 import { proposalHandlers } from "./handlers.ts";
 import { proposalRequirements } from "./requirements.ts";
 import { startProposalSweep } from "./sweep.ts";
@@ -15,6 +16,7 @@ export const proposals = defineFeature({
   needs: [environments],
   requirements: proposalRequirements,
   tables: proposalTables,
+  conditions: proposalEvents,
   start(node: Node) {
     const { enabled, url } = node.consoleSettings;
     const sweep = startProposalSweep(node);

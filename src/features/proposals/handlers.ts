@@ -8,6 +8,7 @@ import { isMet } from "../../core/services/requirements.ts";
 import type { StoredProposal } from "../../generated/record-types.ts";
 import { createProposal } from "./create-proposal.ts";
 import { approve, decline, needProposal, outcomeNow } from "./decide.ts";
+import { linkTo } from "./events.ts";
 import { isByCaller, mayDecide, maySee, toCall } from "./requirements.ts";
 import { reviewOf } from "./review.ts";
 import { proposalTables } from "./tables.ts";
@@ -20,7 +21,8 @@ const pageLimits = { proposals: 100, scannedSecrets: 2_000 };
 export function proposalHandlers(consoleUrl?: string): HandlersFor<OperationOf<"Proposals">> {
   const view = (call: AuthorizedCall, proposal: StoredProposal): Proposal => ({
     ...viewOf(call, proposal),
-    link: consoleUrl && `${consoleUrl}/console/proposals/${proposal.id}`,
+    link: linkTo(consoleUrl, proposal.id),
+    versionId: proposal.versionId,
   });
   return {
     async CreateProposal(call, request) {

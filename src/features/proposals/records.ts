@@ -1,11 +1,12 @@
 // The status of a proposal, and the one way to close it.
-import type { StateView } from "../../core/machine/state-view.ts";
+import type { QueryView } from "../../core/machine/state-view.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
 import { isHiddenTombstone } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
 import type { ProposalStep, StoredProposal } from "../../generated/record-types.ts";
+import { cancellationOf } from "./cancellation.ts";
 import { proposalTables } from "./tables.ts";
 
 /** Listed in docs/reference/limits.md. */
@@ -41,12 +42,14 @@ export function pinOf(secret: SecretRecord | undefined): string {
 
 /** What is true now, although the record may still say `pending`. */
 export function outcomeOf(
-  view: Pick<StateView, "secret">,
+  view: QueryView,
   proposal: StoredProposal,
   now: number,
 ): Outcome {
   const { status, decided, decisionReason, expiresAt, targets } = proposal;
   if (status !== "pending") return { status, decided, decisionReason };
+  const cancellation = cancellationOf(view, proposal);
+  if (cancellation !== undefined) return { status: "cancelled", decisionReason: cancellation };
   if (expiresAt <= now) return { status: "expired" };
   const changed = targets.find(({ name, pin }) => pinOf(view.secret(name)) !== pin);
   if (changed === undefined) return { status };
@@ -72,7 +75,7 @@ export function closeProposal(
 
 /** Stores that a proposal has expired or is outdated. Returns its status. */
 export function closeIfStale(
-  view: Pick<StateView, "secret">,
+  view: QueryView,
   records: PlannedRecords,
   id: string,
   now: number,

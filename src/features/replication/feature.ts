@@ -25,6 +25,7 @@ import type { ServiceDeps } from "../../core/services/deps.ts";
 import { requireNotOnHold } from "../../core/storage/recovery-hold.ts";
 import type { RegionServiceDeps } from "./known-regions.ts";
 import { healthSource } from "./protection/health-source.ts";
+import { proposals } from "../proposals/feature.ts";
 import { ActiveRegion } from "./active-region.ts";
 
 interface Settings {
@@ -44,7 +45,7 @@ export type PortRoute = (received: LinkCallReceived) => Promise<Uint8Array> | un
 
 export const replication = defineFeature({
   name: "replication",
-  needs: [people, rotation],
+  needs: [people, proposals, rotation],
   requirements: { ...regionRequirements, ...orphanRequirements },
   tables: replicationTables,
   conditions: laggingRegions,

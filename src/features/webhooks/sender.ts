@@ -229,7 +229,7 @@ export class Sender {
     }
   }
 
-  /** Unlike a condition, what happened to a request or proposal before the webhook existed is past. */
+  /** What happened to a request or proposal before the webhook existed is not announced. */
   #isWanted(condition: Condition): boolean {
     const isPast = condition.folder !== undefined && condition.at < this.webhook.createdAt;
     // The message of the applied batch names both persons.

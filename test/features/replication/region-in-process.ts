@@ -1,4 +1,5 @@
 // One region of a fleet in one thread: real services over a real state machine with real keys.
+import { proposalHandlers } from "../../../src/features/proposals/handlers.ts";
 import assert from "node:assert/strict";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { clusterId, nodeId } from "../../../src/base/ids.ts";
@@ -182,6 +183,7 @@ export class RegionInProcess {
       ...this.health.handlers,
       ...leaseHandlers(this.leases),
       ...webhookHandlers,
+      ...proposalHandlers(),
       ...incidentHandlers,
       ...identityHandlers(this.#wire),
       ...listenerHandlers,

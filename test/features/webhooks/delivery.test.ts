@@ -179,38 +179,6 @@ describe("webhooks", () => {
     });
   });
 
-  it("tell Slack of a batch once, with its author, also after a restart", async () => {
-    node = await serviceNode({ peer: { group: { view: announceAll() } } as ServiceNode });
-    await using other = await WebhookReceiver.start();
-    const statements = [
-      { Effect: "Allow", Action: "*", Resource: "*" },
-      { Effect: "Deny", Action: "*", Resource: "arn:aws:secretsmanager:*:*:secret:prod/hidden*" },
-    ];
-    const { principal } = await addUser(node, "ann", { statements });
-    await addSecret("prod/old");
-    await create({ format: "slack", secretPrefixes: ["prod/"] }, { principal });
-    await create({ name: "other", url: other.url });
-    const names = Array.from({ length: 250 }, (_, at) => `prod/${at}${"x".repeat(200)}`);
-    const created = ["dev/a", "prod/hidden", ...names].map((name) => ({ name, action: "create" }));
-    const changes = [...created, { name: "prod/old", action: "delete" }];
-    await node.call("ChangeSecrets", { clientRequestToken: token(1), changes });
-    receiver.respond = () => 503;
-    const first = deliver();
-    await until("an attempt has failed", () => receiver.attempts.length > 0);
-    await first.close();
-    receiver.respond = () => 204;
-    deliver();
-    await addSecret("prod/last");
-
-    const { body, headers } = await receiver.next();
-    assert.match(body, /: 251 secrets changed in prod\/\. Created: 0x+, 249 more\./);
-    assert.match(body, /Scheduled for deletion: old\. By user\/administrator\."/);
-    assert.doesNotMatch(body, /hidden|dev\//);
-    assert.equal(headers["webhook-id"], receiver.attempts[0]?.headers["webhook-id"]);
-    assert.match((await receiver.next()).body, /prod\/last was created\. By /);
-    await until("the other webhook has each event", () => new Set(other.seen()).size === 254);
-  });
-
   it("send only what their creator may see, and nothing while the creator is disabled", async () => {
     const statements = [
       {

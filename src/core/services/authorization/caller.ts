@@ -52,6 +52,8 @@ export interface RequestSubject {
   reads?: readonly Readonly<Record<"arn" | "versionId", string>>[] | undefined;
   /** The ARNs of the environments that the response has in place of secrets. */
   environments?: readonly string[] | undefined;
+  /** The proposal that a batch applies. `proposedBy` is a person, as in the audit log. */
+  approval?: Readonly<Record<"proposalId" | "proposedBy" | "proposedByName", string>> | undefined;
 }
 
 /** What a transport knows about a call besides its origin. */

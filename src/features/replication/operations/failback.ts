@@ -12,7 +12,7 @@ import { probe, reached, type RegionWire } from "../region-wire.ts";
 import { closeTakeover, endTakeover } from "../takeover.ts";
 import { FailbackReview } from "./failback-review.ts";
 import { handOverIdentities } from "./identity-handlers.ts";
-import { movesAll, optionsOf, probing, requireSelection } from "./move-request.ts";
+import { movesAll, optionsOf, probing, proposalsInPlan, requireSelection } from "./move-request.ts";
 import { identityHome } from "../identity-source.ts";
 import { isRebuilt, requireNotRebuilt } from "../peer-gaps.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
@@ -49,6 +49,7 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
       waiting: moved.waiting.filter(nameVisibleTo(call)),
       complete,
       problems,
+      ...(await proposalsInPlan(call, options, { destination: review.destinationOf.bind(review) })),
     };
   };
 }

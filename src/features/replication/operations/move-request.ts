@@ -12,10 +12,12 @@ import {
 } from "../../../core/services/regions/protection-rules.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { requireKnown } from "../known-regions.ts";
-import { isInScope, type MoveOptions } from "../move-primaries.ts";
+import { isInScope, type Handover, type MoveOptions } from "../move-primaries.ts";
 import { requireNotRebuilt } from "../peer-gaps.ts";
 import { probe, reached, type RegionWire } from "../region-wire.ts";
 import { since } from "../../../contract/feature-levels.ts";
+import { cancelledBy } from "../../proposals/move-plan.ts";
+import { identityHome } from "../identity-source.ts";
 import { failedReplicas } from "../sending/failed-replicas.ts";
 import { isTooNewFor } from "../sending/packed-item.ts";
 
@@ -48,6 +50,22 @@ export async function requireSelection(
   const isNamed = (name: string): boolean => isInScope(options, name);
   for await (const _secret of sharedSecrets(deps.group.view, isThere, { isNamed })) return;
   throw refuseCall("selection_empty", { selection: options.name ?? `${options.prefix}*`, region });
+}
+
+/** `to` is undefined for a failback. */
+export async function proposalsInPlan(
+  call: OperationCall,
+  options: MoveOptions,
+  { to, destination }: Pick<Handover, "destination"> & { readonly to?: string },
+): Promise<{ readonly cancelledProposals?: readonly string[] }> {
+  if (options.mode !== "dry_run") return {};
+  const home = identityHome(call.deps.group.view);
+  const isShared = home?.regions.includes(to ?? home.before ?? "") === true;
+  const cancelledProposals = await cancelledBy(call, {
+    movesIdentities: isShared && movesAll({ ...options, mode: "carry_out" }),
+    moves: (secret) => isInScope(options, secret.name) && destination(secret) !== undefined,
+  });
+  return cancelledProposals.length === 0 ? {} : { cancelledProposals };
 }
 
 /** Whether the region has a replica, or has yet to remove one. */

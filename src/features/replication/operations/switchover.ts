@@ -10,6 +10,7 @@ import {
   movesAll,
   optionsOf,
   probing,
+  proposalsInPlan,
   requireSelection,
 } from "./move-request.ts";
 import { endTakeover } from "../takeover.ts";
@@ -33,6 +34,7 @@ export function switchOver(wire: RegionWire): Handler<"SwitchOver"> {
     const isConfirmed = !movesAll(options) || (await handOverIdentities(call, to, isFollower));
     const complete = isComplete && isConfirmed;
     if (complete && movesAll(options)) await endTakeover(call, to);
-    return { secrets, waiting: waiting.filter(nameVisibleTo(call)), complete };
+    const proposals = await proposalsInPlan(call, options, { ...handover, to });
+    return { secrets, waiting: waiting.filter(nameVisibleTo(call)), complete, ...proposals };
   };
 }
