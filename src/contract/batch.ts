@@ -19,11 +19,15 @@ export function changeBytes(change: DraftChange): number {
 }
 
 /** Throws `proposal_too_large`. */
-export function requireProposalSize({ changes = [], plainEnvironments }: DraftOf<"CreateProposal">): void {
+export function requireProposalSize({
+  changes = [],
+  plainEnvironments,
+}: DraftOf<"CreateProposal">): void {
   const limits = { maxChanges: batchLimits.changes, maxBytes: maxProposalBytes };
   const fits =
     changes.length <= limits.maxChanges &&
-    encodeRequest("ChangeSecrets", { changes, plainEnvironments }).fill(0).length <= limits.maxBytes;
+    encodeRequest("ChangeSecrets", { changes, plainEnvironments }).fill(0).length <=
+      limits.maxBytes;
   if (!fits) throw refuseCall("proposal_too_large", limits);
 }
 

@@ -59,7 +59,8 @@ describe("a whole node on a clock that the test moves", () => {
   it("closes a proposal after seven days, and forgets it after 30", async () => {
     const changes = [{ name: "new/KEY", action: "create", versions: [{ secretString: "value" }] }];
     await node.client.createProposal({ folder: "new/", reason: "A launch", changes });
-    const listed = async () => (await node.client.listProposals({ includeClosed: true })).proposals[0];
+    const listed = async () =>
+      (await node.client.listProposals({ includeClosed: true })).proposals[0];
 
     clock.advance(7 * dayMs + minuteMs);
     await until("it is closed", async () => (await listed())?.decidedDate !== undefined);

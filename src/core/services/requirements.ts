@@ -34,7 +34,10 @@ import type { Resource } from "./authorization/resource.ts";
 import type { ServiceDeps } from "./deps.ts";
 import type { AuthorizedCall, Handler, OperationCall } from "./operation-call.ts";
 
-export interface Permission extends Pick<Requester, "context" | "awsActions" | "allowedByDefault" | "review"> {
+export interface Permission extends Pick<
+  Requester,
+  "context" | "awsActions" | "allowedByDefault" | "review"
+> {
   readonly action: string;
   /** Absent: `*`. */
   readonly resource: Resource | undefined;

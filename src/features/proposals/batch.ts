@@ -1,4 +1,4 @@
-// What a proposal may hold, and how it is read back. The review shows every field that is allowed here.
+// What a proposal may hold, and how it is read back. The review shows every allowed field.
 import { assert } from "../../base/assert.ts";
 import { decodeRequest } from "../../contract/codec.ts";
 import {
@@ -61,7 +61,10 @@ export function requireProposable(call: OperationCall, folder: string, change: C
   if (problem !== undefined) throw invalidChange(name, problem);
 }
 
-export function targetOf(call: CallerInState, { versions = [], ...change }: Change): ProposalTarget {
+export function targetOf(
+  call: CallerInState,
+  { versions = [], ...change }: Change,
+): ProposalTarget {
   const { name } = change;
   const { secret } = lookUpSecret(call, name);
   const written = secret === undefined ? "create" : secret.deletion ? "restore" : "update";

@@ -1,6 +1,7 @@
-// CreateProposal. Nothing that it returns or throws depends on a value that the caller may not read.
-import { hasSameBytes, hex } from "../../base/bytes.ts";
+// CreateProposal. No response or error depends on a value that the caller may not read.
+import { hasSameBytes, hex, utf8 } from "../../base/bytes.ts";
 import { Plaintext } from "../../base/plaintext.ts";
+import { isSameSecret } from "../../base/same-secret.ts";
 import { encodeRequest } from "../../contract/codec.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { RequestOf } from "../../contract/operations.ts";
@@ -38,7 +39,7 @@ export async function createProposal(
   const digest = call.keyring.fingerprint(home, json);
   const repeated = (records: RecordReader): StoredProposal | undefined => {
     const { receipts = [] } = records.get(tables.proposalAuthor, author) ?? {};
-    const receipt = dryRun ? undefined : receipts.find((each) => each.token === token);
+    const receipt = dryRun ? undefined : receipts.find((each) => isSameSecret(utf8(each.token), utf8(token)));
     if (receipt === undefined) return undefined;
     if (!hasSameBytes(receipt.digest, digest)) throw refuseCall("batch_token_in_use", {});
     return records.get(tables.proposal, receipt.id);

@@ -134,7 +134,10 @@ export async function checkEnvironments(
   for (const { source, hidden } of await overridesOf(call, folder, changes, unreadable)) {
     if (hidden.rotation?.isEnabled !== true || !hidden.name.startsWith(source.prefix)) continue;
     const login = isDescribable(call, hidden) ? hidden.name : "another secret";
-    throw invalidChange(source.secret.name, `It would hide a variable of ${login}, which is rotated.`);
+    throw invalidChange(
+      source.secret.name,
+      `It would hide a variable of ${login}, which is rotated.`,
+    );
   }
   const lists = plainEnvironments.map(({ folders = [] }) => folders);
   const isCovered =

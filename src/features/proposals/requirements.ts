@@ -2,11 +2,7 @@
 // the proposal's secrets. Nothing here needs a value, so a listing decrypts nothing.
 import { compileGrant } from "../../core/access/grant-policy.ts";
 import type { AttachedPolicy } from "../../core/access/decide.ts";
-import {
-  federatedPersonOf,
-  personIdsOf,
-  personOf,
-} from "../../core/access/principal.ts";
+import { federatedPersonOf, personIdsOf, personOf } from "../../core/access/principal.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { OperationOf } from "../../contract/operations.ts";
 import { displayName } from "../../core/services/access/holder-names.ts";
@@ -81,12 +77,24 @@ export function maySee(call: CallerInState, { proposed, targets }: StoredProposa
 
 /** What a proposer is planned with, in addition to their own policies. */
 export function writeGrant(prefix: string): AttachedPolicy {
-  return { name: "proposal", policy: compileGrant({ level: "write", prefix }) ?? { statements: [] } };
+  return {
+    name: "proposal",
+    policy: compileGrant({ level: "write", prefix }) ?? { statements: [] },
+  };
 }
 
 /** What the steps of a change require. Planning the batch has the last word. */
-function* toWrite(call: CallerInState, { action, hasValue, outline }: ProposalTarget): Generator<Requirement> {
-  const { name, tags, kmsKeyId, removeTagKeys: tagKeys, recoveryWindowInDays } = JSON.parse(outline) as Change;
+function* toWrite(
+  call: CallerInState,
+  { action, hasValue, outline }: ProposalTarget,
+): Generator<Requirement> {
+  const {
+    name,
+    tags,
+    kmsKeyId,
+    removeTagKeys: tagKeys,
+    recoveryWindowInDays,
+  } = JSON.parse(outline) as Change;
   const [table, secretId] = [secretRequirements, name];
   if (action === "create") yield* required(table, call, "CreateSecret", { name, tags, kmsKeyId });
   if (action === "restore") yield* required(table, call, "RestoreSecret", { secretId });
@@ -100,7 +108,11 @@ function* toWrite(call: CallerInState, { action, hasValue, outline }: ProposalTa
   yield inBatch(secretResource(call, { secretId }));
 }
 
-function* toChange(call: CallerInState, targets: readonly ProposalTarget[], grant?: AttachedPolicy): Generator<Requirement> {
+function* toChange(
+  call: CallerInState,
+  targets: readonly ProposalTarget[],
+  grant?: AttachedPolicy,
+): Generator<Requirement> {
   for (const target of targets) {
     for (const each of toWrite(call, target)) yield { ...each, review: { grant } };
   }
@@ -116,26 +128,39 @@ export function mayDecide(call: CallerInState, { proposed, targets }: StoredProp
 }
 
 /** A proposal that the caller may not see is authorized as one that does not exist. */
-function* onProposal(scope: Scope, { proposalId }: PartialRequest<"ApproveProposal">): Generator<Requirement, StoredProposal | undefined> {
+function* onProposal(
+  scope: Scope,
+  { proposalId }: PartialRequest<"ApproveProposal">,
+): Generator<Requirement, StoredProposal | undefined> {
   const found = proposalId && scope.records.get(proposalTables.proposal, proposalId);
   const proposal = found && maySee(scope, found) ? found : undefined;
   yield* toCall(scope, scope.operation, proposal?.targets ?? []);
   return proposal;
 }
 
-function* toDecide(scope: Scope, request: PartialRequest<"ApproveProposal">): Generator<Requirement> {
+function* toDecide(
+  scope: Scope,
+  request: PartialRequest<"ApproveProposal">,
+): Generator<Requirement> {
   const proposal = yield* onProposal(scope, request);
   if (proposal === undefined) return;
   if (isByCaller(scope, proposal.proposed)) throw refuseCall("own_proposal", {});
   if (["pending", "outdated"].includes(proposal.status)) yield* toChange(scope, proposal.targets);
 }
 
-function* toCreate(scope: Scope, { folder, changes = [] }: PartialRequest<"CreateProposal">): Generator<Requirement> {
+function* toCreate(
+  scope: Scope,
+  { folder, changes = [] }: PartialRequest<"CreateProposal">,
+): Generator<Requirement> {
   yield* toPropose(scope, changes);
   if (folder === undefined) return;
   // The handler rejects the others as invalid.
   const inside = changes.filter(({ name }) => name.startsWith(folder));
-  yield* toChange(scope, inside.map((change) => targetOf(scope, change)), writeGrant(folder));
+  yield* toChange(
+    scope,
+    inside.map((change) => targetOf(scope, change)),
+    writeGrant(folder),
+  );
 }
 
 export const proposalRequirements: RequirementTable<OperationOf<"Proposals">> = {

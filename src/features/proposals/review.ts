@@ -1,4 +1,4 @@
-// Derives the review from the stored batch, so that a proposer cannot show one thing and apply another.
+// Derives the review from the stored batch, so that nobody can show one thing and apply another.
 import { unmintedArn } from "../../base/arn.ts";
 import {
   concernsDefinition,
@@ -26,6 +26,7 @@ import { secretRequirements } from "../../core/services/secrets/requirements.ts"
 import type { StoredProposal } from "../../generated/record-types.ts";
 import { reachedBy } from "../environments/check-batch.ts";
 import { maySeeDefinition, readDefinition } from "../environments/definitions.ts";
+import { withSnapshot } from "../environments/resolution.ts";
 import { isDescribable, versionIdOf } from "../environments/sources.ts";
 import { environmentAround, openBatch } from "./batch.ts";
 import { overridesOf, planApproval, silently, sourcesOf, type Override } from "./planning.ts";
@@ -47,11 +48,17 @@ export async function reviewOf(
 ): Promise<Review> {
   const { id, folder, targets } = proposal;
   using batch = openBatch(call, id);
-  const reached = await reachedBy(call, targets.map(({ name }) => name));
+  const reached = await reachedBy(
+    call,
+    targets.map(({ name }) => name),
+  );
   const environments = reached.filter((each) => maySeeDefinition(call, each));
   const overrides = await overridesOf(call, folder, batch.changes, "skip").catch(
     (error: unknown) => void messageOf(error),
   );
+  const hasOwnKeys = await withSnapshot(call, [folder], async ({ folders: [only] }) =>
+    only?.members.some((each) => each.kmsKeyId !== undefined && isDescribable(call, each)),
+  ).catch((error: unknown) => void messageOf(error));
   const obstacle = mayDecide(call, proposal)
     ? await planApproval(silently(call), proposal, batch).then(() => undefined, messageOf)
     : undefined;
@@ -59,7 +66,7 @@ export async function reviewOf(
   if (outcomeOf(call.deps.group.view, proposal, call.deps.clock.now()).status !== "pending") {
     return {};
   }
-  const reviewer = new Reviewer(call, proposal, overrides ?? []);
+  const reviewer = new Reviewer(call, proposal, { overrides, hasOwnKeys });
   const review = batch.changes.map((change, at) => ({
     name: change.name,
     action: targets[at]?.action,
@@ -74,21 +81,28 @@ function messageOf(error: unknown): string {
   throw error;
 }
 
-function note(kind: string, text: string): Note {
+function note(kind: Note["kind"], text: string): Note {
   return { kind, text };
+}
+
+/** Each is undefined if the folder cannot be read. */
+interface Surroundings {
+  readonly overrides: readonly Override[] | undefined;
+  /** Whether a secret of the folder has another key than the default one. */
+  readonly hasOwnKeys: boolean | undefined;
 }
 
 class Reviewer {
   readonly #call: AuthorizedCall;
   readonly #proposal: StoredProposal;
-  readonly #overrides: readonly Override[];
+  readonly #around: Surroundings;
   readonly #home: string;
   #beforeBytes = 0;
 
-  constructor(call: AuthorizedCall, proposal: StoredProposal, overrides: readonly Override[]) {
+  constructor(call: AuthorizedCall, proposal: StoredProposal, around: Surroundings) {
     this.#call = call;
     this.#proposal = proposal;
-    this.#overrides = overrides;
+    this.#around = around;
     this.#home = environmentAround(call, proposal.folder) ?? proposal.folder;
   }
 
@@ -96,6 +110,9 @@ class Reviewer {
     const { secret } = lookUpSecret(this.#call, change.name);
     const notes = [...notesOnMetadata(this.#home, change, secret)];
     if (concernsDefinition(change.name)) return this.#definition(change, secret, notes);
+    if (secret === undefined && !change.kmsKeyId && this.#around.hasOwnKeys === true) {
+      notes.push(note("key", "It gets the default key, unlike other secrets of the folder."));
+    }
     const isWithheld = !isMet(this.#call, this.#toRead(change, secret));
     const isShown = wanted === "values" && !isWithheld;
     if (isShown || !isNamedByValue(this.#home, change)) notes.push(...this.#notesOnNames(change));
@@ -138,10 +155,15 @@ class Reviewer {
     const versionId = versionIdOf(secret);
     if (versionId === undefined) return undefined;
     if (this.#beforeBytes > maxBeforeBytes) {
-      notes.push(note("omitted", "Its current value is not shown, because the review is too large."));
+      notes.push(
+        note("omitted", "Its current value is not shown, because the review is too large."),
+      );
       return undefined;
     }
-    const { secretString, secretBinary } = readVersion(this.#call, secret, { versionId, label: undefined });
+    const { secretString, secretBinary } = readVersion(this.#call, secret, {
+      versionId,
+      label: undefined,
+    });
     this.#beforeBytes += Buffer.byteLength(secretString ?? secretBinary ?? "");
     this.#audit(secret.arn, versionId);
     return { secretString, secretBinary };
@@ -166,7 +188,7 @@ class Reviewer {
     for (const { name } of sourcesOf(this.#home, change)) {
       if (isReservedInProject(name)) yield note("guarded", `${name} controls ${powerOf(name)}.`);
     }
-    for (const { source, hidden } of this.#overrides) {
+    for (const { source, hidden } of this.#around.overrides ?? []) {
       if (source.secret.name !== change.name || !isDescribable(this.#call, hidden)) continue;
       const rotated = hidden.rotation?.isEnabled === true ? ", which is rotated" : "";
       yield note("override", `Until now, ${source.name} comes from ${hidden.name}${rotated}.`);
@@ -177,7 +199,8 @@ class Reviewer {
   #definition(change: Change, secret: SecretRecord | undefined, notes: Note[]): Reviewed {
     const { folder } = this.#proposal;
     if (!maySeeDefinition(this.#call, folder)) return { isWithheld: true, notes };
-    const old = secret && definesEnvironment(secret) ? readDefinition(this.#call, secret) : undefined;
+    const old =
+      secret && definesEnvironment(secret) ? readDefinition(this.#call, secret) : undefined;
     const before = old && { secretString: definitionText(old) };
     const { secretString = "", secretBinary } = change.versions?.[0] ?? {};
     const text = secretBinary ? String(contentOf(secretBinary)) : secretString;
@@ -205,18 +228,24 @@ function* notesOnMetadata(
 ): Generator<Note> {
   const { name, kmsKeyId, versions = [], removeTagKeys = [], recoveryWindowInDays: days } = change;
   const hasValue = versions.length > 0;
-  const mark = markIn([...completeTags(change.tags ?? []), ...((hasValue && secret?.tags) || [])]);
+  const mark = markIn([...completeTags(change.tags ?? []), ...(hasValue ? (secret?.tags ?? []) : [])]);
   if (removeTagKeys.includes(plainTag)) {
     yield note("mark", "It will no longer be marked as a setting.");
   } else if (mark !== undefined) {
     const which = hasValue ? "The new value" : "The value stays, and";
-    yield note("mark", `${which} is marked as a setting (${plainTag}=${mark}), which is not masked.`);
+    yield note(
+      "mark",
+      `${which} is marked as a setting (${plainTag}=${mark}), which is not masked.`,
+    );
   }
   if (kmsKeyId) yield note("key", `It is encrypted with the key ${kmsKeyId}.`);
   if (days !== undefined) yield note("restore", `It can be restored for ${days} days.`);
   if (secret === undefined || !hasValue) return;
   if (secret.deletion !== undefined) {
-    yield note("restore", "It restores a deleted secret, with its earlier versions and its policy.");
+    yield note(
+      "restore",
+      "It restores a deleted secret, with its earlier versions and its policy.",
+    );
   } else if (isNamedByValue(home, secret) && !concernsDefinition(name)) {
     yield note("override", "It replaces the whole secret, which may hold several variables.");
   }

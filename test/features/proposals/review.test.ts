@@ -15,7 +15,7 @@ const readsSettings = {
   Condition: { StringEquals: { "aws:ResourceTag/holdfast:plain": "true" } },
 };
 
-function put(name: string, secretString: string, more?: SecretChange): SecretChange {
+function put(name: string, secretString: string, more?: Partial<SecretChange>): SecretChange {
   return { name: folder + name, action: "put", versions: [{ secretString }], ...more };
 }
 
@@ -43,6 +43,16 @@ describe("a proposed change", () => {
     const kinds = async (by = t.lee) => (await reviewed(id, by))?.notes?.map(({ kind }) => kind);
     assert.deepEqual(await kinds(), ["mark", "key", "guarded", "reference"]);
     assert.deepEqual(await kinds(t.dana), ["mark", "key", "guarded"]);
+  });
+
+  it("has the default key pointed out where its neighbours have another", async () => {
+    const id = await propose(put("KEY", "new"));
+    assert.deepEqual((await reviewed(id))?.notes, []);
+
+    const { keyId: kmsKeyId } = (await t.node.call("CreateKey", {})).keyMetadata ?? {};
+    await t.node.call("CreateSecret", { name: `${folder}CARD`, kmsKeyId, clientRequestToken: randomUUID() });
+
+    assert.equal((await reviewed(id))?.notes?.[0]?.kind, "key");
   });
 
   it("is withheld while its key is disabled", async () => {

@@ -1,7 +1,12 @@
 // Decides one permission: gathers the policies that apply and the condition keys, and calls the
 // evaluator in access/. Which permissions a request needs is decided in ../requirements.ts.
 import type { RequestContext } from "../../access/access-attributes.ts";
-import { decide, type AttachedPolicy, type DecidingStatement, type Decision } from "../../access/decide.ts";
+import {
+  decide,
+  type AttachedPolicy,
+  type DecidingStatement,
+  type Decision,
+} from "../../access/decide.ts";
 import { describeExplanation, explainDecision } from "../../access/explain-decision.ts";
 import type { Clock } from "../../../base/clock.ts";
 import type { Entropy } from "../../../base/entropy.ts";

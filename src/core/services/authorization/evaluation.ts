@@ -59,7 +59,15 @@ function evaluationIn(
 ): Evaluation {
   const { effective, known, now } = state;
   const { requester, action, resource } = translateToRegion(permission, state.region, region);
-  const { principal, sourceIp, userAgent, context = {}, awsActions, simulation, review } = requester;
+  const {
+    principal,
+    sourceIp,
+    userAgent,
+    context = {},
+    awsActions,
+    simulation,
+    review,
+  } = requester;
   const keys = contextKeysOf(action, {
     caller: callerAttributesOf(principal, effective),
     connection: { region, time: now, isSecure: true, sourceIp, userAgent },

@@ -105,7 +105,9 @@ export function strict(service: PublicService): PublicService {
 
 function strictMethod(method: PublicMethod): PublicMethod {
   const request = fieldsOf(method.requestName);
-  const left = hasBatch(method.requestName.slice(0, -"Request".length)) ? batchFieldLimit : fieldLimit;
+  const left = hasBatch(method.requestName.slice(0, -"Request".length))
+    ? batchFieldLimit
+    : fieldLimit;
   return {
     ...method,
     requestDeserialize: (bytes) => {

@@ -160,9 +160,7 @@ export class ConsoleGateway {
 }
 
 async function readRequest(exchange: Exchange, operation: CallName): Promise<object> {
-  using body = await exchange.readBody(
-    hasBatch(operation) ? maxBatchBytes : bodyLimitBytes,
-  );
+  using body = await exchange.readBody(hasBatch(operation) ? maxBatchBytes : bodyLimitBytes);
   return normalized(`${operation}Request`, decodeConsoleRequest(operation, body.bytes));
 }
 

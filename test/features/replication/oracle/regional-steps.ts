@@ -62,8 +62,14 @@ async function discardOrphans({ client }: StepContext): Promise<void> {
 }
 
 export const proposeAndWithdraw = step("Propose a change, and withdraw it", async ({ client }) => {
-  const changes = [{ name: "app/proposed/KEY", action: "create", versions: [{ secretString: "a" }] }];
-  const { proposal } = await client.createProposal({ folder: "app/proposed/", reason: "A test", changes });
+  const changes = [
+    { name: "app/proposed/KEY", action: "create", versions: [{ secretString: "a" }] },
+  ];
+  const { proposal } = await client.createProposal({
+    folder: "app/proposed/",
+    reason: "A test",
+    changes,
+  });
   await client.withdrawProposal({ proposalId: proposal?.proposalId ?? "" });
 });
 

@@ -93,7 +93,8 @@ class ScriptWriter {
     const chance = (this.#chance = new Chance(seed));
     this.#kinds = (Object.keys(stepMakers) as StateKind[]).filter(
       (kind) =>
-        kind === "secrets" || (!["leases", "followUps", "proposals"].includes(kind) && chance.happens(0.67)),
+        kind === "secrets" ||
+        (!["leases", "followUps", "proposals"].includes(kind) && chance.happens(0.67)),
     );
     this.#lag = chance.strength(0.8);
     for (const make of firstSteps) this.#step(make);

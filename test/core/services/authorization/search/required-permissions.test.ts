@@ -157,7 +157,11 @@ function rowsFor(one: string, two: string): Partial<Record<PublicOperationName, 
         with: { changes: [{ name: "team/new", action: "create", versions: [{ secretString }] }] },
         also: [
           sm("DescribeSecret", folder),
-          ...["holdfast:CreateProposal", "holdfast:ChangeSecrets", "secretsmanager:CreateSecret"].map((action) => denyOnly(action, folder)),
+          ...[
+            "holdfast:CreateProposal",
+            "holdfast:ChangeSecrets",
+            "secretsmanager:CreateSecret",
+          ].map((action) => denyOnly(action, folder)),
         ],
       },
     ],
