@@ -27,7 +27,12 @@ describe("holdfast region", () => {
       complete: dryRun === true || requests.filter(([name]) => name === "FailOver").length > 2,
     }),
     CheckReadiness: () => ({ findings }),
-    SwitchOver: ({ dryRun }) => ({ cancelledProposals: dryRun === true ? ["p1 for shop/"] : [], secrets: 0, waiting: ["db"], complete: false }),
+    SwitchOver: ({ dryRun }) => ({
+      cancelledProposals: dryRun === true ? ["p1 for shop/"] : [],
+      secrets: 0,
+      waiting: ["db"],
+      complete: false,
+    }),
     FailBack: () => ({ to: ["us-east-1"], secrets: 1, complete: true }),
     CompareRegion: () => ({ repaired: 1, undecided: ["db"] }),
     ListPrincipals: () => ({ principals: [{ principal: "user/alice" }] }),

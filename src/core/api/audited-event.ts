@@ -362,7 +362,7 @@ function recordsOfProposal(
   const own = [request, { additionalEventData: { proposalId, proposedByName } }] as const;
   if (request.eventName !== "CreateProposal") return [own];
   const written = changes.filter(({ action }) => action !== "delete");
-  const each = attemptsOf({ ...request, subject: undefined, changes: written as DraftChange[] });
+  const each = attemptsOf({ ...request, subject: undefined, changes: written });
   const outcome = { additionalEventData: { proposalId, versionId } };
   return [own, ...each.map((one) => [one, outcome] as const)];
 }

@@ -141,7 +141,11 @@ describe("the traces of a proposal", () => {
       await node.holdfast(`backup create ${file}`);
       await node.client.rejectProposal(proposal);
 
-      const restore = { file, unsealFile: join(node.folder, "node/unseal.key"), newKeys };
+      const restore = {
+        file,
+        unsealFile: join(node.folder, "node/unseal.key"),
+        ...(newKeys && { newKeys }),
+      };
       await using restored = await startDevNode({ clock, restore });
       assert.equal((await restored.client.getProposal(proposal)).proposal?.status, "cancelled");
       await restored.holdfast("cluster resume --yes");

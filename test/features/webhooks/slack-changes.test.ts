@@ -18,15 +18,21 @@ describe("a Slack webhook", () => {
     const node = await serviceNode({ peer: { group: { view: announceAll() } } as ServiceNode });
     const services = node.parts;
     const dispatcher = new Dispatcher(services, webhookHandlers);
-    const addSecret = (name: string) => node.call("CreateSecret", { name, clientRequestToken: token(2) });
+    const addSecret = (name: string) =>
+      node.call("CreateSecret", { name, clientRequestToken: token(2) });
     const deliver = () => {
       const ignore = () => undefined;
       const delivery = new WebhookDelivery(
         {
-          clock: systemClock, later, services, dispatcher,
+          clock: systemClock,
+          later,
+          services,
+          dispatcher,
           wire: { ask: () => Promise.reject(new RegionUnreachable("no link")) },
           log: { notice: ignore, warn: ignore, error: ignore },
-          nodeId: nodeId("n1"), clusterId: "cluster-1", expiringCertificates: () => ({}),
+          nodeId: nodeId("n1"),
+          clusterId: "cluster-1",
+          expiringCertificates: () => ({}),
           onFatal: (error) => assert.fail(error as Error),
         },
         { tickMs: 12, scanMs: 12, retry: { firstMs: 4, mostMs: 20 } },
@@ -41,7 +47,11 @@ describe("a Slack webhook", () => {
     ];
     const { principal } = await addUser(node, "ann", { statements });
     for (const name of ["prod/old", "dev/old"]) await addSecret(name);
-    await dispatcher.call("CreateWebhook", { ...callOn(node).caller, principal }, { name: "slack", url: receiver.url, format: "slack", secretPrefixes: ["prod/"] });
+    await dispatcher.call(
+      "CreateWebhook",
+      { ...callOn(node).caller, principal },
+      { name: "slack", url: receiver.url, format: "slack", secretPrefixes: ["prod/"] },
+    );
     await node.call("CreateWebhook", { name: "other", url: other.url });
     const names = Array.from({ length: 250 }, (_, at) => `prod/${at}${"x".repeat(200)}`);
     const created = ["dev/a", "prod/hidden", ...names].map((name) => ({ name, action: "create" }));
@@ -66,5 +76,4 @@ describe("a Slack webhook", () => {
       () => new Set(other.seen().filter((each) => each.includes("prod/"))).size === 253,
     );
   });
-
 });
