@@ -15,7 +15,10 @@ export const ampleLimits: NonNullable<ConfigurationFile["limits"]> = {
 
 /** Optional settings that are added to the configuration of a local cluster's nodes. */
 export type NodeSettings = Partial<
-  Pick<ConfigurationFile, "audit" | "backup" | "limits" | "grpcServer" | "console">
+  Pick<
+    ConfigurationFile,
+    "audit" | "backup" | "limits" | "grpcServer" | "console" | "maxFeatureLevel"
+  >
 >;
 
 /** Call before the local cluster is created in `home`: existing nodes are not affected. */

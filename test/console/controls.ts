@@ -63,6 +63,7 @@ export function screensOf(folder: string, otherRegion: string): readonly Screen[
   return [
     { path: "/secrets", text: folder, controls: [
       ["link", "Create secret", create],
+      ["link", "Proposals", ["list", "ListProposals", {}]],
       ["link", "People and access", requests],
       ["link", "Rotation", ["list", "ListRotations", {}]],
       ["link", "Overview", ["policy", "ListMembers", {}]],
@@ -76,7 +77,8 @@ export function screensOf(folder: string, otherRegion: string): readonly Screen[
       ["tab", "Principals", ["policy", "ListPrincipals", {}]],
     ] },
     { path: `/secrets?folder=${folder}`, text: "rolled-back", controls: [
-      ["textbox", "New variable", importing],
+      ["textbox", "New variable", ["list", "CreateProposal", { folder, dryRun: true, changes: [{ name: `${folder}PROPOSED`, action: "create", versions: [{ secretString: "x" }] }] }]],
+      ["button", "Review changes", importing],
       ["button", /^Read (?!and)/, read],
     ] },
     { path: `/secrets?folder=${folder}&tab=secrets`, text: "rolled-back", controls: [

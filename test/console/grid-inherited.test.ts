@@ -129,7 +129,7 @@ describeConsole("the grid of defined environments", (harness) => {
     }
     await shown(page, "You may not see all of note-base/");
     await page.getByRole("button", { name: /^Request access/ }).waitFor();
-    await button(page, "View note/prod/KEY").click();
+    await button(page, "Edit note/prod/KEY").click();
     await shown(page, /Changed .+ by \w/);
     await checkAccessibility(page);
     const urls = (await trafficOf(page)).map(({ url }) => url);

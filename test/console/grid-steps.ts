@@ -14,7 +14,7 @@ export async function typeInto(page: Page, cell: string, value: string): Promise
 }
 
 export function review(page: Page): Promise<void> {
-  return page.getByRole("button", { name: /^Review (\d+ )?changes?$/ }).click();
+  return page.getByRole("button", { name: /^(Review|Propose) (\d+ )?changes?$/ }).click();
 }
 
 export function save(page: Page, count: number): Promise<void> {

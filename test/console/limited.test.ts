@@ -85,12 +85,24 @@ describeConsole("the console of a limited user", (harness) => {
     );
     await button(page, "Read and compare values").click();
     await button(page, "Edit team/dev/B").waitFor();
-    assert.equal(await page.getByRole("button", { name: /^Edit team/ }).count(), 2);
+    assert.equal(await page.getByRole("button", { name: /^Edit team\/prod/ }).count(), 0);
 
     await page.goto(await harness.url("/secrets/import?folder=team/staging/"));
+    await shown(page, "Changes need approval");
+    await button(page, "Propose changes").waitFor();
+    assert.deepEqual(await denialsOf("user/team-developer"), []);
+  });
+
+  it("keeps a column read-only for a user who is denied proposals", async () => {
+    const token = await harness.createUser("team-no-proposals", [
+      allow("DescribeSecret GetSecretValue ListSecrets"),
+      { ...allow("holdfast:*Proposal*"), Effect: "Deny" },
+    ]);
+    const page = await harness.open("/secrets?folder=team/staging/", { token });
     await shown(page, "Read only");
     assert.equal(await page.getByLabel("New variable").count(), 0);
-    assert.deepEqual(await denialsOf("user/team-developer"), []);
+    assert.equal(await link(page, "Proposals").count(), 0);
+    assert.deepEqual(await denialsOf("user/team-no-proposals"), []);
   });
 
   it("offers to configure rotation only with a function that the user may invoke", async () => {

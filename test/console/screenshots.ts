@@ -45,6 +45,7 @@ const shots: Readonly<Record<string, Shot>> = {
   "secret-tags": { path: "/secret/shop/prod/payments?tab=tags", text: "billing" },
   "secret-reads": { path: "/secret/shop/prod/payments?tab=reads", text: "user/checkout" },
   "secret-code": { path: "/secret/shop/prod/payments?tab=code", text: "holdfast run" },
+  proposals: { path: "/proposals", text: "Pending and recent" },
   "compare-regions": { path: "/compare?by=regions&prefix=shop/prod", text: "In sync" },
 
   // Operations

@@ -70,6 +70,7 @@ function screens(folder: string, secret: string): string[] {
     ...[
       `/compare?prefix=${folder}`,
       "/compare?by=regions",
+      "/proposals",
       "/scan",
       "/requests",
       "/people",

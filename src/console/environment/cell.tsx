@@ -10,7 +10,7 @@ import {
   type ReactNode,
   type RefObject,
 } from "react";
-import { href, secretPath } from "../ui/links.ts";
+import { href, proposalPath, secretPath } from "../ui/links.ts";
 import { notifyError } from "../ui/notifications.tsx";
 import { useUnsaved } from "../ui/unsaved.tsx";
 import { withLineEnds } from "../values/draft.ts";
@@ -83,10 +83,21 @@ export const GridCell = memo((props: Props): ReactNode => {
   );
 });
 
-function Notes({ source, overrides, staged, note, expiry, problem }: Cell): ReactNode {
+const proposedWords: Readonly<Record<string, string>> = {
+  create: "Addition",
+  restore: "Addition",
+  delete: "Removal",
+};
+
+function Notes({ source, overrides, staged, note, expiry, problem, ...cell }: Cell): ReactNode {
   const isExpired = Date.parse(expiry ?? "") <= Date.now();
   return (
     <>
+      {cell.proposed !== undefined && (
+        <a className="tag proposed" href={href(proposalPath(cell.proposalId))}>
+          {proposedWords[cell.proposed] ?? "Change"} proposed
+        </a>
+      )}
       {source !== undefined && <div className="note line">from {source}</div>}
       {overrides !== undefined && (
         <div className="note line">

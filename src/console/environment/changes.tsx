@@ -4,7 +4,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { lazy, Suspense, useEffect, useEffectEvent, useState, type ReactNode } from "react";
 import { plural } from "../ui/time.tsx";
 import type { SavedBatch } from "./saved.tsx";
-import type { Sheet } from "./sheet.ts";
+import { isProposed, type Sheet } from "./sheet.ts";
 
 const Review = lazy(async () => ({ default: (await import("./review.tsx")).Review }));
 const Import = lazy(async () => ({ default: (await import("./import.tsx")).Import }));
@@ -68,16 +68,17 @@ export function Changes({
   onStage,
   children,
 }: ChangesProps): ReactNode {
-  const count = sheet.store.use().sides.reduce((sum, { edits }) => sum + edits.size, 0);
+  const { sides } = sheet.store.use();
+  const edited = sides.filter(({ edits }) => edits.size > 0);
+  const count = edited.reduce((sum, { edits }) => sum + edits.size, 0);
+  const proposes = count > 0 ? edited.every(isProposed) : sides.every(({ may }) => may.propose);
   const [saved, setSaved] = useState<SavedBatch & { readonly id: string }>();
   const stager = (next: Stage) => () => {
     onStage(next);
   };
   useFiles(onStage, stager("review"));
   const onSaved = ({ results }: Pick<SavedBatch, "results">, made: number): void => {
-    sheet.discard();
     setSaved({ results, count: made, id: crypto.randomUUID() });
-    onStage(undefined);
   };
   return (
     <SpaceBetween size="s">
@@ -85,7 +86,7 @@ export function Changes({
         {children}
         <span className="grow" />
         <Button variant={count > 0 ? "primary" : "normal"} onClick={stager("review")}>
-          Review {count > 0 ? plural(count, "change") : "changes"}
+          {proposes ? "Propose" : "Review"} {count > 0 ? plural(count, "change") : "changes"}
         </Button>
         <Suspense>
           {stage === "review" && (

@@ -3,7 +3,7 @@ import { isUsualEnvironment } from "../../contract/environment/stages.ts";
 import { foldersIn, secretIn, type LoadedFolder } from "../../contract/environment/load.ts";
 import type { FolderSecret } from "../../contract/environment/variables.ts";
 import { codeOf, read } from "../ui/calls.ts";
-import { allowedAmong } from "../ui/can.ts";
+import { allowedAmong, can } from "../ui/can.ts";
 import { environmentsIn, type Environments } from "./environments.ts";
 import { inOrder, insideOf, lastPart, maxColumns } from "./inside.ts";
 
@@ -16,18 +16,27 @@ export interface Column extends LoadedFolder {
   readonly isUpgraded: boolean;
   /** Set if all of its secrets are replicas. A variable added here would never get there. */
   readonly primaryRegion: string | undefined;
-  /** For a secret that no policy singles out. */
-  readonly may: Readonly<Record<"read" | "write" | "delete" | "tag", boolean>>;
+  /** For a secret that no policy singles out. `propose` holds only without `write`. */
+  readonly may: Readonly<Record<"read" | "write" | "delete" | "tag" | "propose", boolean>>;
   /** The secrets that they may change although `may` does not say so. */
   readonly own: ReadonlySet<string>;
 }
 
+const checkedActions = [
+  "GetSecretValue",
+  "PutSecretValue",
+  "DeleteSecret",
+  "TagResource",
+  "DescribeSecret",
+];
+
 /** Undefined if it has more secrets than an environment can. */
 async function columnOf(prefix: string, region: string): Promise<Column | undefined> {
   // Not from the cache of `can`, so that an approval or an expiry shows.
-  const checks = ["GetSecretValue", "PutSecretValue", "DeleteSecret", "TagResource"].map(
-    (action) => ({ action: `holdfast:${action}`, resource: `${prefix}NEW_VARIABLE` }),
-  );
+  const checks = checkedActions.map((action) => ({
+    action: `holdfast:${action}`,
+    resource: `${prefix}NEW_VARIABLE`,
+  }));
   const loading = read("GetEnvironment", {
     name: prefix,
     folders: [prefix],
@@ -49,8 +58,11 @@ async function columnOf(prefix: string, region: string): Promise<Column | undefi
   const { secrets, isPartial } = folder;
   const isCopy = secrets.every(({ primaryRegion = region }) => primaryRegion !== region);
   const primaryRegion = isCopy ? secrets[0]?.primaryRegion : undefined;
-  const [write = false, remove = false, tag = false] = primaryRegion === undefined ? changes : [];
-  const may = { read: mayRead, write, delete: remove, tag };
+  const [write = false, remove = false, tag = false, describe] =
+    primaryRegion === undefined ? changes : [];
+  const isUpgraded = environment?.isUpgraded === true;
+  const propose = [isUpgraded, describe, !write].every(Boolean) && (await can("CreateProposal"));
+  const may = { read: mayRead, write, delete: remove, tag, propose };
   const some = isPartial && !write && !isCopy ? secrets.map(({ name }) => name) : [];
   const own = await allowedAmong("PutSecretValue", some);
   return {
@@ -61,7 +73,7 @@ async function columnOf(prefix: string, region: string): Promise<Column | undefi
     own,
     primaryRegion,
     may,
-    isUpgraded: environment?.isUpgraded === true,
+    isUpgraded,
   };
 }
 

@@ -6,6 +6,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useQuery } from "@tanstack/react-query";
 import { useDeferredValue, useId, useLayoutEffect, useMemo, useState, type ReactNode } from "react";
 import { useSearchParams } from "react-router";
+import { useProposals } from "../proposals/in-grid.tsx";
 import { folderPath } from "../ui/folders.ts";
 import { useCall } from "../ui/calls.ts";
 import { TextInput } from "../ui/fields.tsx";
@@ -18,7 +19,7 @@ import { Changes, type Stage } from "./changes.tsx";
 import { layoutOf } from "./columns.ts";
 import { ApplicationActions, ColumnHead, type Managed } from "./manage.tsx";
 import { isUncompared, rowsOf, type Row } from "./rows.ts";
-import { Sheet } from "./sheet.ts";
+import { Sheet, type Side } from "./sheet.ts";
 import { isLocked, Table } from "./table.tsx";
 import { AddVariable, ReadButton, SelectionActions, Uncompared } from "./toolbar.tsx";
 
@@ -96,13 +97,14 @@ function Editing({ sheet, folder, region, managed }: EditingProps): ReactNode {
   const { sides } = state;
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
   const [stage, setStage] = useState<Stage>();
-  const all = useMemo(() => rowsOf(state, region), [state, region]);
+  const { proposals, outcomes } = useProposals(folder, sides);
+  const all = useMemo(() => rowsOf(state, region, proposals), [state, region, proposals]);
   const { view, setView, rows, doubts } = useFilter(all);
   // Only what is on screen can be selected, so that nothing out of sight is changed.
   const names = rows
     .filter((row) => row.isVariable && chosen.has(row.name))
     .map(({ name }) => name);
-  const targets = sides.filter(({ may }) => may.write).map(({ prefix }) => prefix);
+  const targets = targetsAmong(sides);
   const [first] = targets;
   useUnsaved(sides.some(({ edits }) => edits.size > 0) ? "unsaved" : "none");
   useAutoHide(state.revealed, () => {
@@ -147,6 +149,7 @@ function Editing({ sheet, folder, region, managed }: EditingProps): ReactNode {
           )}
         </Changes>
       )}
+      {outcomes}
       {doubts.length > 0 && <Uncompared sheet={sheet} rows={doubts} />}
       <Table
         {...{ sheet, sides, folder, rows }}
@@ -158,6 +161,13 @@ function Editing({ sheet, folder, region, managed }: EditingProps): ReactNode {
         <Hint shown={rows.length} all={all.length} isWriter={first !== undefined} />
       )}
     </SpaceBetween>
+  );
+}
+
+/** The folders that take edits, beginning with those that need no approval. */
+function targetsAmong(sides: readonly Side[]): string[] {
+  return (["write", "propose"] as const).flatMap((right) =>
+    sides.filter(({ may }) => may[right]).map(({ prefix }) => prefix),
   );
 }
 

@@ -1,4 +1,5 @@
 // The review of the staged edits. Its plan is that of `holdfast set`, and is saved as one batch.
+// Each column that needs approval follows as a step of its own, so no button can half succeed.
 import Alert from "@cloudscape-design/components/alert";
 import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
@@ -14,6 +15,7 @@ import {
 } from "../../contract/environment/outside.ts";
 import { isSetting } from "../../contract/environment/variables.ts";
 import type { ResponseOf } from "../api.ts";
+import { usePropose } from "../proposals/propose.tsx";
 import { can } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
@@ -23,7 +25,7 @@ import { describeIfFound } from "../values/reveal.ts";
 import { Reach } from "./reach.tsx";
 import { useRisks } from "./risks.tsx";
 import { isOpen } from "./rows.ts";
-import type { Edit, Sheet, Side } from "./sheet.ts";
+import { isProposed, maySave, type Edit, type Sheet, type Side } from "./sheet.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 async function presenceOf(secretId: string): Promise<Presence> {
@@ -38,18 +40,18 @@ function planOf(
   presences: ReadonlyMap<string, Presence | undefined>,
   stored: readonly string[],
 ): Plan {
-  const { may, own, variables, primaryRegion } = side;
+  const { may, primaryRegion } = side;
   const lost =
     primaryRegion === undefined
       ? "you may no longer change it"
       : `it is now a replica; change it in ${primaryRegion}`;
   const all = Array.from(side.edits, ([name, edit]): [string, Edit] => {
-    const mayChange = may.write || own.has(variables.get(name)?.secret.name ?? "");
+    const mayChange = may.propose || maySave(side, name);
     return [name, mayChange ? edit : { ...edit, reason: lost }];
   });
   const wanted = new Map(all.filter(([, { reason }]) => reason === undefined));
   const { steps, changes } = changesFor([...side.included, side], wanted, {
-    marksSettings: may.tag,
+    marksSettings: may.tag || isProposed(side),
   });
   const refused = all.flatMap(([name, { reason }]): Step[] =>
     reason === undefined ? [] : [{ name, action: "cannot", notes: [reason] }],
@@ -66,7 +68,15 @@ function planOf(
   return withUses({ steps: shown, changes }, side, new Map(typed));
 }
 
-function usePlans(sides: readonly Side[]): { plans: (Plan & Side)[]; isChecking: boolean } {
+interface Plans {
+  /** Those of this step: all that can be saved, or else one to propose. */
+  readonly plans: readonly (Plan & Side)[];
+  /** The folders of the following steps. */
+  readonly later: readonly string[];
+  readonly isChecking: boolean;
+}
+
+function usePlans(sides: readonly Side[]): Plans {
   const edited = sides.filter(({ edits }) => edits.size > 0);
   const referred = edited.flatMap(({ prefix, edits }) =>
     [...edits.values()].flatMap(({ value }) => outsideReferences(value, [prefix])),
@@ -81,8 +91,13 @@ function usePlans(sides: readonly Side[]): { plans: (Plan & Side)[]; isChecking:
   const stored = sides.flatMap(({ variables }) =>
     [...variables.values()].flatMap(({ value }) => outsideReferences(value, [])),
   );
-  const plans = edited.map((side) => ({ ...side, ...planOf(side, presences, stored) }));
-  return { plans, isChecking: found.some(({ isPending }) => isPending) };
+  const all = edited.map((side) => ({ ...side, ...planOf(side, presences, stored) }));
+  const changed = all.filter(({ steps }) => steps.length > 0);
+  const proposed = changed.filter(isProposed);
+  const saves = proposed.length === 0 || proposed.length < changed.length;
+  const plans = saves ? all.filter((plan) => !proposed.includes(plan)) : proposed.slice(0, 1);
+  const later = proposed.filter((plan) => !plans.includes(plan)).map(({ prefix }) => prefix);
+  return { plans, later, isChecking: found.some(({ isPending }) => isPending) };
 }
 
 interface Props {
@@ -93,32 +108,42 @@ interface Props {
 
 export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
   const { sides, reads } = sheet.store.use();
-  const { plans, isChecking } = usePlans(sides);
+  const { plans, later, isChecking } = usePlans(sides);
   const { warnings, isCleared } = useRisks(sheet, plans);
   const steps = plans.flatMap((plan) => plan.steps);
   const count = steps.filter(({ action }) => action !== "cannot").length;
   const changes = plans.flatMap((plan) => plan.changes);
   const checkEnvironments = sides.every((side) => side.isUpgraded) || undefined;
-  const save = useChange("ChangeSecrets", {
-    errors: "inline",
-    onSuccess: (response) => {
-      onSaved(response, count);
-    },
-  });
-  const fits = changes.length <= batchLimits.changes;
-  const isReady = isCleared && count === steps.length && fits && reads === 0 && !isChecking;
   const discard = (): void => {
     sheet.discard();
     onDismiss();
   };
+  const next = (): void => {
+    if (later.length === 0) discard();
+    else sheet.discard(plans.map(({ prefix }) => prefix));
+  };
+  const proposal = plans.every(isProposed) ? plans[0] : undefined;
+  const propose = usePropose(next);
+  const save = useChange("ChangeSecrets", {
+    errors: "inline",
+    onSuccess: (response) => {
+      onSaved(response, count);
+      next();
+    },
+  });
+  const fits = changes.length <= batchLimits.changes;
+  const isReady = isCleared && count === steps.length && fits && reads === 0 && !isChecking;
   return (
     <Dialog
-      title="Review changes"
-      action={`Save ${plural(count, "change")}`}
+      title={proposal ? "Propose changes" : "Review changes"}
+      action={`${proposal ? "Propose" : "Save"} ${plural(count, "change")}`}
       size="large"
-      disabled={!isReady || changes.length === 0}
-      change={save}
-      onConfirm={() => void save.run({ changes, checkEnvironments })}
+      disabled={!isReady || changes.length === 0 || (proposal !== undefined && !propose.hasReason)}
+      change={proposal ? propose : save}
+      onConfirm={() => {
+        if (proposal) propose.submit(proposal);
+        else void save.run({ changes, checkEnvironments });
+      }}
       onDismiss={onDismiss}
     >
       {reads === 0 && !save.isPending && warnings}
@@ -128,14 +153,25 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
           {quotedCommand("import")}.
         </Alert>
       )}
+      {proposal && propose.field}
       {plans.map((plan) => (
         <Planned key={plan.prefix} sheet={sheet} plan={plan} />
       ))}
+      {later.length > 0 && (
+        <Alert>
+          Your changes to {later.join(", ")} stay staged. They need approval, and you propose them
+          next.
+        </Alert>
+      )}
       <div className="row">
-        <span className="grow">All are saved in one batch, or none is.</span>
         <Button formAction="none" onClick={discard}>
           Discard all
         </Button>
+        <span className="grow">
+          {proposal
+            ? "Nothing changes until another person approves."
+            : "All are saved in one batch, or none is."}
+        </span>
       </div>
     </Dialog>
   );

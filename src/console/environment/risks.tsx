@@ -6,7 +6,7 @@ import { useState, type ReactNode } from "react";
 import type { Plan } from "../../contract/environment/changes.ts";
 import { hasVariables, isClosed } from "../../contract/environment/variables.ts";
 import { plural } from "../ui/time.tsx";
-import { stampOf, type Sheet, type Side } from "./sheet.ts";
+import { isProposed, stampOf, type Sheet, type Side } from "./sheet.ts";
 
 /** What its variable has become since the user began the edit. */
 function conflictsIn({ prefix, edits, variables, steps }: Plan & Side): string[] {
@@ -16,14 +16,16 @@ function conflictsIn({ prefix, edits, variables, steps }: Plan & Side): string[]
     .map(([name]) => `${prefix}${name} ${stampOf(variables.get(name)) ?? ""}`);
 }
 
-/** The server checks a removal from an environment that has a definition. */
-function removesUnchecked({ steps, definitionVersionId }: Plan & Side): boolean {
-  return definitionVersionId === undefined && steps.some(({ action }) => action === "delete");
+/** The server checks a removal from an environment that has a definition, and a proposed one. */
+function removesUnchecked(plan: Plan & Side): boolean {
+  const isChecked = plan.definitionVersionId !== undefined || isProposed(plan);
+  return !isChecked && plan.steps.some(({ action }) => action === "delete");
 }
 
 /** The secrets whose values could change the plan: by a reference, or by a key of the same name. */
 function unreadIn(plan: Plan & Side): string[] {
   const { prefix, secrets, steps } = plan;
+  if (isProposed(plan) && !plan.may.read) return [];
   const creates = steps.some(({ action }) => action === "create");
   const removed = steps
     .filter(({ action }) => action === "delete")

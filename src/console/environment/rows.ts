@@ -1,11 +1,13 @@
 // What each row and cell of the grid shows. A cell has only primitive fields, so that React can
 // skip those that have not changed.
 import { isSameContent } from "../../contract/environment/changes.ts";
+import { definedFolder } from "../../contract/environment/definition.ts";
 import { referencesIn } from "../../contract/environment/links.ts";
 import { looksLikeSetting } from "../../contract/obvious-settings.ts";
 import {
   hasVariables,
   isClosed,
+  isNamedByValue,
   isSetting,
   markFor,
   type Content,
@@ -13,6 +15,7 @@ import {
   type Variable,
 } from "../../contract/environment/variables.ts";
 import type { Result } from "../../contract/environment/results.ts";
+import type { Proposal } from "../../generated/public-contract.ts";
 import { plural } from "../ui/time.tsx";
 import { isShared } from "./columns.ts";
 import { secretsOf, type Edit, type Side, type State } from "./sheet.ts";
@@ -40,6 +43,9 @@ export interface Cell {
   readonly secretName?: string | undefined;
   /** Why it could not be read or resolved. */
   readonly problem?: string | undefined;
+  /** What the newest pending proposal does to its secret. */
+  readonly proposed?: string | undefined;
+  readonly proposalId?: string | undefined;
   readonly mayRead?: boolean;
   readonly mayEdit?: boolean;
   readonly mayRemove?: boolean;
@@ -82,10 +88,31 @@ function suffixOf({ prefix, secret }: Member | Variable): string {
   return secret.name.slice(prefix.length);
 }
 
-export function rowsOf(state: State, region: string): Row[] {
+/** By the secret's name. `proposals` begins with the newest, which wins. */
+function pendingIn(proposals: readonly Proposal[]): ReadonlyMap<string, Partial<Cell>> {
+  const pending = proposals.filter(({ status }) => status === "pending").reverse();
+  return new Map(
+    pending.flatMap(({ proposalId, changes }) =>
+      changes.map(({ name = "", action }) => [name, { proposalId, proposed: action }] as const),
+    ),
+  );
+}
+
+/** Those of the secrets that the column does not have yet. */
+function absentFrom({ prefix, secrets }: Side, names: Iterable<string>): Member[] {
+  return [...names]
+    .filter((name) => name.startsWith(prefix) && definedFolder(name) === undefined)
+    .filter((name) => !secrets.some((each) => each.name === name && hasVariables(each)))
+    .map((name) => ({ prefix, secret: { name }, isUnread: isNamedByValue(prefix, { name }) }));
+}
+
+export function rowsOf(state: State, region: string, proposals: readonly Proposal[] = []): Row[] {
   const { sides, added } = state;
+  const pending = pendingIn(proposals);
+  const absent = sides.flatMap((side) => absentFrom(side, pending.keys()));
   const names = new Set([
     ...added,
+    ...absent.filter(({ isUnread }) => !isUnread).map(suffixOf),
     ...sides.flatMap(({ variables, edits }) => [...variables.keys(), ...edits.keys()]),
   ]);
   const bySuffix = sides.map(membersOf);
@@ -93,12 +120,16 @@ export function rowsOf(state: State, region: string): Row[] {
     bySuffix
       .flatMap((members) => [...members.values()])
       .filter(({ secret, isUnread }) => isUnread || !hasVariables(secret))
+      .concat(absent.filter(({ isUnread }) => isUnread))
       .map(suffixOf),
   );
   const shared = sides.map((side) => isShared(side, sides));
   const isCompared = (_: unknown, at: number): boolean => shared[at] === false;
-  const shown = (cell: Cell, at: number): Cell =>
-    cell.state === "missing" && shared[at] ? { ...cell, state: "unshared" } : cell;
+  const shown = (cell: Cell, at: number): Cell => ({
+    ...cell,
+    ...(pending.get(cell.prefix + cell.name) ?? pending.get(cell.secretName ?? "")),
+    state: cell.state === "missing" && shared[at] ? "unshared" : cell.state,
+  });
   const variableRows = Array.from(names, (name): Row => {
     const homes = sides.flatMap(({ variables }) => variables.get(name) ?? []).map(suffixOf);
     const cells = sides.map((side, at) => {
@@ -212,7 +243,7 @@ function variableCell(side: Side, name: string, state: State, region: string): C
   const edit = staged?.reason === undefined ? staged : undefined;
   const stored = variable
     ? storedCell(side, variable, state, region)
-    : { ...blank(side, name), mayEdit: side.may.write };
+    : { ...blank(side, name), mayEdit: side.may.write || side.may.propose };
   if (edit === undefined || (variable ?? edit.value) === undefined) return stored;
   const { value } = edit;
   const isShown = isOpen(name, edit) || value === "" || state.revealed?.has(side.prefix + name);
@@ -274,8 +305,8 @@ function rightsIn(
   const isText = !(value instanceof Uint8Array);
   return {
     mayRead: (may.read || isPartial) && isText,
-    mayEdit: (may.write || own.has(secret?.name ?? "")) && isOurs && isText,
-    mayRemove: may.delete && isOurs,
+    mayEdit: (may.write || may.propose || own.has(secret?.name ?? "")) && isOurs && isText,
+    mayRemove: (may.delete || may.propose) && isOurs,
   };
 }
 

@@ -62,6 +62,17 @@ export function ownVariable(side: Side | undefined, name: string): Result | unde
   return variable?.prefix === side?.prefix ? variable : undefined;
 }
 
+export function maySave({ may, own, variables }: Side, name: string): boolean {
+  return may.write || own.has(variables.get(name)?.secret.name ?? "");
+}
+
+/** Whether its edits need another person's approval. They are never split. */
+export function isProposed(side: Side): boolean {
+  const needsReview = ([name, { value }]: [string, Edit]): boolean =>
+    !maySave(side, name) || (value === undefined && !side.may.delete);
+  return side.may.propose && [...side.edits].some(needsReview);
+}
+
 /** Those from which its variables can get their values. */
 export function secretsOf({ included, secrets, used }: Column): FolderSecret[] {
   return [...included.flatMap((each) => each.secrets), ...secrets, ...used].filter(hasVariables);
@@ -233,8 +244,8 @@ export class Sheet {
     this.#set({ sides: sides.map((side) => (side.prefix === prefix ? { ...side, edits } : side)) });
   }
 
-  discard(): void {
-    this.#edits.clear();
+  discard(prefixes: readonly string[] = [...this.#edits.keys()]): void {
+    for (const prefix of prefixes) this.#edits.delete(prefix);
     this.#set({ added: [] });
     this.#rebuild();
   }

@@ -15,7 +15,7 @@ import type { Sheet, Side } from "./sheet.ts";
 const firstRows = 30;
 
 export function isLocked({ isPartial, secrets, may, edits }: Side): boolean {
-  return isPartial && secrets.length + edits.size === 0 && !may.write;
+  return isPartial && secrets.length + edits.size === 0 && !may.write && !may.propose;
 }
 
 interface Props {
@@ -100,7 +100,8 @@ function Heading({ side, folder }: { readonly side: Side; readonly folder: strin
     "No access": isLocked(side) && requestable === undefined,
     "You may not see all of it": isPartial && !isLocked(side),
     [`Replica: change it in ${primaryRegion}`]: primaryRegion !== undefined,
-    [may.read ? "Read only" : "Names only"]: !may.write && !isLocked(side),
+    [may.read ? "Read only" : "Names only"]:
+      !may.write && !isLocked(side) && !(may.read && may.propose),
   }).find(([, applies]) => applies)?.[0];
   return (
     <>
@@ -109,6 +110,7 @@ function Heading({ side, folder }: { readonly side: Side; readonly folder: strin
         {name === "" ? "Value" : <a href={href(folderPath(prefix))}>{name}</a>}
       </span>
       {note !== undefined && <div className="note">{note}</div>}
+      {may.propose && <div className="note">Changes need approval</div>}
       {side.included
         .filter((each) => each.isPartial)
         .map((each) => (

@@ -209,16 +209,18 @@ export function SelectionActions({ sheet, names, onDone }: SelectionProps): Reac
   const pairs = holders
     .filter(({ may, isPartial }) => may.read || isPartial)
     .flatMap((from) => sides.map((to, at) => ({ from, to, steps: at - sides.indexOf(from) })))
-    .filter(({ to, steps }) => steps !== 0 && to.may.write)
+    .filter(({ to, steps }) => steps !== 0 && (to.may.write || to.may.propose))
     .sort((one, other) => Number(one.steps !== 1) - Number(other.steps !== 1));
   const promote = async (at: number): Promise<void> => {
     await sheet.promote(names, pairs[at]?.from.prefix ?? "", pairs[at]?.to.prefix ?? "");
     onDone("review");
   };
-  const removable = holders.filter(
-    (side) =>
-      side.may.delete && names.some((name) => ownVariable(side, name) ?? side.edits.has(name)),
+  const owners = holders.filter((side) =>
+    names.some((name) => ownVariable(side, name) ?? side.edits.has(name)),
   );
+  const deletable = owners.filter(({ may }) => may.delete);
+  // Tidying one's own columns must not also propose a removal from production.
+  const removable = deletable.length > 0 ? deletable : owners.filter(({ may }) => may.propose);
   const remove = (): void => {
     for (const { prefix } of removable) {
       sheet.stage(
@@ -240,7 +242,7 @@ export function SelectionActions({ sheet, names, onDone }: SelectionProps): Reac
           Promote
         </ButtonDropdown>
       )}
-      {names.length === 1 && removable.length > 0 && (
+      {names.length === 1 && deletable.length > 0 && (
         <NameButton
           label="Rename"
           description="It reads the value in each column that you may change, and stages the new name with the same key, tags and note. Access that was given by name does not follow."

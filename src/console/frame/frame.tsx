@@ -10,6 +10,7 @@ import TopNavigation from "@cloudscape-design/components/top-navigation";
 import { Suspense, useEffect, useState, type ReactNode, type SetStateAction } from "react";
 import { Outlet, useLocation, useNavigate } from "react-router";
 import { signOut } from "../api.ts";
+import { useHasProposals, usePendingProposals } from "../proposals/pending.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan, useCanEach, useChecks } from "../ui/can.ts";
 import { basename, href } from "../ui/links.ts";
@@ -26,7 +27,10 @@ import { toggleTheme } from "./theme.ts";
 
 export function Frame(): ReactNode {
   const can = useCanEach(screens.flatMap(({ needs = [] }) => needs));
-  const offered = screens.filter(({ title, needs }) => title && (needs?.some(can) ?? true));
+  const hasProposals = useHasProposals();
+  const offered = screens
+    .filter(({ title, needs }) => title && (needs?.some(can) ?? true))
+    .filter((row) => hasProposals || pathOf(row) !== "/proposals");
   const [isPaletteOpen, setPaletteOpen] = useState(false);
   const messages = [...useRegionBanner(), ...notifications.use()];
   const mayWatch = useCan("ListSecrets");
@@ -142,6 +146,7 @@ function TopBar({
 const icons: Readonly<Record<string, IconProps.Name>> = {
   "/": "grid-view",
   "/secrets": "lock-private",
+  "/proposals": "edit",
   "/incidents": "security",
   "/scan": "search",
   "/rotation": "refresh",
@@ -161,7 +166,10 @@ const entryOf: Readonly<Record<string, string>> = {
 
 function Navigation({ offered }: { readonly offered: readonly ScreenRow[] }): ReactNode {
   const [, first = ""] = useLocation().pathname.split("/");
-  const waiting = useRequestsToDecide();
+  const waiting: Readonly<Record<string, number | undefined>> = {
+    "/requests": useRequestsToDecide(),
+    "/proposals": usePendingProposals().data?.items.filter(({ mayDecide }) => mayDecide).length,
+  };
   return (
     <SideNavigation
       activeHref={href(entryOf[`/${first}`] ?? `/${first}`)}
@@ -171,9 +179,9 @@ function Navigation({ offered }: { readonly offered: readonly ScreenRow[] }): Re
         icon: <Icon name={icons[pathOf(row)] ?? "file"} />,
         href: href(pathOf(row)),
         // oxlint-disable-next-line id-denylist -- The component names this property.
-        info: row.path === "/requests" && waiting > 0 && (
-          <span role="status" aria-label={`${waiting} waiting for your decision`}>
-            <Badge color="blue">{waiting}</Badge>
+        info: (waiting[pathOf(row)] ?? 0) > 0 && (
+          <span role="status" aria-label={`${waiting[pathOf(row)]} waiting for your decision`}>
+            <Badge color="blue">{waiting[pathOf(row)]}</Badge>
           </span>
         ),
       }))}

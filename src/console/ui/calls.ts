@@ -40,6 +40,7 @@ export function read<Op extends Operation>(
 ): Promise<ResponseOf<Op>> {
   const isListing =
     operation === "ListEnvironments" ||
+    (operation === "GetProposal" && !("withValues" in request)) ||
     (operation === "GetEnvironment" && Reflect.get(request, "view") === "secrets");
   if (isRevealing(operation) && !isListing) {
     throw new Error(`The response of ${operation} must not be cached.`);

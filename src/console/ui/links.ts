@@ -14,6 +14,10 @@ export function decisionPath(decisionId: string): string {
   return `/access/decisions/${encodeURIComponent(decisionId)}`;
 }
 
+export function proposalPath(proposalId = ""): string {
+  return `/proposals/${encodeURIComponent(proposalId)}`;
+}
+
 /** Leaves out empty parameters. */
 export function withQuery(path: string, query: Record<string, string | undefined>): string {
   const search = new URLSearchParams(path.split("?")[1]);

@@ -13,6 +13,7 @@ const listings = {
   ListGrants: ["grants", "nextToken", "nextToken"],
   ListApprovalRules: ["rules", "nextToken", "nextToken"],
   ListAccessRequests: ["requests", "nextToken", "nextToken"],
+  ListProposals: ["proposals", "nextToken", "nextToken"],
   ListPeople: ["people", "nextToken", "nextToken"],
   ListLeases: ["leases", "nextToken", "nextToken"],
   ListKeys: ["keys", "nextMarker", "marker"],

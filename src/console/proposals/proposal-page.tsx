@@ -1,0 +1,176 @@
+// One proposal with its review. Some notes derive from values, so approving follows revealing.
+import Alert from "@cloudscape-design/components/alert";
+import Button from "@cloudscape-design/components/button";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import { useQuery } from "@tanstack/react-query";
+import { useEffect, useState, type ReactNode } from "react";
+import type { GetProposalResponse, Proposal } from "../../generated/public-contract.ts";
+import { call } from "../api.ts";
+import { read } from "../ui/calls.ts";
+import { ChangeButton } from "../ui/change-button.tsx";
+import { useChange } from "../ui/change.ts";
+import { folderPath } from "../ui/folders.ts";
+import { Actions, Page } from "../ui/page.tsx";
+import { Panel, Properties } from "../ui/panels.tsx";
+import { ErrorAlert, Loaded } from "../ui/states.tsx";
+import { PageLink, Secondary } from "../ui/text.tsx";
+import { plural, Time } from "../ui/time.tsx";
+import { shownSeconds, useAutoHide, useTask } from "../values/reveal.ts";
+import { Difference } from "./difference.tsx";
+import { Outcome } from "./outcome.tsx";
+import { usePendingProposals } from "./pending.ts";
+
+export function ProposalPage({ proposalId }: { readonly proposalId: string }): ReactNode {
+  const query = useQuery({
+    queryKey: ["GetProposal", proposalId],
+    queryFn: () => read("GetProposal", { proposalId }),
+    gcTime: 0,
+  });
+  const { refetch } = query;
+  // The page has no poll of its own: it reloads when the navigation's reports a change.
+  const listed = usePendingProposals().data?.items.find((each) => each.proposalId === proposalId);
+  useEffect(() => void refetch({ cancelRefetch: false }), [listed, refetch]);
+  return (
+    <Page title="Proposal" parents={[{ text: "Proposals", path: "/proposals" }]}>
+      <Loaded query={query}>
+        {(response) => (
+          <Review stamp={JSON.stringify([response, query.isError])} response={response} />
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+interface ReviewProps {
+  readonly response: GetProposalResponse;
+  /** It changes with the proposal or the user's rights, which drops the revealed values. */
+  readonly stamp: string;
+}
+
+function Review({ response, stamp }: ReviewProps): ReactNode {
+  const [revealed, setRevealed] = useState<GetProposalResponse>();
+  const [seen, setSeen] = useState<string>();
+  const task = useTask();
+  const hide = (): void => {
+    setRevealed(undefined);
+  };
+  if (revealed !== undefined && seen !== stamp) hide();
+  useAutoHide(revealed, hide);
+  const shown = revealed ?? response;
+  const { proposal, review, obstacle } = shown;
+  if (proposal === undefined) return null;
+  const { proposalId = "", folder = "", status, changes } = proposal;
+  const reveal = (): void => {
+    task.start("reveal", async () => {
+      setRevealed(await call("GetProposal", { proposalId, withValues: true }));
+      setSeen(document.hidden ? undefined : stamp);
+    });
+  };
+  const mayReveal = review.some(({ isWithheld }) => isWithheld !== true);
+  const toggle = (
+    <Button loading={task.pending !== undefined} onClick={revealed ? hide : reveal}>
+      {revealed ? "Hide values" : "Reveal values"}
+    </Button>
+  );
+  const items = status === "pending" ? review : changes.map((each) => ({ ...each, notes: [] }));
+  return (
+    <SpaceBetween size="l">
+      <Summary {...shown} proposal={proposal} />
+      <Panel
+        title={plural(changes.length, "change")}
+        description={mayReveal && `Revealing is audited, and lasts ${shownSeconds} seconds.`}
+        actions={mayReveal && toggle}
+      >
+        <ErrorAlert error={task.error} />
+        {items.map((change) => (
+          <Difference key={change.name} folder={folder} change={change} />
+        ))}
+      </Panel>
+      {obstacle !== undefined && (
+        <Alert type="error" header="It cannot be approved now">
+          <span className="wrap">{obstacle}</span>
+        </Alert>
+      )}
+      {status === "pending" && (
+        <Decision
+          {...proposal}
+          isUnseen={mayReveal && seen !== stamp}
+          isBlocked={obstacle !== undefined}
+        />
+      )}
+    </SpaceBetween>
+  );
+}
+
+function Summary(props: GetProposalResponse & { readonly proposal: Proposal }): ReactNode {
+  const { proposal, environments, hiddenEnvironments = 0 } = props;
+  const { folder = "", status, expiryDate, decidedDate } = proposal;
+  const hidden = hiddenEnvironments > 0 ? [`${hiddenEnvironments} that you cannot see`] : [];
+  return (
+    <Panel title={folder} actions={<PageLink to={folderPath(folder)}>Open its variables</PageLink>}>
+      <Properties
+        columns={3}
+        of={{
+          Reason: proposal.reason,
+          "Proposed by": (
+            <>
+              {proposal.proposer}, <Time at={proposal.createdDate} />
+            </>
+          ),
+          Status: <Outcome {...proposal} />,
+          ...(decidedDate !== undefined && { Closed: <Time at={decidedDate} /> }),
+          ...(status === "pending" && {
+            Reaches: [...new Set([folder, ...environments]), ...hidden].join(", "),
+            Expires: <Time at={expiryDate} />,
+          }),
+        }}
+      />
+    </Panel>
+  );
+}
+
+function Decision(
+  props: Proposal & Readonly<Record<"isUnseen" | "isBlocked", boolean>>,
+): ReactNode {
+  const { proposalId = "", isOwn, mayDecide, isUnseen, isBlocked } = props;
+  const approve = useChange("ApproveProposal", { success: "Applied the proposal." });
+  if (mayDecide !== true) {
+    return (
+      <Actions>
+        {isOwn && (
+          <ChangeButton
+            operation="WithdrawProposal"
+            label="Withdraw"
+            request={() => ({ proposalId })}
+          >
+            Its values are erased, and nothing changes.
+          </ChangeButton>
+        )}
+        <Secondary>Send this page's link to another person who may make these changes.</Secondary>
+      </Actions>
+    );
+  }
+  return (
+    <Actions>
+      <Button
+        variant="primary"
+        disabled={isUnseen || isBlocked}
+        loading={approve.isPending}
+        onClick={() => void approve.run({ proposalId })}
+      >
+        Approve
+      </Button>
+      <ChangeButton
+        operation="RejectProposal"
+        label="Reject"
+        fields={{ reason: { label: "Reason", description: "The proposer sees it." } }}
+        request={({ reason }) => ({ proposalId, reason })}
+      />
+      <Secondary>
+        {isUnseen
+          ? "Reveal the values before you approve, because some warnings depend on them."
+          : "Approving applies all of the changes immediately."}
+      </Secondary>
+    </Actions>
+  );
+}

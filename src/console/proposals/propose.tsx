@@ -1,0 +1,44 @@
+// Submits one column's planned changes as a proposal.
+import { useRef, useState, type ReactNode } from "react";
+import type { Plan } from "../../contract/environment/changes.ts";
+import type { Column } from "../environment/columns.ts";
+import { useChange, type Change } from "../ui/change.ts";
+import { TextField } from "../ui/fields.tsx";
+
+const maxReason = 500;
+
+interface Proposing extends Omit<Change<"CreateProposal">, "run"> {
+  readonly field: ReactNode;
+  readonly hasReason: boolean;
+  readonly submit: (plan: Plan & Column) => void;
+}
+
+export function usePropose(onSuccess: () => void): Proposing {
+  const [typed, setTyped] = useState("");
+  const reason = typed.trim();
+  const last = useRef({ json: "", token: "" });
+  const change = useChange("CreateProposal", {
+    errors: "inline",
+    success: (_, { folder }) => `Proposed. ${folder} changes once another person approves.`,
+    onSuccess,
+  });
+  const submit: Proposing["submit"] = ({ prefix: folder, changes, definition }) => {
+    const plainEnvironments = definition ? [] : [{ folders: [folder] }];
+    const request = { folder, reason, changes, plainEnvironments };
+    // A retry after a lost response must not make a second proposal.
+    const json = JSON.stringify(request);
+    if (last.current.json !== json) last.current = { json, token: crypto.randomUUID() };
+    void change.run({ ...request, clientRequestToken: last.current.token });
+  };
+  const field = (
+    <TextField
+      autoFocus
+      label="Reason"
+      description="Everyone who may list these variables sees it."
+      errorText={reason.length > maxReason && `A reason has at most ${maxReason} characters.`}
+      value={typed}
+      onChange={setTyped}
+    />
+  );
+  return { ...change, field, submit, hasReason: reason !== "" && reason.length <= maxReason };
+}
