@@ -107,6 +107,30 @@ describe("the values of a proposal", () => {
     assert.deepEqual(await valuesSeen(await propose(), lead), []);
   });
 
+  it("do not include a deleted value for a reader who could not restore it", async () => {
+    await region.must("DeleteSecret", { secretId });
+    await grant("user/dev", "read");
+    await assert.rejects(region.node.call("GetSecretValue", { secretId }, dev));
+    const id = await propose([{ ...usual, restore: true }]);
+    assert.deepEqual(await valuesSeen(id, dev), ["proposed-value"]);
+  });
+
+  it("are not quoted in an error for an approver who may not read them", async () => {
+    await region.putPolicy("user/lead", [{ Effect: "Deny", Action: "secretsmanager:GetSecretValue", Resource }]);
+    const id = await propose([update("KEY", `{{holdfast:${folder}db#hidden-value}}`)]);
+    assert.deepEqual(await valuesSeen(id, lead), []);
+    await assert.rejects(approve(id), (error) => !String(error).includes("hidden"));
+  });
+
+  it("are withheld while their key is disabled", async () => {
+    const { keyMetadata: { keyId = "" } = {} } = await region.node.call("CreateKey", {});
+    const id = await propose([{ ...create("NEW", "new-value"), kmsKeyId: keyId }]);
+    await region.must("DisableKey", { keyId });
+    assert.deepEqual(await valuesSeen(id, lead), []);
+    await region.must("EnableKey", { keyId });
+    assert.deepEqual(await valuesSeen(id, lead), ["new-value"]);
+  });
+
   for (const closing of ["ApproveProposal", "RejectProposal", "WithdrawProposal"] as const) {
     it(`are gone after ${closing}`, async () => {
       const proposalId = await propose();
