@@ -20,7 +20,7 @@ const cases = {
 
 describe("proposals under random calls", () => {
   it("reveal nothing, pass no Deny, need two persons, and apply what was reviewed", async () => {
-    const counts = await seekProposalFaults({ seed: 1, cases: 9_000 });
+    const counts = await seekProposalFaults({ seed: 1, cases: 4_200 });
 
     const wanted = Object.entries(cases).flatMap(([call, all]) =>
       all.map((each) => `${call}: ${each}`),

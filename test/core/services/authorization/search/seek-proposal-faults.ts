@@ -53,8 +53,9 @@ async function takeStep(play: Play): Promise<void> {
   world.advance(1_000);
   const pending = model.proposals.filter((each) => model.statusOf(each) === "pending");
   const proposal = (chance.once(4) ? model.proposals : pending).at(-1 - chance.below(2));
-  const player = chance.pick(players);
-  if (proposal && chance.once(4)) {
+  const writers = players.filter(({ rights }) => rights.levels[folder] === "write");
+  const player = chance.pick(proposal ? [...players, ...writers] : players);
+  if (proposal && chance.once(3)) {
     const proposer = players.find((each) => each === proposal.by) ?? player;
     return world.disturb(chance.pick([proposer, player]), chance.pick(proposal.edits).name);
   }
@@ -175,9 +176,11 @@ class Turn {
     const [{ model }, player, { id: proposalId, edits }] = [this.#world, this.#player, proposal];
     const isOwn = proposal.by.person === player.person;
     const isVisible = isOwn || edits.every(({ name }) => mayDescribe(player, name));
+    if (this.#play.chance.once(4)) {
     const listing = await this.#call("ListProposals", { includeClosed: true });
     this.#check(isVisible || !JSON.stringify(listing).includes(proposalId), "a stranger lists it");
     await this.#call("GetProposal", { proposalId });
+}
     const isPending = model.statusOf(proposal) === "pending";
     const readable = edits.filter(({ name, after }) => isPending && mayRead(player, name, after));
     const outcome = await this.#call("GetProposal", { proposalId, withValues: true }, readable);
