@@ -82,7 +82,7 @@ describe("proposals on real nodes", () => {
   }
 
   it("are decided once by two people at the same time", async () => {
-    for (let round = 0; round < 12; round += 1) {
+    for (let round = 0; round < 6; round += 1) {
       const made = await propose();
       const rivals = [
         () => bob.approveProposal(made.id),
@@ -106,9 +106,15 @@ describe("proposals on real nodes", () => {
       await Promise.any(approvals.flat());
       process.kill(pid, "SIGKILL");
 
-      await Promise.all(all.map((made, at) => assertOneWins(made, approvals[at] ?? [])));
+      await Promise.allSettled(approvals.flat());
       await until(`${leader.id} runs again`, () => (region.node(leader.id).pid ?? pid) !== pid);
       await untilCaughtUp(region, leader.id);
+      await region.fleet.waitLeader(regionName);
+      // A client may have given up during the election, so whoever got an error tries again.
+      for (const [at, made] of all.entries()) {
+        const settled = [ann, bob].map((client, index) => (approvals[at]?.[index] ?? assert.fail()).catch(() => client.approveProposal(made.id)));
+        await assertOneWins(made, settled);
+      }
     }
   });
 

@@ -34,9 +34,9 @@ const mutants: readonly (PlantedBug & { readonly finding: RegExp })[] = [
   },
   {
     name: "a proposer counts as another person in another role",
-    file: "src/features/proposals/decide.ts",
-    find: "if (isByCaller(call, proposal.proposed))",
-    replace: "if (call.caller.principal.arn === proposal.proposed?.principal)",
+    file: "src/features/proposals/requirements.ts",
+    find: "if (isByCaller(scope, proposal.proposed))",
+    replace: "if (scope.caller.principal.arn === proposal.proposed?.principal)",
     finding: /approve succeeds despite: (same person|own proposal)/,
   },
   {
