@@ -436,7 +436,7 @@ describeConsole(
 
       writeFileSync(join(folder, "reviewed.json"), policy);
       await run("admin", fourEyes);
-      await logIn("lee");
+      for (const person of ["dana", "lee"]) await logIn(person);
       assert.match(await run("lee", "holdfast set -e prod MAPS_KEY=alone", 1), /--propose/);
       await change("dana", "second");
     });

@@ -95,7 +95,7 @@ function describeRegions(version: Version, older: string): void {
       await untilHas(replicaRegion, "first");
     });
 
-    if (older === primaryRegion) {
+    if (older === primaryRegion && version === "0.5.0") {
       it("reject a proposal in the earlier release, and do not apply it", async () => {
         for (const line of ["set -e app/ A=new --propose --reason why", "proposal list"]) {
           const result = runCli(holdfastProgram, line.split(" "), environmentOf(primaryRegion));

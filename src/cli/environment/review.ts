@@ -72,8 +72,9 @@ function shownChange(folder: string, change: ReviewedChange, { showValues }: Cho
       (origin !== undefined || typeof value !== "string" || !looksLikeSetting(name, value));
     const isMasked = !showValues && !isDefinition && [before, after].some(isSecret);
     const isKept = action === "update" && after === undefined;
-    const values = Object.entries({ [isKept ? "=" : "-"]: before, "+": after }).flatMap(([sign, value]) =>
-      value === undefined ? [] : `  ${sign} ${isMasked ? "*****" : spelled(value)}`,
+    const values = Object.entries({ [isKept ? "=" : "-"]: before, "+": after }).flatMap(
+      ([sign, value]) =>
+        value === undefined ? [] : `  ${sign} ${isMasked ? "*****" : spelled(value)}`,
     );
     const [Before, After] = (isMasked ? [] : [before, after]).map((value) =>
       value instanceof Uint8Array ? Buffer.from(value).toString("base64") : value,
