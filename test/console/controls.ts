@@ -77,7 +77,7 @@ export function screensOf(folder: string, otherRegion: string): readonly Screen[
       ["tab", "Principals", ["policy", "ListPrincipals", {}]],
     ] },
     { path: `/secrets?folder=${folder}`, text: "rolled-back", controls: [
-      ["textbox", "New variable", ["list", "CreateProposal", { folder, dryRun: true, changes: [{ name: `${folder}PROPOSED`, action: "create", versions: [{ secretString: "x" }] }] }]],
+      ["textbox", "New variable", ["list", "CreateProposal", { folder, dryRun: true, clientRequestToken: token(9), changes: [{ name: `${folder}PROPOSED`, action: "create", versions: [{ secretString: "x" }] }] }]],
       ["button", "Review changes", importing],
       ["button", /^Read (?!and)/, read],
     ] },
