@@ -209,8 +209,12 @@ export class HoldfastClient implements Disposable {
 
   async #call(method: CallName, given: object = {}): Promise<object> {
     const { retry } = operations[method];
-    if (retry === "read" || retry === "once") {
-      return this.#regions.call({ method, request: given, repeatability: retry });
+    if (retry === "read" || retry === "once" || retry === "replayed") {
+      return this.#regions.call({
+        method,
+        request: given,
+        repeatability: retry === "replayed" ? "token" : retry,
+      });
     }
     const { clientRequestToken, secretString, secretBinary }: Retriable = given;
     // Generated here, so that every retry carries the same token.

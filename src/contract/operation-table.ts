@@ -33,9 +33,10 @@ export interface Row<Input extends string = string, Output extends string = stri
    * Whether the client may resend a request whose outcome is unknown. `read`: yes. `token`: yes,
    * because the server deduplicates by `clientRequestToken`, which the client generates.
    * `token_with_value`: likewise, but only for a request that has a value. `once`: no.
+   * `replayed`: yes, because the server recognizes the repeated write without a token.
    * Default: `once` for a write, otherwise `read`.
    */
-  readonly retry?: "read" | "token" | "token_with_value" | "once";
+  readonly retry?: "read" | "token" | "token_with_value" | "replayed" | "once";
   /**
    * The client sends it only to the nearest region, because it would mean something else in
    * another. Default: true for every service but SecretsManager.
@@ -707,9 +708,9 @@ export const publicRows: {
   CreateProposal: { ...onProposal, kind: "write", audit: ["folder", "dryRun"], retry: "token" },
   ListProposals: { ...onProposal, kind: "read", audit: ["prefix"], isPage: true },
   GetProposal: { ...onProposal, kind: "read", audit: ["proposalId", "withValues"] },
-  ApproveProposal: { ...onProposal, kind: "write", audit: ["proposalId"], retry: "read" },
-  RejectProposal: { ...onProposal, kind: "write", audit: ["proposalId"], retry: "read" },
-  WithdrawProposal: { ...onProposal, kind: "write", audit: ["proposalId"], retry: "read" },
+  ApproveProposal: { ...onProposal, kind: "write", audit: ["proposalId"], retry: "replayed" },
+  RejectProposal: { ...onProposal, kind: "write", audit: ["proposalId"], retry: "replayed" },
+  WithdrawProposal: { ...onProposal, kind: "write", audit: ["proposalId"], retry: "replayed" },
 
   // People
   ListPeople: { kind: "read", on: "*", audit: ["who"] },

@@ -39,7 +39,9 @@ export async function createProposal(
   const digest = call.keyring.fingerprint(home, json);
   const repeated = (records: RecordReader): StoredProposal | undefined => {
     const { receipts = [] } = records.get(tables.proposalAuthor, author) ?? {};
-    const receipt = dryRun ? undefined : receipts.find((each) => isSameSecret(utf8(each.token), utf8(token)));
+    const receipt = dryRun
+      ? undefined
+      : receipts.find((each) => isSameSecret(utf8(each.token), utf8(token)));
     if (receipt === undefined) return undefined;
     if (!hasSameBytes(receipt.digest, digest)) throw refuseCall("batch_token_in_use", {});
     return records.get(tables.proposal, receipt.id);
@@ -98,11 +100,15 @@ function receiptsWithRoom(
 ): readonly ProposalReceipt[] {
   const { receipts = [] } = records.get(tables.proposalAuthor, author) ?? {};
   const now = clock.now();
-  const pending = receipts.filter(({ id }) => closeIfStale(group.view, records, id, now) === "pending");
+  const pending = receipts.filter(
+    ({ id }) => closeIfStale(group.view, records, id, now) === "pending",
+  );
   const weekly = receipts.filter(({ at }) => at + proposalLimits.pendingMs > now);
   for (const what of ["pending", "weekly"] as const) {
     const limit = proposalLimits[what];
-    if ({ pending, weekly }[what].length >= limit) throw refuseCall("too_many_proposals", { what, limit });
+    if ({ pending, weekly }[what].length >= limit) {
+      throw refuseCall("too_many_proposals", { what, limit });
+    }
   }
   return weekly;
 }

@@ -57,22 +57,31 @@ export function approve(call: AuthorizedCall, id: string): Promise<StoredProposa
     // Planning yields. If it was overtaken, the next attempt says by what.
     const planned = await planApproval(call, proposal, batch).finally(() => {
       const isPending = outcomeNow(call, needProposal(call, id)).status === "pending";
-      if (!isPending || activeRegion(group.view) !== active) throw refuseCall("records_changed", {});
+      if (!isPending || activeRegion(group.view) !== active) {
+        throw refuseCall("records_changed", {});
+      }
     });
     const applied = closeProposal(records, proposal, { status: "applied", decided });
     // Replication reads from a batch's receipt which secrets belong together.
     const results = planned.map(({ result }) => result);
-    const content = concat([new Uint8Array(receiptDigestBytes), encodeResponse("ChangeSecrets", { results })]);
-    await applyAttributed(call, { proposal, changes: batch.changes, results }, {
-      kind: "change_secrets",
-      secrets: planned.map(({ batched, secret: { before } }) => ({
-        ...batched,
-        expectedVersionId: before?.labels.get(currentLabel) ?? "",
-        expectedChangedAt: before?.changedAt,
-      })),
-      receipt: { id: `proposal ${id}`, content },
-      records: { expected: records.expected, writes: records.writes },
-    });
+    const content = concat([
+      new Uint8Array(receiptDigestBytes),
+      encodeResponse("ChangeSecrets", { results }),
+    ]);
+    await applyAttributed(
+      call,
+      { proposal, changes: batch.changes, results },
+      {
+        kind: "change_secrets",
+        secrets: planned.map(({ batched, secret: { before } }) => ({
+          ...batched,
+          expectedVersionId: before?.labels.get(currentLabel) ?? "",
+          expectedChangedAt: before?.changedAt,
+        })),
+        receipt: { id: `proposal ${id}`, content },
+        records: { expected: records.expected, writes: records.writes },
+      },
+    );
     for (const event of planned.flatMap(({ events }) => events)) trail.record(...event);
     return applied;
   });

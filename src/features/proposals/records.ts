@@ -41,11 +41,7 @@ export function pinOf(secret: SecretRecord | undefined): string {
 }
 
 /** What is true now, although the record may still say `pending`. */
-export function outcomeOf(
-  view: QueryView,
-  proposal: StoredProposal,
-  now: number,
-): Outcome {
+export function outcomeOf(view: QueryView, proposal: StoredProposal, now: number): Outcome {
   const { status, decided, decisionReason, expiresAt, targets } = proposal;
   if (status !== "pending") return { status, decided, decisionReason };
   const cancellation = cancellationOf(view, proposal);

@@ -228,7 +228,10 @@ function* notesOnMetadata(
 ): Generator<Note> {
   const { name, kmsKeyId, versions = [], removeTagKeys = [], recoveryWindowInDays: days } = change;
   const hasValue = versions.length > 0;
-  const mark = markIn([...completeTags(change.tags ?? []), ...(hasValue ? (secret?.tags ?? []) : [])]);
+  const mark = markIn([
+    ...completeTags(change.tags ?? []),
+    ...(hasValue ? (secret?.tags ?? []) : []),
+  ]);
   if (removeTagKeys.includes(plainTag)) {
     yield note("mark", "It will no longer be marked as a setting.");
   } else if (mark !== undefined) {

@@ -50,7 +50,11 @@ describe("a proposed change", () => {
     assert.deepEqual((await reviewed(id))?.notes, []);
 
     const { keyId: kmsKeyId } = (await t.node.call("CreateKey", {})).keyMetadata ?? {};
-    await t.node.call("CreateSecret", { name: `${folder}CARD`, kmsKeyId, clientRequestToken: randomUUID() });
+    await t.node.call("CreateSecret", {
+      name: `${folder}CARD`,
+      kmsKeyId,
+      clientRequestToken: randomUUID(),
+    });
 
     assert.equal((await reviewed(id))?.notes?.[0]?.kind, "key");
   });
