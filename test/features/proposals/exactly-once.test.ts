@@ -112,7 +112,9 @@ describe("proposals on real nodes", () => {
       await region.fleet.waitLeader(regionName);
       // A client may have given up during the election, so whoever got an error tries again.
       for (const [at, made] of all.entries()) {
-        const settled = [ann, bob].map((client, index) => (approvals[at]?.[index] ?? assert.fail()).catch(() => client.approveProposal(made.id)));
+        const settled = [ann, bob].map((client, index) =>
+          (approvals[at]?.[index] ?? assert.fail()).catch(() => client.approveProposal(made.id)),
+        );
         await assertOneWins(made, settled);
       }
     }

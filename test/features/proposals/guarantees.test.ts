@@ -116,7 +116,9 @@ describe("the values of a proposal", () => {
   });
 
   it("are not quoted in an error for an approver who may not read them", async () => {
-    await region.putPolicy("user/lead", [{ Effect: "Deny", Action: "secretsmanager:GetSecretValue", Resource }]);
+    await region.putPolicy("user/lead", [
+      { Effect: "Deny", Action: "secretsmanager:GetSecretValue", Resource },
+    ]);
     const id = await propose([update("KEY", "{{holdfast:./hidden-value}}")]);
     assert.deepEqual(await valuesSeen(id, lead), []);
     await assert.rejects(approve(id), (error) => !String(error).includes("hidden"));

@@ -53,7 +53,10 @@ describe("the search of proposals", () => {
     it(`fails if ${mutant.name}`, async () => {
       const folder = plant(mutant, ["test", "cluster"]);
       try {
-        const file = join(folder, "test/core/services/authorization/search/seek-proposal-faults.js");
+        const file = join(
+          folder,
+          "test/core/services/authorization/search/seek-proposal-faults.js",
+        );
         const planted = (await import(pathToFileURL(file).href)) as typeof search;
 
         await assert.rejects(planted.seekProposalFaults({ seed: 1, cases: 4_200 }), mutant.finding);

@@ -110,7 +110,8 @@ export class ProposalWorld {
     await chance.pick([
       () => this.#grant(player, folder, chance.pick(levels)),
       () => this.#grant(player, "vault/", chance.pick(["none", "list", "read"])),
-      () => name === definition ? this.#grant(player, "vault/", "list") : this.#deny(player, name),
+      () =>
+        name === definition ? this.#grant(player, "vault/", "list") : this.#deny(player, name),
       () => this.#deny(player, name),
       () => this.#write([this.#edit(name)]),
       () => this.#changeAccount(player.person),

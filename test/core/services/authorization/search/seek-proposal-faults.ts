@@ -169,6 +169,8 @@ class Turn {
     }
     return JSON.stringify(seen, (key, value: unknown) => (key === "decision" ? "" : value))
       .replaceAll(proposalId ?? "ID", "ID")
+      .replaceAll(String(versionId), "CURRENT")
+      .replaceAll(/"versionId":"[\da-f-]{36}"/g, "NEW")
       .replaceAll(/alpha|omega/gi, "KEY");
   }
 
@@ -177,10 +179,13 @@ class Turn {
     const isOwn = proposal.by.person === player.person;
     const isVisible = isOwn || edits.every(({ name }) => mayDescribe(player, name));
     if (this.#play.chance.once(4)) {
-    const listing = await this.#call("ListProposals", { includeClosed: true });
-    this.#check(isVisible || !JSON.stringify(listing).includes(proposalId), "a stranger lists it");
-    await this.#call("GetProposal", { proposalId });
-}
+      const listing = await this.#call("ListProposals", { includeClosed: true });
+      this.#check(
+        isVisible || !JSON.stringify(listing).includes(proposalId),
+        "a stranger lists it",
+      );
+      await this.#call("GetProposal", { proposalId });
+    }
     const isPending = model.statusOf(proposal) === "pending";
     const readable = edits.filter(({ name, after }) => isPending && mayRead(player, name, after));
     const outcome = await this.#call("GetProposal", { proposalId, withValues: true }, readable);
