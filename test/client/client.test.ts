@@ -306,6 +306,7 @@ describe("HoldfastClient", () => {
   const silences: [make: (client: HoldfastClient) => Promise<object>, code: string][] = [
     [(client) => client.describeSecret({ secretId: "db" }), "timed_out"],
     [(client) => client.deleteSecret({ secretId: "db" }), "outcome_unknown"],
+    [(client) => client.approveProposal({ proposalId: "p1" }), "outcome_unknown"],
   ];
   for (const [make, code] of silences) {
     it(`ends with ${code} when a node that has the request does not answer`, async () => {
