@@ -38,6 +38,7 @@ interface ImportOptions extends TransferOptions, FileOptions {
   readonly plain?: readonly string[];
   readonly kmsKey?: string;
   readonly force?: true;
+  readonly propose?: true;
 }
 
 export async function importEnvironment(
@@ -55,6 +56,7 @@ export async function importEnvironment(
   }
   using session = await openEnvironment(environment, "write", self);
   if (options.skipInvalid === undefined) requireCapacity(session, all);
+  requireKnown(session, options, self);
   const wanted = await withExistingKept(session, all, options, self);
   // An exported file has the inherited variables too, which must go on following their source.
   for (const [name, each] of wanted) wanted.set(name, { ...each, mayInherit: true });
@@ -77,6 +79,15 @@ export async function importEnvironment(
     text: lines.join("\n"),
     isFailure: Mismatches.length > 0,
   };
+}
+
+function requireKnown(session: Session, { propose, existing }: ImportOptions, self: Command): void {
+  if (!propose || existing !== "skip" || !session.warnOfGaps(self)) return;
+  throw new CommandFailure(
+    "variable_rejected",
+    "Nothing was proposed: it is not known which variables exist",
+    "Leave out --existing, and keep only the variables that you want to set in the file.",
+  );
 }
 
 /** Each new variable needs a secret, so a file that is far too long needs no plan. */

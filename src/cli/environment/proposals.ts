@@ -3,9 +3,15 @@
 import type { Command } from "commander";
 import { isOutage } from "../../client/call-errors.ts";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
-import type { Proposal } from "../../generated/public-contract.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { lockedOutByProposal } from "../../contract/environment/locked-out.ts";
+import type {
+  GetProposalRequest,
+  GetProposalResponse,
+  Proposal,
+} from "../../generated/public-contract.ts";
 import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
-import { isCallError } from "../core/errors.ts";
+import { isCallError, UsageError } from "../core/errors.ts";
 import { confirmPlan } from "../core/input.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
@@ -77,21 +83,34 @@ async function inItsRegion(
   return rethrowExplained(failure);
 }
 
+async function reviewed(
+  client: HoldfastClient,
+  request: GetProposalRequest,
+  self: Command,
+): Promise<GetProposalResponse> {
+  const response = await client.getProposal(request);
+  for (const note of await lockedOutByProposal(client, response)) printWarning(note, self);
+  return response;
+}
+
 export function show(proposalId: string, options: Options, self: Command): Promise<Output> {
   return inItsRegion(self, async (client) =>
-    reviewOf(await client.getProposal({ proposalId, withValues: true }), options),
+    reviewOf(await reviewed(client, { proposalId, withValues: true }, self), options),
   );
 }
 
 export function approve(proposalId: string, options: Options, self: Command): Promise<Output> {
+  const prompts = mayPrompt(self);
+  if (options.showValues && !prompts) {
+    const command = quotedCommand("proposal show", proposalId, { showValues: true });
+    throw new UsageError(`Nothing was changed: without a prompt, see the values with ${command}`);
+  }
   return inItsRegion(self, async (client) => {
-    if (mayPrompt(self)) {
-      const response = await client.getProposal({ proposalId, withValues: true });
-      const { isOwn = false, decidedDate } = response.proposal ?? {};
-      // Otherwise the call below cannot apply anything, and its error says why.
-      if (!isOwn && decidedDate === undefined) {
-        await confirmPlan(reviewOf(response, options).text, {});
-      }
+    const response = await reviewed(client, { proposalId, withValues: prompts }, self);
+    const { isOwn = false, decidedDate } = response.proposal ?? {};
+    // Otherwise the call below cannot apply anything, and its error says why.
+    if (prompts && !isOwn && decidedDate === undefined) {
+      await confirmPlan(reviewOf(response, options).text, {});
     }
     return decided(await client.approveProposal({ proposalId }));
   });

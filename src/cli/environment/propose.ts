@@ -92,6 +92,20 @@ export function mayPrompt(self: Command): boolean {
   return process.stdin.isTTY && process.stderr.isTTY && !(yes ?? dryRun) && !isStructured(self);
 }
 
+/** Rethrows `error`, unless it is a denial after which a person can be offered a proposal. */
+export async function requireOffer(
+  error: unknown,
+  session: Session,
+  changes: readonly Change[],
+  self: Command,
+): Promise<void> {
+  const hasFlag = self.options.some(({ long }) => long === "--propose");
+  if (!isCallError(error) || error.code !== "access_denied" || !hasFlag) throw error;
+  if (self.opts<EnvironmentOptions>().force || !(await couldPropose(session, changes))) throw error;
+  firstRemedies.set(error, "To have the change reviewed, add --propose --reason TEXT.");
+  if (!mayPrompt(self)) throw error;
+}
+
 /** Returns the options with which to propose the denied changes instead, or rethrows `error`. */
 export async function offerProposal(
   error: unknown,
@@ -99,11 +113,7 @@ export async function offerProposal(
   changes: readonly Change[],
   self: Command,
 ): Promise<{ readonly propose: true; readonly reason: string }> {
-  const hasFlag = self.options.some(({ long }) => long === "--propose");
-  if (!isCallError(error) || error.code !== "access_denied" || !hasFlag) throw error;
-  if (self.opts<EnvironmentOptions>().force || !(await couldPropose(session, changes))) throw error;
-  firstRemedies.set(error, "To have the change reviewed, add --propose --reason TEXT.");
-  if (!mayPrompt(self)) throw error;
+  await requireOffer(error, session, changes, self);
   const label = oneLine(labelOf(session.environment));
   printErr(`You may not make this change in ${label}, but you can propose it for review.\n`);
   for (;;) {

@@ -226,10 +226,16 @@ export function isConflict(error: unknown): boolean {
   return isCallError(error) && ["version_conflict", "secret_exists"].includes(error.code);
 }
 
-function withUnreadNoted({ variables, unreadable }: Session, step: Step): Step {
-  const isUnread = unreadable.has(variables.get(step.name)?.secret.name ?? "");
-  if (!isUnread || step.action !== "update") return step;
-  return { ...step, notes: [...step.notes, "replaces a value that you cannot read"] };
+function withUnreadNoted(session: Session, step: Step): Step {
+  const current = session.variables.get(step.name)?.secret.name;
+  const source = current === undefined ? session.likelySourceOf(step.name) : undefined;
+  const notes = [
+    source && `cannot be approved if ${source}, which you cannot read, already holds it`,
+    step.action === "update" &&
+      session.unreadable.has(current ?? "") &&
+      "replaces a value that you cannot read",
+  ].filter((note) => typeof note === "string");
+  return { ...step, notes: [...step.notes, ...notes] };
 }
 
 function rowOf({

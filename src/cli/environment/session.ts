@@ -5,6 +5,8 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { Resolver } from "../../client/resolver.ts";
 import {
   hasVariables,
+  identifier,
+  isClosed,
   isNamedByValue,
   variablesOf,
   type FolderSecret,
@@ -214,11 +216,21 @@ export class Session implements Disposable {
     throw new CommandFailure("variable_not_found", message, this.adviceFor(name));
   }
 
+  /** An unread secret whose name suggests that it holds this variable. */
+  likelySourceOf(name: string): string | undefined {
+    return this.folders.at(-1)?.secrets.find((each) => {
+      const word = identifier(each.name.slice(this.home.length).toUpperCase());
+      return isClosed(this.home, each) && `${name}_`.startsWith(`${word}_`);
+    })?.name;
+  }
+
   /** For a name that is not among the variables. */
   adviceFor(name: string): string {
     const [gap] = this.gaps();
     const near = closestWord(name, this.variables.keys());
     if (name.includes("/")) return `For a secret, use ${quotedCommand("secret get", name)}.`;
+    const source = this.likelySourceOf(name);
+    if (source !== undefined) return `It may come from ${source}, which you cannot read.`;
     if (near !== undefined && name.length > 3) return `Did you mean ${near}?`;
     return (
       gap ??

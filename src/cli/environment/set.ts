@@ -9,7 +9,7 @@ import { UsageError } from "../core/errors.ts";
 import { promptForValues, splitAssignment } from "../core/typed-values.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
-import { offerProposal, sendProposal } from "./propose.ts";
+import { requireOffer, sendProposal } from "./propose.ts";
 import { isConflict, planFor, requirePossible, save, type SavablePlan } from "./save.ts";
 import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
@@ -37,7 +37,7 @@ export async function set(
   }
   using session = await openEnvironment(await environmentOf(options.environment), "write", self);
   const values = new Map(given.map(([name, value]) => [name, value ?? crypto.randomUUID()]));
-  const chosen = prompted.length > 0 ? await rehearse(session, values, options, self) : options;
+  if (prompted.length > 0) await rehearse(session, values, options, self);
   const typed = await promptForValues(prompted);
   for (const [at, name] of prompted.entries()) {
     values.set(name, typed[at]?.replace(/\r?\n$/, "") ?? "");
@@ -45,30 +45,25 @@ export async function set(
   return await change(
     prompted.length > 0 ? await session.reopened() : session,
     values,
-    chosen,
+    options,
     self,
   );
 }
 
-/**
- * What is typed at the prompt must not be lost to an error that was known before. Returns the
- * options to continue with.
- */
+/** What is typed at the prompt must not be lost to an error that was known before. */
 async function rehearse(
   session: Session,
   values: Values,
   options: SetOptions,
   self: Command,
-): Promise<SetOptions> {
+): Promise<unknown> {
   const { steps, changes } = await planOf(session, values, options);
   requirePossible(session, steps, options);
-  if (options.propose) return sendProposal(session, changes, { dryRun: true }).then(() => options);
-  try {
-    await applyChanges(session.client, changes, { dryRun: true });
-    return options;
-  } catch (error) {
-    return { ...options, ...(await offerProposal(error, session, changes, self)) };
-  }
+  if (options.propose) return sendProposal(session, changes, { dryRun: true });
+  // The offer follows the value, which could otherwise be pasted as the reason.
+  return applyChanges(session.client, changes, { dryRun: true }).catch((error: unknown) =>
+    requireOffer(error, session, changes, self),
+  );
 }
 
 /** No message quotes an argument, which may be a value. */

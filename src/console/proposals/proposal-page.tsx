@@ -5,7 +5,9 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useQuery } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
 import type { GetProposalResponse, Proposal } from "../../generated/public-contract.ts";
+import { lockedOutByProposal } from "../../contract/environment/locked-out.ts";
 import { call } from "../api.ts";
+import { reader } from "../environment/environments.ts";
 import { read } from "../ui/calls.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { useChange } from "../ui/change.ts";
@@ -23,7 +25,10 @@ import { usePendingProposals } from "./pending.ts";
 export function ProposalPage({ proposalId }: { readonly proposalId: string }): ReactNode {
   const query = useQuery({
     queryKey: ["GetProposal", proposalId],
-    queryFn: () => read("GetProposal", { proposalId }),
+    queryFn: async () => {
+      const response = await read("GetProposal", { proposalId });
+      return { ...response, lockedOut: await lockedOutByProposal(reader, response) };
+    },
     gcTime: 0,
   });
   const { refetch } = query;
@@ -42,7 +47,7 @@ export function ProposalPage({ proposalId }: { readonly proposalId: string }): R
 }
 
 interface ReviewProps {
-  readonly response: GetProposalResponse;
+  readonly response: GetProposalResponse & { readonly lockedOut: readonly string[] };
   /** It changes with the proposal or the user's rights, which drops the revealed values. */
   readonly stamp: string;
 }
@@ -86,6 +91,11 @@ function Review({ response, stamp }: ReviewProps): ReactNode {
           <Difference key={change.name} folder={folder} change={change} />
         ))}
       </Panel>
+      {response.lockedOut.map((text) => (
+        <Alert key={text} type="warning">
+          {text}
+        </Alert>
+      ))}
       {obstacle !== undefined && (
         <Alert type="error" header="It cannot be approved now">
           <span className="wrap">{obstacle}</span>

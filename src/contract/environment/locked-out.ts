@@ -1,9 +1,10 @@
 // Who reads an environment now, and may not read a source that is to be added. An environment is
 // served whole or not at all, so that reader would lose all of it.
+import type { GetProposalResponse } from "../../generated/public-contract.ts";
 import { quotedCommand } from "../commands/remedy.ts";
-import { definitionName, type Definition } from "./definition.ts";
+import { definitionName, parseDefinition, type Definition } from "./definition.ts";
 import { foldersIn } from "./load.ts";
-import { hasVariables, isNamedByValue } from "./variables.ts";
+import { hasVariables, isNamedByValue, variablesOf } from "./variables.ts";
 import { pagesOf } from "../pages.ts";
 import { unless, type Reader, type Subject } from "./defined.ts";
 
@@ -39,6 +40,22 @@ export async function lockedOutBy(
     }
   }
   return { readers: [...readers], notes };
+}
+
+/** The warnings that a proposal's approver would get for making the change directly. */
+export async function lockedOutByProposal(
+  client: Reader,
+  { proposal, review }: GetProposalResponse,
+): Promise<readonly string[]> {
+  const { folder: home = "", mayDecide = false } = proposal ?? {};
+  const { after } = review.find(({ name }) => name === definitionName(home)) ?? {};
+  const wanted = parseDefinition(home, after?.secretString ?? "");
+  if (!mayDecide || typeof wanted === "string") return [];
+  const folders = foldersIn(
+    await client.getEnvironment({ name: home, folders: [home], view: "secrets" }),
+  );
+  const [definition, variables] = [folders.at(-1)?.definition, variablesOf(folders)];
+  return (await lockedOutBy({ client, home, definition, folders, variables }, wanted)).notes;
 }
 
 /** Those of the present readers who may not read some secret of the source. */

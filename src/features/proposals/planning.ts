@@ -124,20 +124,26 @@ export async function planApproval(
   return planned;
 }
 
-/** Throws `environments_broken`, and `invalid_change` if the batch would hide a rotated login. */
+/**
+ * Throws `environments_broken`, and `invalid_change` if the batch would hide a variable of its own
+ * folder. That secret is neither pinned nor shown, and its direct readers would keep its value.
+ */
 export async function checkEnvironments(
   call: OperationCall,
   { folder, changes, plainEnvironments = [] }: Batch & { readonly folder: string },
   planned: Plan,
   unreadable: Unreadable,
 ): Promise<void> {
+  const actions = new Map(changes.map(({ name, action }) => [name, action]));
   for (const { source, hidden } of await overridesOf(call, folder, changes, unreadable)) {
-    if (hidden.rotation?.isEnabled !== true || !hidden.name.startsWith(source.prefix)) continue;
-    const login = isDescribable(call, hidden) ? hidden.name : "another secret";
-    throw invalidChange(
-      source.secret.name,
-      `It would hide a variable of ${login}, which is rotated.`,
-    );
+    const isReviewed = actions.has(hidden.name) || actions.get(source.secret.name) === "delete";
+    if (isReviewed || !hidden.name.startsWith(source.prefix)) continue;
+    const other = isDescribable(call, hidden) ? hidden.name : "another secret";
+    const rest =
+      hidden.rotation?.isEnabled === true
+        ? ", which is rotated."
+        : ". Someone who may read that secret must set or propose the variable.";
+    throw invalidChange(source.secret.name, `It would hide a variable of ${other}${rest}`);
   }
   const lists = plainEnvironments.map(({ folders = [] }) => folders);
   const isCovered =
@@ -157,7 +163,7 @@ export function sourcesOf(prefix: string, { name, versions: [version] = [] }: Ch
 
 export interface Override {
   readonly source: Source;
-  /** The other secret that supplies the variable now. */
+  /** The other secret that supplies the variable now, or that will once the source is deleted. */
   readonly hidden: SecretRecord;
 }
 
@@ -169,13 +175,22 @@ export async function overridesOf(
 ): Promise<readonly Override[]> {
   const home = environmentAround(call, folder);
   const sources = changes.flatMap((change) => sourcesOf(home ?? folder, change));
-  if (sources.length === 0) return [];
+  const deleted = new Set(
+    changes.filter(({ action }) => action === "delete").map(({ name }) => name),
+  );
+  if (sources.length + deleted.size === 0) return [];
   return withSnapshot(call, home ?? [folder], async (snapshot) => {
     const resolution = new Resolution(call, snapshot, { unreadable, outside: "skip" });
     const variables = await resolution.variables();
-    return sources.flatMap((source) => {
+    const removed = [...variables.values()].filter(({ secret }) => deleted.has(secret.name));
+    return [...sources, ...removed].flatMap((source) => {
       const current = variables.get(source.name);
-      return (current ? [current, ...current.rivals] : [])
+      if (current === undefined) return [];
+      const others =
+        current === source
+          ? current.covered.filter(({ secret }) => !deleted.has(secret.name)).slice(0, 1)
+          : [current, ...current.rivals];
+      return others
         .filter(({ secret }) => secret.name !== source.secret.name)
         .flatMap(({ secret }) => resolution.member(secret.name) ?? [])
         .map((hidden) => ({ source, hidden }));

@@ -191,7 +191,8 @@ class Reviewer {
     for (const { source, hidden } of this.#around.overrides ?? []) {
       if (source.secret.name !== change.name || !isDescribable(this.#call, hidden)) continue;
       const rotated = hidden.rotation?.isEnabled === true ? ", which is rotated" : "";
-      yield note("override", `Until now, ${source.name} comes from ${hidden.name}${rotated}.`);
+      const verb = change.action === "delete" ? "will then come" : "now comes";
+      yield note("override", `${source.name} ${verb} from ${hidden.name}${rotated}.`);
     }
   }
 
@@ -211,10 +212,11 @@ class Reviewer {
     }
     const added = (list: "include" | "uses" | "allow"): readonly string[] =>
       next[list].filter((each) => old?.[list].includes(each) !== true);
+    const power = `Whoever may write it can then change ${folder} without review.`;
     notes.push(
       note("definition", `It ${old ? "replaces" : "creates"} the definition of ${folder}.`),
-      ...added("include").map((each) => note("source", `It includes the folder ${each}.`)),
-      ...added("uses").map((each) => note("source", `It lets values refer to ${each}.`)),
+      ...added("include").map((each) => note("source", `It includes the folder ${each}. ${power}`)),
+      ...added("uses").map((each) => note("source", `It lets values refer to ${each}. ${power}`)),
       ...added("allow").map((each) => note("guarded", `It allows the guarded name ${each}.`)),
     );
     return { isWithheld: false, before, after: { secretString: text }, notes };

@@ -12,12 +12,13 @@ import type { ProposalAuthor } from "../../generated/record-types.ts";
 import { closeIfStale, idAt, outcomeOf, proposalLimits } from "./records.ts";
 import { proposalTables as tables } from "./tables.ts";
 
-const intervalMs = 600_000;
+/** The event of an outdated or cancelled proposal waits for the next round. */
+const intervalMs = 60_000;
 
 export function startProposalSweep(deps: ServiceJobDeps): BackgroundJob {
   const conditions = onLeader(deps.services);
   const round = (): Promise<number> => sweep(deps);
-  return new BackgroundJob(deps, { name: "proposals", conditions, round, firstMs: 60_000 });
+  return new BackgroundJob(deps, { name: "proposals", conditions, round, firstMs: intervalMs });
 }
 
 /** Returns the time until the next round. */

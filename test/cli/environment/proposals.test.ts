@@ -135,6 +135,44 @@ describe("proposals on the command line", () => {
     assert.match(await dana.ok("proposal list --all"), /outdated[^]*withdrawn[^]*rejected/);
   });
 
+  it("does not take a variable of an unread secret for a new one", async () => {
+    await admin.store({ "prod/mail-key": "hunter2-mail" });
+    dana.write(".env", "MAIL_KEY=placeholder\n");
+
+    for (const name of ["DB_PASSWORD", "MAIL_KEY"]) {
+      const printed = await dana.ok(`set -e prod ${name}=older ${propose}`);
+      await lee.fails(`proposal approve ${idIn(printed)}`, /would hide a variable of APP\/prod/);
+      assert.match(printed, /cannot be approved if APP\/prod\/(db|mail-key)/);
+    }
+
+    await dana.fails(`import .env -e prod --existing skip --yes ${propose}`, /not known which/);
+    await dana.fails(`unset -e prod MAIL_KEY ${propose}`, /mail-key/);
+    assert.deepEqual(await prod(), { ...start, MAIL_KEY: "hunter2-mail" });
+  });
+
+  it("tells the reviewer what takes the place of a removed variable", async () => {
+    await admin.store({ "prod/DB_HOST": "other" });
+
+    const id = await proposed(dana, "unset -e prod DB_HOST");
+
+    assert.match(await lee.ok(`proposal show ${id}`), /DB_HOST will then come from APP\/prod\/db/);
+    await lee.ok(`proposal approve ${id}`);
+    assert.deepEqual(await prod(), start);
+  });
+
+  it("warns the reviewer of a new source's writers, and of the readers that it locks out", async () => {
+    await admin.as("app", "read APP/prod/");
+    await dana.ok("set A=1");
+
+    const id = await proposed(dana, "env update prod --include dev");
+
+    const shown = await lee.type(`proposal show ${id}`);
+    assert.match(shown.stdout, /Whoever may write it .* without review/);
+    assert.match(shown.stderr, /Every reader of .* also needs to read/);
+    await lee.fails(`proposal approve ${id} --show-values`, /Nothing was changed.*proposal show/);
+    assert.match((await admin.type(`proposal approve ${id}`)).stderr, /user\/app.* is locked out/);
+  });
+
   it("stores nothing for a dry run, or for what a proposal cannot do", async () => {
     const reader = await admin.as("rita", "read APP/prod/");
     await admin.ok("secret update APP/prod/KEY --tag team=pay");
@@ -164,12 +202,12 @@ describe("proposals on the command line", () => {
     await using set = terminal(dana, "set -e prod KEY");
     await using edit = terminal(dana, "edit -e prod", editor('echo DEBUG=true >> "$f"'));
     await using declined = terminal(dana, "unset -e prod PORT");
+    await set.shows(/hidden/);
+    set.type("hunter2-new\r");
     for (const each of [set, edit, declined]) {
       await each.shows(/Reason.*: /);
       each.type(each === declined ? "\r" : "Monday\r");
     }
-    await set.shows(/hidden/);
-    set.type("hunter2-new\r");
     await edit.shows(/DEBUG +setting[^]*Type yes/);
     edit.type("yes\r");
     assert.deepEqual([await set.exitCode, await edit.exitCode, await declined.exitCode], [0, 0, 1]);
