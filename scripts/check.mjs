@@ -176,7 +176,7 @@ function buildFor(mochaArgs) {
     statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
   const generatedAt = changedAt("src/generated/public-contract.ts");
   const hasNewProto = readdirSync("proto", { recursive: true, encoding: "utf8" }).some(
-    (name) => changedAt(`proto/${name}`) > generatedAt,
+    (name) => name.endsWith(".proto") && changedAt(`proto/${name}`) > generatedAt,
   );
   if (!areUnits || hasNewProto || !existsSync("dist/bundled")) return setUp();
   return install() || runNode(["scripts/compile.mjs"]);

@@ -8,6 +8,7 @@ import { undescribedKeys } from "./docs/configuration.ts";
 import { alertFile, withHealthAlerts } from "./docs/health.ts";
 import { brokenLinks, readPages, regenerate } from "./docs/pages.ts";
 import { sections } from "./docs/sections.ts";
+import { serviceConfig, serviceConfigFile } from "./docs/service-config.ts";
 
 new Command("npm run docs --")
   .description("Rewrites the generated sections of the manual, and reports broken links.")
@@ -16,6 +17,7 @@ new Command("npm run docs --")
 const root = packageFolder();
 
 writeFileSync(join(root, commandTableFile), commandTable());
+writeFileSync(join(root, serviceConfigFile), serviceConfig());
 
 // First, because the manual lists the rules.
 const alerts = join(root, alertFile);

@@ -9,6 +9,7 @@ import { configurationReference, undescribedKeys } from "../../scripts/docs/conf
 import { alertFile, withHealthAlerts } from "../../scripts/docs/health.ts";
 import { brokenLinks, readPages, regenerate } from "../../scripts/docs/pages.ts";
 import { sections } from "../../scripts/docs/sections.ts";
+import { serviceConfig, serviceConfigFile } from "../../scripts/docs/service-config.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 
 const root = packageFolder();
@@ -34,6 +35,11 @@ describe("the manual", () => {
       commandTable(),
       "npm run docs",
     );
+  });
+
+  it("ships a gRPC service configuration that is up to date", () => {
+    const shipped = readFileSync(join(root, serviceConfigFile), "utf8");
+    assert.equal(shipped, serviceConfig(), "npm run docs");
   });
 
   it("ships an alert rule for each health check", () => {
