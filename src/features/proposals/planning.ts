@@ -25,6 +25,7 @@ import type { Change, PlannedChange } from "../../core/services/secrets/batch-st
 import type { StoredProposal } from "../../generated/record-types.ts";
 import { checkBatch } from "../environments/check-batch.ts";
 import { Resolution, withSnapshot } from "../environments/resolution.ts";
+import type { Target } from "../environments/snapshot.ts";
 import { isDescribable } from "../environments/sources.ts";
 import { environmentAround, invalidChange, requireProposable, type Batch } from "./batch.ts";
 import { toPropose, writeGrant } from "./requirements.ts";
@@ -135,7 +136,7 @@ export async function checkEnvironments(
   unreadable: Unreadable,
 ): Promise<void> {
   const actions = new Map(changes.map(({ name, action }) => [name, action]));
-  for (const { source, hidden } of await overridesOf(call, folder, changes, unreadable)) {
+  for (const { source, hidden } of await overridesOf(call, folder, { changes }, unreadable)) {
     const isReviewed = actions.has(hidden.name) || actions.get(source.secret.name) === "delete";
     if (isReviewed || !hidden.name.startsWith(source.prefix)) continue;
     const other = isDescribable(call, hidden) ? hidden.name : "another secret";
@@ -167,25 +168,37 @@ export interface Override {
   readonly hidden: SecretRecord;
 }
 
+/** The environment that the batch changes: a defined one, or a list of folders. */
+export function environmentOf(
+  call: OperationCall,
+  folder: string,
+  { plainEnvironments = [] }: Batch,
+): Target {
+  const list = plainEnvironments.find(({ folders }) => folders?.at(-1) === folder);
+  return environmentAround(call, folder) ?? list?.folders ?? [folder];
+}
+
 export async function overridesOf(
   call: OperationCall,
   folder: string,
-  changes: readonly Change[],
+  batch: Batch,
   unreadable: Unreadable,
 ): Promise<readonly Override[]> {
-  const home = environmentAround(call, folder);
+  const [{ changes }, home] = [batch, environmentAround(call, folder)];
   const sources = changes.flatMap((change) => sourcesOf(home ?? folder, change));
   const deleted = new Set(
     changes.filter(({ action }) => action === "delete").map(({ name }) => name),
   );
   if (sources.length + deleted.size === 0) return [];
-  return withSnapshot(call, home ?? [folder], async (snapshot) => {
+  return withSnapshot(call, environmentOf(call, folder, batch), async (snapshot) => {
     const resolution = new Resolution(call, snapshot, { unreadable, outside: "skip" });
     const variables = await resolution.variables();
     const removed = [...variables.values()].filter(({ secret }) => deleted.has(secret.name));
     return [...sources, ...removed].flatMap((source) => {
       const current = variables.get(source.name);
-      if (current === undefined) return [];
+      const staysAhead =
+        !source.isOwn && current?.isOwn === true && current.prefix === source.prefix;
+      if (current === undefined || staysAhead) return [];
       const others =
         current === source
           ? current.covered.filter(({ secret }) => !deleted.has(secret.name)).slice(0, 1)

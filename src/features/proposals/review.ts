@@ -27,9 +27,17 @@ import type { StoredProposal } from "../../generated/record-types.ts";
 import { reachedBy } from "../environments/check-batch.ts";
 import { maySeeDefinition, readDefinition } from "../environments/definitions.ts";
 import { withSnapshot } from "../environments/resolution.ts";
+import { partialNotice } from "../../core/services/listing/visible-secrets.ts";
 import { isDescribable, versionIdOf } from "../environments/sources.ts";
 import { environmentAround, openBatch } from "./batch.ts";
-import { overridesOf, planApproval, silently, sourcesOf, type Override } from "./planning.ts";
+import {
+  environmentOf,
+  overridesOf,
+  planApproval,
+  silently,
+  sourcesOf,
+  type Override,
+} from "./planning.ts";
 import { outcomeOf } from "./records.ts";
 import { mayDecide } from "./requirements.ts";
 
@@ -53,12 +61,20 @@ export async function reviewOf(
     targets.map(({ name }) => name),
   );
   const environments = reached.filter((each) => maySeeDefinition(call, each));
-  const overrides = await overridesOf(call, folder, batch.changes, "skip").catch(
+  const overrides = await overridesOf(call, folder, batch, "skip").catch(
     (error: unknown) => void messageOf(error),
   );
-  const hasOwnKeys = await withSnapshot(call, [folder], async ({ folders: [only] }) =>
-    only?.members.some((each) => each.kmsKeyId !== undefined && isDescribable(call, each)),
-  ).catch((error: unknown) => void messageOf(error));
+  const target = environmentOf(call, folder, batch);
+  const mayKnow = typeof target !== "string" || maySeeDefinition(call, target);
+  const around = await withSnapshot(call, target, async ({ folders }) => ({
+    hasOwnKeys: folders
+      .at(-1)
+      ?.members.some((each) => each.kmsKeyId !== undefined && isDescribable(call, each)),
+    unlisted: folders
+      .slice(0, -1)
+      .map(({ prefix }) => prefix)
+      .filter((each) => mayKnow && partialNotice(call, each).isPartial),
+  })).catch((error: unknown) => void messageOf(error));
   const obstacle = mayDecide(call, proposal)
     ? await planApproval(silently(call), proposal, batch).then(() => undefined, messageOf)
     : undefined;
@@ -66,7 +82,7 @@ export async function reviewOf(
   if (outcomeOf(call.deps.group.view, proposal, call.deps.clock.now()).status !== "pending") {
     return {};
   }
-  const reviewer = new Reviewer(call, proposal, { overrides, hasOwnKeys });
+  const reviewer = new Reviewer(call, proposal, { overrides, ...around });
   const review = batch.changes.map((change, at) => ({
     name: change.name,
     action: targets[at]?.action,
@@ -89,7 +105,9 @@ function note(kind: Note["kind"], text: string): Note {
 interface Surroundings {
   readonly overrides: readonly Override[] | undefined;
   /** Whether a secret of the folder has another key than the default one. */
-  readonly hasOwnKeys: boolean | undefined;
+  readonly hasOwnKeys?: boolean | undefined;
+  /** The included folders that the caller may not list. */
+  readonly unlisted?: readonly string[];
 }
 
 class Reviewer {
@@ -112,6 +130,9 @@ class Reviewer {
     if (concernsDefinition(change.name)) return this.#definition(change, secret, notes);
     if (secret === undefined && !change.kmsKeyId && this.#around.hasOwnKeys === true) {
       notes.push(note("key", "It gets the default key, unlike other secrets of the folder."));
+    }
+    if (secret === undefined || change.restore === true || change.action === "delete") {
+      notes.push(...this.#notesOnUnlisted());
     }
     const isWithheld = !isMet(this.#call, this.#toRead(change, secret));
     const isShown = wanted === "values" && !isWithheld;
@@ -184,6 +205,12 @@ class Reviewer {
     subject.reads = [...(subject.reads ?? []), { arn, versionId }];
   }
 
+  *#notesOnUnlisted(): Generator<Note> {
+    for (const folder of this.#around.unlisted ?? []) {
+      yield note("override", `You may not list ${folder}, which could have this variable too.`);
+    }
+  }
+
   *#notesOnNames(change: Change): Generator<Note> {
     for (const { name } of sourcesOf(this.#home, change)) {
       if (isReservedInProject(name)) yield note("guarded", `${name} controls ${powerOf(name)}.`);
@@ -192,7 +219,9 @@ class Reviewer {
       if (source.secret.name !== change.name || !isDescribable(this.#call, hidden)) continue;
       const rotated = hidden.rotation?.isEnabled === true ? ", which is rotated" : "";
       const verb = change.action === "delete" ? "will then come" : "now comes";
-      yield note("override", `${source.name} ${verb} from ${hidden.name}${rotated}.`);
+      const isNewer = hidden.changedAt > (this.#proposal.proposed?.at ?? 0);
+      const since = isNewer ? " That has changed since the proposal." : "";
+      yield note("override", `${source.name} ${verb} from ${hidden.name}${rotated}.${since}`);
     }
   }
 

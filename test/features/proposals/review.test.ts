@@ -97,6 +97,38 @@ describe("a proposed change", () => {
     await assertRefused(propose(broken, t.lee), "environments_broken");
   });
 
+  const store = (...changes: SecretChange[]) =>
+    t.node.call("ChangeSecrets", { clientRequestToken: randomUUID(), changes });
+
+  it("may change a JSON secret of which another key is overridden", async () => {
+    await store(put("db", '{"host":"a","port":1}'), put("DB_HOST", "b"));
+
+    const id = await propose(put("db", '{"host":"a","port":2}'));
+
+    assert.equal((await t.node.call("ApproveProposal", id, t.lee)).proposal?.status, "applied");
+  });
+
+  it("names what it overrides in a list of folders, or says that this is unknown", async () => {
+    const { proposal: { proposalId = "" } = {} } = await t.node.call(
+      "CreateProposal",
+      {
+        clientRequestToken: randomUUID(),
+        folder,
+        reason: "Why",
+        changes: [put("KEY", "older")],
+        plainEnvironments: [{ folders: ["common/", folder] }],
+      },
+      t.dana,
+    );
+    t.node.clock.advance(1_000);
+    await store(put("KEY", "newer", { name: "common/KEY" }));
+    const notes = async () => JSON.stringify((await reviewed({ proposalId }))?.notes);
+
+    assert.match(await notes(), /may not list common\/,/);
+    await t.grant("group/leads", "list", "common/");
+    assert.match(await notes(), /comes from common\/KEY\. That has changed since/);
+  });
+
   it("no longer counts against the limit once it is outdated", async () => {
     const first = await propose(put("KEY", "new"));
     for (let count = 1; count < 20; count += 1) await propose(put("KEY", "new"));
