@@ -10,16 +10,20 @@ import { request as httpsRequest } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
+import { Client, credentials, Metadata, status, type ServiceError } from "@grpc/grpc-js";
 import { after, before, describe, it } from "mocha";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { publicService } from "../../src/contract/public-services.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { searchAudit } from "../../src/node/offline/audit-tools.ts";
+import { defaultConnectionLimits } from "../../src/core/transport/tls-connections.ts";
+import { requestConsole } from "../features/sign-in/console-request.ts";
+import { asLocalhost } from "../support/as-localhost.ts";
 import { nginxProgram, startNginx } from "../support/nginx-server.ts";
 import { freePort, type RunningServer } from "../support/private-server.ts";
 import { signedCall } from "./https-call.ts";
-import { projectFolder } from "./plain-client.ts";
+import { PlainClient, projectFolder } from "./plain-client.ts";
 import { sdkFor } from "./sdk-client.ts";
 import { regionName, TestRegion } from "./test-region.ts";
 import { until } from "../support/waiting.ts";
@@ -36,12 +40,13 @@ interface Call {
 
 describe("a region behind nginx", () => {
   let region: TestRegion;
+  let program: string;
   let nginx: RunningServer | undefined;
   const proxy = { grpc: "", https: "" };
   const opened: AsyncDisposable[] = [];
 
   before(async function () {
-    const program = nginxProgram(this);
+    program = nginxProgram(this);
     region = await TestRegion.open();
     opened.push(region);
     await region.fleet.stop();
@@ -60,13 +65,19 @@ describe("a region behind nginx", () => {
     await region.launch();
     proxy.grpc = `127.0.0.1:${await freePort()}`;
     proxy.https = `127.0.0.1:${await freePort()}`;
-    nginx = await startNginx(program, region.home, documentedConfiguration());
-    opened.unshift(nginx);
+    await restartNginx();
   });
 
   after(async () => {
+    await nginx?.[Symbol.asyncDispose]();
     for (const each of opened) await each[Symbol.asyncDispose]();
   });
+
+  /** A new nginx has no idle connections, and considers every node healthy. */
+  async function restartNginx(configuration = documentedConfiguration()): Promise<void> {
+    await nginx?.[Symbol.asyncDispose]();
+    nginx = await startNginx(program, region.home, configuration);
+  }
 
   function documentedConfiguration(): string {
     const page = readFileSync(join(projectFolder(), "docs/operate/proxies.md"), "utf8");
@@ -146,7 +157,7 @@ describe("a region behind nginx", () => {
   }
 
   /** nginx takes the nodes in turn: this reaches the leader, both followers and both servers. */
-  async function onEachNode(call: (index: number) => Promise<string>): Promise<string[]> {
+  async function onEachNode<T>(call: (index: number) => Promise<T>): Promise<T[]> {
     return [await call(0), await call(1), await call(2)];
   }
 
@@ -274,5 +285,113 @@ describe("a region behind nginx", () => {
       assert.match(await cipherFor("ALL"), /^ECDHE-.*(?:GCM|CHACHA20)/);
       await assert.rejects(cipherFor("ALL:!ECDHE+AESGCM:!ECDHE+CHACHA20"), /handshake failure/);
     }
+  });
+
+  const access = () => ({ ca: region.ca, token: region.environment["HOLDFAST_TOKEN"] ?? "" });
+
+  it("passes the console's largest batch without a temporary file", async () => {
+    const to = { httpsPort: Number(proxy.https.split(":")[1]), tls: { cert: region.ca, key: "" } };
+    const { headers } = await requestConsole(to, "/console/api/sign-in", {
+      headers: { authorization: `Bearer ${access().token}` },
+    });
+    const changes = [{ name: "batch", action: "create" }];
+
+    const response = await requestConsole(to, "/console/api/call/ChangeSecrets", {
+      headers: { cookie: headers["set-cookie"]?.[0]?.split(";")[0] },
+      body: JSON.stringify({ clientRequestToken: randomUUID(), changes }).padEnd(4 * 1024 * 1024),
+    });
+
+    assert.equal(response.status, 200, response.text);
+    assert.doesNotMatch(nginx?.said() ?? "", /temporary file/);
+  });
+
+  /** Watches with plain grpc-js. Resolves at the first heartbeat. */
+  async function plainWatch(): Promise<{ readonly ending: Promise<string> }> {
+    const client = new Client(proxy.grpc, credentials.createSsl(Buffer.from(region.ca)), {
+      ...asLocalhost,
+      "grpc.use_local_subchannel_pool": 1,
+    });
+    const metadata = new Metadata();
+    metadata.set("authorization", `Bearer ${access().token}`);
+    const raw = (bytes: Buffer): Buffer => bytes;
+    const path = "/holdfast.v1.Watch/Watch";
+    const call = client.makeServerStreamRequest(path, raw, raw, Buffer.of(), metadata);
+    const ending = once(call, "error").then(([error]) => {
+      client.close();
+      return status[(error as ServiceError).code];
+    });
+    await once(call, "data");
+    return { ending };
+  }
+
+  /** Runs `interrupt` under a plain watch of each node, and checks that our client resumes. */
+  async function endingsAfter(interrupt?: () => Promise<void>): Promise<string[]> {
+    using client = new HoldfastClient({ endpoints: [proxy.grpc], ...access() });
+    const name = randomUUID();
+    const changes = client.watch({ namePrefixes: [name] });
+    await changes.next();
+    const watches = await onEachNode(plainWatch);
+
+    await interrupt?.();
+    const endings = await Promise.all(watches.map(({ ending }) => ending));
+
+    const endpoints = region.nodes().map(({ grpc }) => grpc);
+    using direct = new HoldfastClient({ endpoints, ...access() });
+    await direct.createSecret({ name, secretString: "x" });
+    for await (const { event } of changes) if (event?.name === name) return endings;
+    return assert.fail("the client's watch ended");
+  }
+
+  it("ends a watch with a status before its connection reaches the maximum age", async () => {
+    const recipe = documentedConfiguration();
+    const minutes = (pattern: RegExp): number => Number(pattern.exec(recipe)?.[1]);
+    // nginx keeps an idle connection for another minute, and grpc-js may close it 10% early.
+    const oldest = minutes(/keepalive_time (\d+)m/) + 1 + minutes(/Watch (\d+)M/);
+    assert.ok(oldest * 60_000 < 0.9 * defaultConnectionLimits.ageMs);
+    await restartNginx(recipe.replace(/Watch \d+M/, "Watch 4S"));
+
+    assert.deepEqual(await endingsAfter(), thrice("DEADLINE_EXCEEDED"));
+  });
+
+  it("sends a call to another node when one does not respond", async () => {
+    await restartNginx();
+    const leader = await region.fleet.waitLeader(regionName);
+    const id = region.nodes().find((node) => node.id !== leader.id)?.id ?? "";
+    using client = new PlainClient(proxy.grpc, access());
+
+    await region.fleet.kill(id, "SIGSTOP");
+    try {
+      await onEachNode(() => client.call("ListSecrets", {}, 20_000));
+      const ready = () => fetchFrom("127.0.0.1", `https://${proxy.https}/readyz`);
+      for (const response of await onEachNode(ready)) assert.equal(response.status, 200);
+    } finally {
+      await region.fleet.kill(id, "SIGCONT");
+    }
+  });
+
+  for (const [signal, ending] of [
+    ["SIGTERM", "UNAVAILABLE"],
+    ["SIGKILL", "INTERNAL"],
+  ] as const) {
+    it(`ends a watch with ${ending} after ${signal}, and the client resumes`, async () => {
+      await region.fleet.waitReady();
+      await restartNginx();
+
+      const endings = await endingsAfter(async () => {
+        await Promise.all(region.nodes().map(({ id }) => region.fleet.kill(id, signal)));
+        await region.fleet.start();
+        await region.fleet.waitReady();
+      });
+
+      assert.deepEqual(endings, thrice(ending));
+    });
+  }
+
+  it("fails a call with UNAVAILABLE when no node runs", async () => {
+    await region.fleet.stop();
+    await region.fleet.ended();
+    using client = new PlainClient(proxy.grpc, access());
+
+    await assert.rejects(client.call("ListSecrets", {}), { code: status.UNAVAILABLE });
   });
 });
