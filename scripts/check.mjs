@@ -36,6 +36,7 @@ const staticChecks = {
   format: ["node_modules/oxfmt/bin/oxfmt", "--check"],
   lint: ["node_modules/oxlint/bin/oxlint"],
   unused: ["node_modules/knip/bin/knip.js", "--no-progress"],
+  protos: ["scripts/check-protos.mjs"],
 };
 
 const compiled = (/** @type {string} */ arg) =>

@@ -23,6 +23,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import protobuf from "protobufjs";
 import { contractSources, recordSources } from "./public-contract-source.mjs";
 
 const code = resolve(import.meta.dirname, "..");
@@ -38,8 +39,7 @@ const statusProtos = protosIn("google/rpc");
 mkdirSync(generated, { recursive: true });
 generatePublic();
 if (internalProtos.length > 0) generateCodecs("internal", internalProtos, []);
-// Use a separate protobufjs root: modules that share one overwrite each other's packages.
-if (statusProtos.length > 0) generateCodecs("rpc-status", statusProtos, ["-r", "rpc-status"]);
+if (statusProtos.length > 0) generateStatus();
 if (recordProtos.length > 0) generateRecords();
 
 function generatePublic() {
@@ -47,6 +47,21 @@ function generatePublic() {
   replace(join(generated, "public-contract.ts"), contract);
   replace(join(generated, "call-fields.ts"), fields);
   replace(join(generated, "public-descriptor.ts"), descriptor);
+}
+
+/** Only the messages that Holdfast's errors contain: the others would enlarge every bundle. */
+function generateStatus() {
+  const used = ["Status", "ErrorInfo", "RetryInfo", "BadRequest", "LocalizedMessage"];
+  const all = protobuf.loadSync(statusProtos.map((file) => join(root, "proto", file)));
+  const rpc = all.define("google.rpc");
+  for (const unused of rpc.nestedArray.filter(({ name }) => !used.includes(name))) {
+    rpc.remove(unused);
+  }
+  const file = join(freshFolder(), "rpc-status.json");
+  writeFileSync(file, JSON.stringify(all));
+  // Use a separate protobufjs root: modules that share one overwrite each other's packages.
+  generateCodecs("rpc-status", [file], ["-r", "rpc-status"]);
+  rmSync(dirname(file), { recursive: true });
 }
 
 function generateRecords() {
@@ -64,8 +79,8 @@ function generateCodecs(name, protos, extra) {
   runTool("protobufjs-cli/bin/pbjs", [
     ...flags,
     ...["--no-convert", "--no-delimited", "--no-service", "--no-typeurl", "--force-number"],
-    ...["-p", "proto", "-o", fresh, ...extra],
-    ...protos.map((file) => join("proto", file)),
+    ...["-p", join(root, "proto"), "-o", fresh, ...extra],
+    ...protos.map((file) => resolve(root, "proto", file)),
   ]);
   const types = join(folder, `${name}.d.ts`);
   runTool("protobufjs-cli/bin/pbts", ["-o", types, fresh]);
