@@ -11,8 +11,8 @@ lint:
     # A service's name is part of every call's path, so renaming it would break released clients.
     - SERVICE_SUFFIX
   ignore_only:
-    RPC_REQUEST_STANDARD_NAME: &released-message-names
-      # The messages of Backup.Create have released names, which generated clients use.
+    RPC_REQUEST_STANDARD_NAME:
+      &released-message-names # The messages of Backup.Create have released names, which generated clients use.
       - holdfast/v1/backup.proto
       # Nodes exchange frames and replies, and a stream's frames are not separate requests.
       - holdfast/internal/v1/peer.proto
