@@ -31,6 +31,8 @@ const retryPolicy = {
 
 export function serviceConfig(): string {
   const name = callNames
+    // After CancelRotateSecret, the same token starts the rotation again.
+    .filter((each) => each !== "RotateSecret")
     .map((each) => operations[each])
     .filter(({ retry }) => isRepeatable[retry])
     .map(({ service, method }) => ({ service: `holdfast.v1.${service}`, method }));

@@ -45,8 +45,9 @@ export interface Project {
 export async function buildProject(language: Language, root: string): Promise<Project> {
   const { folder } = await installedFromTarball();
   const guide = readFileSync(join(folder, "docs/guides/grpc.md"), "utf8");
-  const block = new RegExp(`### ${language}\n.*?\`\`\`sh\n(.*?)\n([^\n]*)\n\`\`\``, "s");
-  const [, build, command] = block.exec(guide) ?? [];
+  const section = guide.split(/^#+ /m).find((each) => each.startsWith(`${language}\n`)) ?? "";
+  const script = section.match(/(?<=^```sh\n).*?(?=^```)/gms)?.join("") ?? "";
+  const [, build, command] = /^(.*)\n([^\n]+)\n$/s.exec(script) ?? [];
   assert.ok(build !== undefined && command !== undefined, `the guide has commands for ${language}`);
   const cwd = join(root, "src/example.com/app");
   const env = {

@@ -79,7 +79,7 @@ describe("the gRPC examples in Go, Python and Java", () => {
     admin.environment["HOLDFAST_ENDPOINT"] = machines.map((on) => `${hostOf(on)}:7400`).join();
     using client = clientOf(admin);
     await using examples = await startExamples(admin, machines);
-    await examples.until((each) => each.lines("read").includes("1 variables"));
+    await examples.until((each) => each.lines("read")[1] === "1 variables");
     const position = await currentPosition(client);
     const makeLeader = (at: number) =>
       eventually(
@@ -123,7 +123,7 @@ describe("the gRPC examples in Go, Python and Java", () => {
   it("leave a silent node, and start over when their position is lost", async () => {
     const { first, server } = await region(`--host-name ${hostName}`);
     await using examples = await startExamples(first, [first]);
-    await examples.until((each) => each.lines("read").includes("1 variables"));
+    await examples.until((each) => each.lines("read")[1] === "1 variables");
     await first.output("holdfast backup create region.hfb");
     await first.output("printf s3cret | holdfast secret create common/HOST --value-stdin");
     await examples.until((each) => each.lines("read").at(-1) === "2 variables");
@@ -140,6 +140,20 @@ describe("the gRPC examples in Go, Python and Java", () => {
 
     await examples.until((each) => each.lines("read").at(-1) === "1 variables");
     for (const { output } of examples.all) assert.match(output, /after position_elsewhere/);
+
+    const variables = {
+      HOLDFAST_TOKEN: "wrong",
+      HOLDFAST_CA_FILE: pathOf("ca.pem"),
+      HOLDFAST_ENDPOINT: `${hostName}:7400`,
+    };
+    await using denied = new Examples(
+      projects.map((each) => new Example(each, [hostOf(first)], variables)),
+    );
+    await Promise.all(denied.all.map(({ exited }) => exited));
+    assert.deepEqual(
+      denied.all.map(({ child }) => child.exitCode),
+      [1, 1, 1],
+    );
   });
 });
 

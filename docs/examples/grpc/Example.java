@@ -1,3 +1,4 @@
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import com.google.gson.Gson;
@@ -109,10 +110,12 @@ public class Example {
   public static void main(String[] args) throws IOException {
     var folder = args[0];
     var channel = connect();
+    // Stop now if the name, the token or its permissions are wrong.
+    read(channel, folder);
     var next = WatchRequest.newBuilder().addNamePrefixes(folder);
     var follower = Executors.newSingleThreadScheduledExecutor();
     follower.scheduleWithFixedDelay(() -> follow(channel, folder, next), 0, 1, SECONDS);
-    try (var input = new BufferedReader(new InputStreamReader(System.in))) {
+    try (var input = new BufferedReader(new InputStreamReader(System.in, UTF_8))) {
       input.lines().map(line -> line.split("=", 2)).forEach(pair -> write(channel, folder + pair[0], pair[1]));
     } finally {
       follower.shutdown();

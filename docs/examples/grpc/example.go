@@ -137,6 +137,10 @@ func main() {
 	}
 	ctx := metadata.AppendToOutgoingContext(context.Background(),
 		"authorization", "Bearer "+os.Getenv("HOLDFAST_TOKEN"))
+	// Stop now if the name, the token or its permissions are wrong.
+	if _, err := read(ctx, conn, folder); err != nil {
+		log.Fatal(err)
+	}
 	go follow(ctx, conn, folder)
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {

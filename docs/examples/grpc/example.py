@@ -90,6 +90,8 @@ def main():
     logging.basicConfig(stream=sys.stdout, level=logging.INFO, format="%(message)s")
     folder = sys.argv[1]
     channel = connect()
+    # Stop now if the name, the token or its permissions are wrong.
+    read(channel, folder)
     threading.Thread(target=follow, args=(channel, folder), daemon=True).start()
     for line in sys.stdin:
         name, value = line.rstrip("\n").split("=", 1)
