@@ -76,11 +76,12 @@ public class Example {
   /** Consumes one stream, and keeps {@code next} ready for the stream after it. */
   static void watch(Channel channel, String folder, WatchRequest.Builder next) {
     var request = next.build();
-    var stream = WatchGrpc.newBlockingStub(channel).watch(request);
-    while (stream.hasNext()) {
+    // A Watch does not report changes of permissions, so read again every five minutes.
+    var stream = WatchGrpc.newBlockingStub(channel).withDeadlineAfter(300, SECONDS).watch(request);
+    for (var first = true; stream.hasNext(); first = false) {
       var message = stream.next();
       // Reading after the stream has started leaves no gap.
-      if (!next.hasPosition() || message.hasEvent()) {
+      if (first || message.hasEvent()) {
         var prefixes = read(channel, folder);
         next.clearNamePrefixes().addAllNamePrefixes(prefixes);
       }

@@ -83,20 +83,21 @@ func read(ctx context.Context, conn *grpc.ClientConn, folder string) ([]string, 
 
 // watch consumes one stream, and keeps next ready for the stream after it.
 func watch(ctx context.Context, conn *grpc.ClientConn, folder string, next *pb.WatchRequest) error {
-	ctx, cancel := context.WithCancel(ctx)
+	// A Watch does not report changes of permissions, so read again every five minutes.
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
 	prefixes := next.NamePrefixes
 	stream, err := pb.NewWatchClient(conn).Watch(ctx, &pb.WatchRequest{NamePrefixes: prefixes, Position: next.Position})
 	if err != nil {
 		return err
 	}
-	for {
+	for first := true; ; first = false {
 		message, err := stream.Recv()
 		if err != nil {
 			return err
 		}
 		// Reading after the stream has started leaves no gap.
-		if next.Position == nil || message.Event != nil {
+		if first || message.Event != nil {
 			if prefixes, err = read(ctx, conn, folder); err != nil {
 				return err
 			}

@@ -65,11 +65,12 @@ def follow(channel, folder):
     prefixes, position = [folder], None
     while True:
         request = watch_pb2.WatchRequest(name_prefixes=prefixes, position=position)
-        stream = watch_pb2_grpc.WatchStub(channel).Watch(request)
+        # A Watch does not report changes of permissions, so read again every five minutes.
+        stream = watch_pb2_grpc.WatchStub(channel).Watch(request, timeout=300)
         try:
-            for message in stream:
+            for count, message in enumerate(stream):
                 # Reading after the stream has started leaves no gap.
-                if position is None or message.HasField("event"):
+                if count == 0 or message.HasField("event"):
                     prefixes = read(channel, folder)
                 position = message.event.position or message.heartbeat.position
                 if message.HasField("event"):
