@@ -5,7 +5,8 @@ import {
   administratorCredentials,
   type CredentialStore,
 } from "../../src/core/api/auth/credentials.ts";
-import { readSignatureClaim, verifySignature, readHeaders } from "../../src/core/api/auth/sigv4.ts";
+import { readSignatureClaim, readHeaders } from "../../src/core/api/auth/sigv4.ts";
+import { verifySignature } from "../support/verify-signature.ts";
 import {
   accessKeyId,
   administrator,

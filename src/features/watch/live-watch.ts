@@ -145,10 +145,6 @@ export class WatchQueue {
     this.#limitBytes = limitBytes;
   }
 
-  get isOpen(): boolean {
-    return this.#end === undefined;
-  }
-
   push(item: WatchItem): void {
     if (this.#end !== undefined) return;
     // A heartbeat supersedes the previous one.

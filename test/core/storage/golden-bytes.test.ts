@@ -82,11 +82,8 @@ import {
   encodeMember,
   encodeRemovedNode,
 } from "../../../src/core/storage/codecs/member-fields.ts";
-import {
-  packRows,
-  unpackRows,
-  type SnapshotRow,
-} from "../../../src/core/storage/snapshots/snapshot-rows.ts";
+import { unpackRows, type SnapshotRow } from "../../../src/core/storage/snapshots/snapshot-rows.ts";
+import { packRows } from "../../support/pack-rows.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
 import {
   addressBook,

@@ -2,10 +2,25 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { packageFolder } from "../../../src/base/package-folder.ts";
-import { storedState } from "../../../src/contract/stored-state.ts";
-import { kindOfJournal, kindOfRow } from "../../../src/core/storage/codecs/record-tables.ts";
+import { storedState, type StateKind } from "../../../src/contract/stored-state.ts";
+import type { RowKind } from "../../../src/core/storage/codecs/keys.ts";
+import { kindOfJournal } from "../../../src/core/storage/codecs/record-tables.ts";
 import { tablesOf } from "../../../src/core/feature/feature.ts";
 import { features } from "../../../src/node/features.ts";
+
+/** The rows that are not records. */
+const kindOfRow: Readonly<Record<Exclude<RowKind, "record">, StateKind>> = {
+  secret: "secrets",
+  value: "secrets",
+  policy: "secrets",
+  order: "secrets",
+  keyring: "keyMaterial",
+  counters: "cluster",
+  member: "cluster",
+  removed: "cluster",
+  joinTokens: "cluster",
+  lineage: "cluster",
+};
 
 describe("the table of stored state", () => {
   it("has a kind for every journal that the source names", () => {

@@ -72,17 +72,6 @@ export function readSignatureClaim(
   return { headers: values, authorization, scope: { time, region, service }, signedAt };
 }
 
-/** Returns the signer. Throws the errors of `proveSigner` and `admitSigned`. */
-export function verifySignature(
-  claim: SignatureClaim,
-  body: Uint8Array,
-  verification: Verification,
-): Principal {
-  const principal = proveSigner(claim, body, verification.credentials);
-  admitSigned(claim, body, verification);
-  return principal;
-}
-
 /**
  * Verifies the signature and returns the signer, without checking the signing time.
  *

@@ -5,6 +5,7 @@
 // stopping after a fast clock has stamped a command.
 import type { Clock } from "../../../base/clock.ts";
 import { epochMs, type EpochMs, type NodeId } from "../../../base/ids.ts";
+import { quorumSize } from "../../raft/quorum.ts";
 
 export interface RegionClockDeps {
   readonly self: NodeId;
@@ -66,7 +67,7 @@ export class RegionClock implements Clock {
     const agreeing = [...this.skews()].filter(
       ([member, skewMs]) => voters.has(member) && Math.abs(skewMs) <= toleratedSkewMs,
     );
-    return agreeing.length >= Math.max(2, quorumOf(voters));
+    return agreeing.length >= Math.max(2, quorumSize(voters));
   }
 
   /** Called every second: forgets nodes that are no longer members, and announces skew. */
@@ -93,15 +94,11 @@ export class RegionClock implements Clock {
     const voters = this.#deps.voters();
     const peers = [...voters].flatMap((voter) => this.#bases.get(voter) ?? []);
     peers.sort((one, other) => other - one);
-    const quorum = quorumOf(voters);
+    const quorum = quorumSize(voters);
     const low = peers[quorum - 1];
     const high = voters.has(this.#deps.self) ? peers[quorum - 2] : low;
     this.#bounds = { low: low ?? -Infinity, high: high ?? Infinity };
   }
-}
-
-function quorumOf(voters: ReadonlySet<NodeId>): number {
-  return Math.floor(voters.size / 2) + 1;
 }
 
 export interface StateClockDeps {

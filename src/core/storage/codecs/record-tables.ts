@@ -3,7 +3,6 @@ import { recordTable, type Conversion } from "./record-table.ts";
 import { isBootstrapToken } from "../../access/principal.ts";
 import { closedKeyVersions } from "../../machine/data-keys.ts";
 import { storedState, type StateKind } from "../../../contract/stored-state.ts";
-import type { RowKind } from "./keys.ts";
 import type { Orphan } from "../../../generated/record-types.ts";
 import { storedSecretArn } from "../../../base/arn.ts";
 import { decodeSecret, encodeSecret } from "./row-codec.ts";
@@ -118,20 +117,6 @@ export const sharedTableNames = (Object.keys(recordTables) as (keyof Tables)[]).
 
 /** The only record of its table. */
 export const identityHomePlace = { table: recordTables.identityHome.name, id: "own" } as const;
-
-/** The rows that are not records. */
-export const kindOfRow: Readonly<Record<Exclude<RowKind, "record">, StateKind>> = {
-  secret: "secrets",
-  value: "secrets",
-  policy: "secrets",
-  order: "secrets",
-  keyring: "keyMaterial",
-  counters: "cluster",
-  member: "cluster",
-  removed: "cluster",
-  joinTokens: "cluster",
-  lineage: "cluster",
-};
 
 /** The tables without a codec in `recordTables`, by stored name. A queue also has `NAME-order`. */
 export const kindOfJournal = {

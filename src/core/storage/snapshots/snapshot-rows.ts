@@ -73,13 +73,7 @@ export class ChunkPacker {
   }
 }
 
-export function packRows(rows: readonly SnapshotRow[]): Uint8Array {
-  const packer = new ChunkPacker(Infinity);
-  for (const { key, payload } of rows) packer.add(key, payload);
-  return packer.finish();
-}
-
-/** Throws `MalformedBytesError` for bytes that `packRows` did not make, or that were altered. */
+/** Throws `MalformedBytesError` for bytes that `ChunkPacker` did not make, or that were altered. */
 export function unpackRows(chunk: Uint8Array): readonly SnapshotRow[] {
   const rows: SnapshotRow[] = [];
   visitRows(chunk, (key, payload) => rows.push({ key, payload }));

@@ -8,11 +8,8 @@ import {
   regionCredentials,
   type CredentialStore,
 } from "../../../../src/core/api/auth/credentials.ts";
-import {
-  readSignatureClaim,
-  verifySignature,
-  readHeaders,
-} from "../../../../src/core/api/auth/sigv4.ts";
+import { readSignatureClaim, readHeaders } from "../../../../src/core/api/auth/sigv4.ts";
+import { verifySignature } from "../../../support/verify-signature.ts";
 import { KnownPrincipals } from "../../../../src/core/services/authorization/known-principals.ts";
 import {
   sessionCredentials,

@@ -13,11 +13,8 @@ import {
   signingKey,
   stringToSign,
 } from "../../../../src/core/api/auth/signature.ts";
-import {
-  readSignatureClaim,
-  verifySignature,
-  readHeaders,
-} from "../../../../src/core/api/auth/sigv4.ts";
+import { readSignatureClaim, readHeaders } from "../../../../src/core/api/auth/sigv4.ts";
+import { verifySignature } from "../../../support/verify-signature.ts";
 import { Chance } from "../../../fuzz/chance.ts";
 import {
   accessKeyId,

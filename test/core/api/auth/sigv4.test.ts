@@ -11,11 +11,8 @@ import {
   signingKey,
   stringToSign,
 } from "../../../../src/core/api/auth/signature.ts";
-import {
-  readSignatureClaim,
-  verifySignature,
-  readHeaders,
-} from "../../../../src/core/api/auth/sigv4.ts";
+import { readSignatureClaim, readHeaders } from "../../../../src/core/api/auth/sigv4.ts";
+import { verifySignature } from "../../../support/verify-signature.ts";
 import {
   administrator,
   credentials,

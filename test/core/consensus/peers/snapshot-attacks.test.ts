@@ -22,7 +22,7 @@ import {
 } from "../../../../src/core/consensus/peers/peer-service.ts";
 import type { OfferFields } from "../../../../src/core/consensus/peers/peer-codec.ts";
 import { internal } from "../../../../src/core/storage/codecs/internal-codec.ts";
-import { packRows } from "../../../../src/core/storage/snapshots/snapshot-rows.ts";
+import { packRows } from "../../../support/pack-rows.ts";
 import { asLocalhost } from "../../../support/as-localhost.ts";
 import { commandAt } from "../../storage/example-data.ts";
 import { peerAuthority } from "../../../support/peer-certificates.ts";

@@ -14,10 +14,10 @@ import {
   type RowSource,
 } from "../../../../src/core/storage/backups/backup-writer.ts";
 import {
-  packRows,
   type SnapshotRow,
   StateTally,
 } from "../../../../src/core/storage/snapshots/snapshot-rows.ts";
+import { packRows } from "../../../support/pack-rows.ts";
 
 export const backupIdentity = {
   clusterId: clusterId("c0ffee"),

@@ -13,9 +13,9 @@ import { allStateRows, firstGeneration } from "../../../../src/core/storage/code
 import type { NodeStore } from "../../../../src/core/storage/node-store.ts";
 import {
   type SnapshotMeta,
-  packRows,
   unpackRows,
 } from "../../../../src/core/storage/snapshots/snapshot-rows.ts";
+import { packRows } from "../../../support/pack-rows.ts";
 import { SnapshotSource } from "../../../../src/core/storage/snapshots/snapshot-source.ts";
 import { SnapshotStage } from "../../../../src/core/storage/snapshots/snapshot-stage.ts";
 import { folderInMemory } from "../../../support/temporary-folder.ts";
