@@ -27,7 +27,7 @@ import { TextField } from "../ui/fields.tsx";
 import { unlessEmpty } from "../ui/form.tsx";
 import { notify } from "../ui/notifications.tsx";
 import { ErrorAlert } from "../ui/states.tsx";
-import { reader } from "./environments.ts";
+import { reader } from "../ui/reader.ts";
 import { lastPart } from "./inside.ts";
 import { folderProblem } from "./name-button.tsx";
 

@@ -1,17 +1,9 @@
 // Which environments of an application are always columns, and which only when they are chosen.
-import { definitionsOf, type Reader } from "../../contract/environment/defined.ts";
+import { definitionsOf } from "../../contract/environment/defined.ts";
 import type { Definition } from "../../contract/environment/definition.ts";
 import { isUsualEnvironment } from "../../contract/environment/stages.ts";
-import { read } from "../ui/calls.ts";
+import { reader } from "../ui/reader.ts";
 import { inOrder, insideOf, lastPart, maxColumns, type Inside } from "./inside.ts";
-
-export const reader: Reader = {
-  checkPermissions: (request = {}) => read("CheckPermissions", request),
-  describeSecret: (request) => read("DescribeSecret", request),
-  getEnvironment: (request = {}) => read("GetEnvironment", request),
-  listEnvironments: (request = {}) => read("ListEnvironments", request),
-  listSecretAccess: (request) => read("ListSecretAccess", request),
-};
 
 export interface Environments {
   /** The folders that are always columns. */

@@ -6,7 +6,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useQuery } from "@tanstack/react-query";
 import { useDeferredValue, useId, useLayoutEffect, useMemo, useState, type ReactNode } from "react";
 import { useSearchParams } from "react-router";
-import { useProposals } from "../proposals/in-grid.tsx";
+import { useProposals } from "./proposed.tsx";
 import { folderPath } from "../ui/folders.ts";
 import { useCall } from "../ui/calls.ts";
 import { TextInput } from "../ui/fields.tsx";

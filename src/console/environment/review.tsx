@@ -15,7 +15,7 @@ import {
 } from "../../contract/environment/outside.ts";
 import { isSetting } from "../../contract/environment/variables.ts";
 import type { ResponseOf } from "../api.ts";
-import { usePropose } from "../proposals/propose.tsx";
+import { usePropose } from "./propose.tsx";
 import { can } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";

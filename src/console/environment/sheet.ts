@@ -18,7 +18,7 @@ import { autoMark } from "../../contract/sensitive.ts";
 import { read } from "../ui/calls.ts";
 import { createStore } from "../ui/store.ts";
 import type { Column } from "./columns.ts";
-import { reader } from "./environments.ts";
+import { reader } from "../ui/reader.ts";
 import { lastPart } from "./inside.ts";
 import { readValues, type Outcome } from "./read-values.ts";
 

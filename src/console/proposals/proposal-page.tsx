@@ -7,7 +7,7 @@ import { useEffect, useState, type ReactNode } from "react";
 import type { GetProposalResponse, Proposal } from "../../generated/public-contract.ts";
 import { lockedOutByProposal } from "../../contract/environment/locked-out.ts";
 import { call } from "../api.ts";
-import { reader } from "../environment/environments.ts";
+import { reader } from "../ui/reader.ts";
 import { read } from "../ui/calls.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { useChange } from "../ui/change.ts";

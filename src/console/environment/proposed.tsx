@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { pagesOf } from "../../contract/pages.ts";
 import type { Proposal } from "../../generated/public-contract.ts";
-import type { Column } from "../environment/columns.ts";
+import type { Column } from "./columns.ts";
 import { read } from "../ui/calls.ts";
 import { proposalPath } from "../ui/links.ts";
 import { PageLink, Secondary } from "../ui/text.tsx";

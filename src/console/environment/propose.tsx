@@ -1,7 +1,7 @@
 // Submits one column's planned changes as a proposal.
 import { useRef, useState, type ReactNode } from "react";
 import type { Plan } from "../../contract/environment/changes.ts";
-import type { Column } from "../environment/columns.ts";
+import type { Column } from "./columns.ts";
 import { useChange, type Change } from "../ui/change.ts";
 import { TextField } from "../ui/fields.tsx";
 
