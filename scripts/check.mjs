@@ -154,14 +154,9 @@ export function testFiles(args) {
   return buildFor(mochaArgs) || runNode([mocha, "--enable-source-maps", ...mochaArgs]);
 }
 
-/**
- * `npm run typecheck`. It builds first, because the source imports generated types.
- *
- * @param {string[]} args
- */
-export function checkTypes(args) {
-  const { types, "console types": consoleTypes } = staticChecks;
-  return setUp() || runNode([...types, ...args]) || runNode([...consoleTypes, ...args]);
+/** `npm run lint`. It builds first, because the source imports generated types. */
+export function lint() {
+  return setUp() || Math.max(...Object.values(staticChecks).map((check) => runNode(check)));
 }
 
 /**

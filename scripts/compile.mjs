@@ -1,5 +1,5 @@
 // Mirrors the TypeScript sources into dist/ with esbuild: only the changed files, and without a
-// type check, which `npm run typecheck` does. Prints nothing unless a file does not parse.
+// type check, which `npm run lint` does. Prints nothing unless a file does not parse.
 import {
   existsSync,
   mkdirSync,

@@ -10,6 +10,12 @@ const [command = "", ...args] = process.argv.slice(2);
 const programs = {
   bench: "scripts/benchmark",
   docs: "scripts/docs",
+  long: "test/long/main",
+  "check-history": "test/nemesis/check-history",
+};
+
+/** The programs of `npm run campaign -- NAME`. */
+const campaigns = {
   conformance: "test/conformance/main",
   policies: "test/core/access/differential/main",
   authorization: "test/core/services/authorization/search/main",
@@ -20,8 +26,6 @@ const programs = {
   regions: "test/regions/main",
   import: "test/cli/transfer/main",
   nemesis: "test/nemesis/main",
-  long: "test/long/main",
-  "check-history": "test/nemesis/check-history",
 };
 
 const clusterProgram = "dist/cluster/local/command-main.js";
@@ -62,21 +66,14 @@ ${recordHelp}`,
     "npm run test:file -- FILE... [--watch] [mocha's options]",
     "Runs test files, such as test/core/raft/election.test.ts. --watch repeats them after every edit.",
   ),
-  screenshots: withHelp(
-    async () => (await checks()).testFiles(["test/console/screenshots.ts", ...args]),
-    "npm run screenshots -- [--grep NAME]",
-    "Writes pictures of the console to dist/screenshots, or to $HOLDFAST_SCREENSHOTS.",
+  lint: withHelp(
+    async () => (await checks()).lint(),
+    "npm run lint",
+    "Runs the static checks of npm test: types, format, lint rules, unused code and protos.",
   ),
-  typecheck: withHelp(
-    async () => (await checks()).checkTypes(args),
-    "npm run typecheck -- [tsc's options]",
-    "Checks the types of the source, the console, the tests and the scripts.",
-  ),
+  campaign: runCampaign,
 };
-for (const [name, path] of Object.entries(programs)) {
-  const program = `dist/${path}.js`;
-  commands[name] = () => setUpFor(program) || runNode([program, ...args]);
-}
+for (const [name, path] of Object.entries(programs)) commands[name] = () => runProgram(path, args);
 
 process.env["INIT_CWD"] ??= process.cwd();
 process.chdir(resolve(import.meta.dirname, ".."));
@@ -107,6 +104,28 @@ async function main() {
     `There is no command "${command}". There are: ${Object.keys(commands).join(", ")}.`,
   );
   return 2;
+}
+
+function runCampaign() {
+  const [name = "", ...options] = args;
+  const path = new Map(Object.entries(campaigns)).get(name);
+  if (path !== undefined) return runProgram(path, options);
+  const usage = `Usage: npm run campaign -- NAME [--help | options]
+
+Runs one of the campaigns that docs/internals/testing.md describes:
+${Object.keys(campaigns).join(", ")}.`;
+  if (name === "--help") {
+    console.log(usage);
+    return 0;
+  }
+  console.error(usage);
+  return 2;
+}
+
+/** @param {string} path @param {string[]} options */
+function runProgram(path, options) {
+  const program = `dist/${path}.js`;
+  return setUpFor(program) || runNode([program, ...options]);
 }
 
 /**

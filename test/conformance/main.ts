@@ -1,4 +1,4 @@
-// The program of `npm run test:conformance`.
+// The program of `npm run campaign -- conformance`.
 import { Command } from "commander";
 import { wholeNumber } from "../support/number-options.ts";
 import { compareWithMoto } from "./against-moto.ts";
@@ -8,7 +8,7 @@ import type { ConformanceCase } from "./conformance-case.ts";
 import { home, openFace, type FaceName } from "./one-node-region.ts";
 import { mustEqual, runCase } from "./run-case.ts";
 
-const values = new Command("npm run test:conformance --")
+const values = new Command("npm run campaign -- conformance")
   .description("Runs the conformance tables over both APIs of a node.")
   .option("--against-moto", "compare the tables with moto instead")
   .option("--cases <count>", "run only the first cases of the tables", wholeNumber)

@@ -1,6 +1,6 @@
-// `npm run screenshots`: every screen with realistic data, at 390 and 1280 pixels, light and dark.
+// Every screen with realistic data, at 390 and 1280 pixels, light and dark.
 // The pictures go to dist/screenshots, or to the folder that HOLDFAST_SCREENSHOTS names. Choose
-// some with `npm run screenshots -- --grep NAME`.
+// some with `npm run test:file test/console/screenshots.ts -- --grep NAME`.
 import { before, it } from "mocha";
 import type { Page } from "playwright-core";
 import { describeConsole, screenshot, type Harness } from "./browser.ts";

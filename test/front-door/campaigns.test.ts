@@ -45,13 +45,13 @@ describe("the campaign", () => {
   }
 
   for (const [args, result] of Object.entries(measurements)) {
-    const line = `test:regions -- ${args} --nodes 1`;
+    const line = `campaign -- regions ${args} --nodes 1`;
     inPairs(line, async () => {
       assert.match(await terminal.type(withoutNpm(line)), result);
     });
   }
 
-  it("check-history, through npm, on the history that test:nemesis kept", async () => {
+  it("check-history, through npm, on the history that the nemesis kept", async () => {
     const history = `.holdfast/nemesis/${keptSeed}-kill_leader.ndjson`;
 
     const printed = await terminal.type(`npm run --silent check-history ${history}`);

@@ -130,7 +130,7 @@ describe("a fresh clone", () => {
 
   // Here rather than beside the campaigns, because it replaces the progress of an earlier run.
   it("runs a round of npm run test:long", async () => {
-    const printed = await terminal.type("npm run test:long -- --minutes 0 --only test:policies");
+    const printed = await terminal.type("npm run test:long -- --minutes 0 --only policies");
 
     assert.match(printed, /1 of 1 rounds passed .* 100,000 decisions/);
   });

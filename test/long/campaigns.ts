@@ -24,7 +24,7 @@ const oneSequence = "--sequences 1 --calls 20";
 const databases = [postgresProgram, mariadbProgram];
 const sequences = { sequences: /(\d+) sequences of/, "matching responses": /(\d+) answers like/ };
 const rotations = (strategy: string): Campaign => ({
-  command: `test:rotation -- --rotations 20 --strategy ${strategy}`,
+  command: `campaign -- rotation --rotations 20 --strategy ${strategy}`,
   smallest: "--rotations 2",
   programs: databases,
   figures: {
@@ -41,7 +41,7 @@ export const campaigns: readonly Campaign[] = [
     figures: { seeds: /(\d+) seeds, /, "cluster-hours": /([\d.]+) cluster-hours/ },
   },
   {
-    command: "test:nemesis -- --histories 18 --seconds 10",
+    command: "campaign -- nemesis --histories 18 --seconds 10",
     smallest: "--histories 1 --seconds 1 --keep",
     seedOption,
     figures: {
@@ -51,43 +51,43 @@ export const campaigns: readonly Campaign[] = [
     },
   },
   {
-    command: "test:nemesis -- --kills 100 --power-cuts 10 --flips 250",
+    command: "campaign -- nemesis --kills 100 --power-cuts 10 --flips 250",
     smallest: "--kills 1 --power-cuts 1 --flips 1",
     seedOption,
     figures: { checks: /^(\d+) passed/m },
   },
   {
-    command: "test:conformance",
-    smallest: "-- --cases 1",
+    command: "campaign -- conformance",
+    smallest: "--cases 1",
     once: true,
     figures: { cases: /(\d+) cases over https/ },
   },
   {
-    command: "test:model -- --sequences 10",
+    command: "campaign -- model --sequences 10",
     smallest: oneSequence,
     seedOption,
     figures: sequences,
   },
   {
-    command: "test:model -- --sequences 4 --nodes 3 --at-once 4",
+    command: "campaign -- model --sequences 4 --nodes 3 --at-once 4",
     smallest: oneSequence,
     seedOption,
     figures: sequences,
   },
   {
-    command: "test:model -- --sequences 10 --nodes simulated",
+    command: "campaign -- model --sequences 10 --nodes simulated",
     smallest: oneSequence,
     seedOption,
     figures: sequences,
   },
   {
-    command: "test:policies -- --cases 100000",
+    command: "campaign -- policies --cases 100000",
     smallest: "--cases 1",
     seedOption,
     figures: { decisions: /(\d+) cases/, allows: /(\d+) of them allowed/ },
   },
   {
-    command: "test:authorization -- --cases 15000",
+    command: "campaign -- authorization --cases 15000",
     smallest: "--cases 1",
     seedOption,
     figures: {
@@ -105,7 +105,7 @@ export const campaigns: readonly Campaign[] = [
   rotations("single-user"),
   rotations("alternating-users"),
   {
-    command: "test:rotation -- --kill-rounds 1",
+    command: "campaign -- rotation --kill-rounds 1",
     smallest: "--strategy single-user --database postgresql",
     programs: databases,
     figures: {
@@ -113,38 +113,38 @@ export const campaigns: readonly Campaign[] = [
     },
   },
   {
-    command: "test:rotation -- --simulated 500",
+    command: "campaign -- rotation --simulated 500",
     smallest: "--simulated 1",
     seedOption,
     figures: { rotations: /(\d+) rotations from/ },
   },
   {
-    command: "test:regions -- drills --drills 5",
+    command: "campaign -- regions drills --drills 5",
     smallest: "--drills 1 --nodes 1",
     figures: { failovers: /(\d+) drills;/ },
   },
   {
-    command: "test:regions -- plays --plays 25",
+    command: "campaign -- regions plays --plays 25",
     smallest: "--plays 1",
     seedOption,
     figures: { seeds: /(\d+) seeds/ },
   },
   {
-    command: "test:regions -- standby --plays 100",
+    command: "campaign -- regions standby --plays 100",
     smallest: "--plays 1",
     seedOption,
     figures: { seeds: /(\d+) seeds/ },
   },
   {
-    command: "test:regions -- oracle --plays 25",
+    command: "campaign -- regions oracle --plays 25",
     smallest: "--plays 1",
     seedOption,
     figures: { seeds: /(\d+) seeds/, "facts compared": /(\d+) facts compared/ },
   },
   {
-    command: "test:import",
+    command: "campaign -- import",
     // More than one batch of 500, so that there is a half way to kill it at.
-    smallest: "-- --secrets 700",
+    smallest: "--secrets 700",
     programs: [vaultProgram],
     once: true,
     figures: { secrets: /Wrote (\d+) secrets/ },

@@ -1,4 +1,4 @@
-// The program of `npm run test:model`.
+// The program of `npm run campaign -- model`.
 import { Command, Option } from "commander";
 import { wholeNumber } from "../support/number-options.ts";
 import { compare, type Comparison } from "./compare.ts";
@@ -6,7 +6,7 @@ import { nodeInProcess } from "./node-in-process.ts";
 import { simulatedNodes } from "./simulated-nodes.ts";
 import { threeNodes } from "./three-nodes.ts";
 
-const values = new Command("npm run test:model --")
+const values = new Command("npm run campaign -- model")
   .description("Compares random sequences of calls with the reference model.")
   .option("--sequences <count>", "how many sequences to run", wholeNumber, 100)
   .option("--seed <seed>", "the seed of the first", wholeNumber, 1)
@@ -26,7 +26,7 @@ const comparison: Omit<Comparison, "open"> = {
   choices: isRegion ? { time: "real", kills: true } : { time: "set", kills: false },
   calls,
   again: (seed) =>
-    `npm run test:model -- --nodes ${values.nodes} --calls ${calls} --sequences 1 --seed ${seed}`,
+    `npm run campaign -- model --nodes ${values.nodes} --calls ${calls} --sequences 1 --seed ${seed}`,
   shrinks: values.nodes !== "3",
 };
 

@@ -7,7 +7,7 @@ const comparison = {
   open: nodeInProcess,
   choices: { time: "set", kills: false },
   calls: 1_000,
-  again: (seed: number) => `npm run test:model -- --sequences 1 --seed ${seed}`,
+  again: (seed: number) => `npm run campaign -- model --sequences 1 --seed ${seed}`,
 } as const;
 
 describe("one node and a simple model of the semantics", () => {

@@ -11,7 +11,7 @@ describe("three simulated nodes whose leaders are killed, and the model", () => 
         choices: { time: "real", kills: true },
         calls: 1_000,
         again: (from) =>
-          `npm run test:model -- --nodes simulated --calls 1000 --sequences 1 --seed ${from}`,
+          `npm run campaign -- model --nodes simulated --calls 1000 --sequences 1 --seed ${from}`,
       });
 
       assert.ok(

@@ -9,7 +9,8 @@ describe("three nodes whose leader is killed on the way, and the model", () => {
       open: threeNodes,
       choices: { time: "real", kills: true },
       calls: 600,
-      again: (seed) => `npm run test:model -- --nodes 3 --calls 600 --sequences 1 --seed ${seed}`,
+      again: (seed) =>
+        `npm run campaign -- model --nodes 3 --calls 600 --sequences 1 --seed ${seed}`,
       shrinks: false,
     });
 

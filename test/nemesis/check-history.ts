@@ -6,7 +6,7 @@ import { describeVerdict, judge } from "./verdict.ts";
 const { args: files } = new Command("npm run check-history --")
   // Exit code 1 means a finding.
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
-  .description("Checks histories that test:nemesis kept for linearizability.")
+  .description("Checks histories that the nemesis kept for linearizability.")
   .argument("<file...>", "histories, such as those in .holdfast/nemesis")
   .parse();
 for (const file of files) {

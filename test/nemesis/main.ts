@@ -1,4 +1,4 @@
-// The program of `npm run test:nemesis`.
+// The program of `npm run campaign -- nemesis`.
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ const keptFolder = join(packageFolder(), ".holdfast/nemesis");
 /** A region serves this many histories: founding one takes as long as a short history. */
 const historiesOfRegion = 12;
 
-const values = new Command("npm run test:nemesis --")
+const values = new Command("npm run campaign -- nemesis")
   .description("Injects faults into a real region, and checks that its histories are linearizable.")
   .option("--histories <count>", "how many histories to record", wholeNumber, 30)
   .option("--seconds <seconds>", "how long the faults of each last", positiveNumber, 5)

@@ -1,4 +1,4 @@
-// A short run of `npm run test:nemesis`: every kind of fault once. SEED chooses another run.
+// A short run of `npm run campaign -- nemesis`: every kind of fault once. SEED chooses another run.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// The program of `npm run test:regions`.
+// The program of `npm run campaign -- regions`.
 import { Argument, Command } from "commander";
 import { FleetPlay } from "../features/replication/fleet-play.ts";
 import { StandbyPlay } from "../features/replication/standby-play.ts";
@@ -13,7 +13,7 @@ import { measureProtect } from "./measure-protect.ts";
 const campaigns = ["lag", "cut", "protect", "drills", "plays", "standby", "oracle"] as const;
 type Name = (typeof campaigns)[number];
 
-const program = new Command("npm run test:regions --")
+const program = new Command("npm run campaign -- regions")
   // Exit code 1 means a finding.
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .description("Tests replication and failover. Durations are printed, and never cause a failure.")

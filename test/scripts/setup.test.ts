@@ -215,9 +215,15 @@ describe("run.mjs", () => {
     assert.equal(
       stderr,
       'There is no command "begin". There are: ' +
-        "setup, start, stop, status, test, slow, fast, file, screenshots, typecheck, bench, docs, conformance, policies, authorization, model, simulate, fuzz, " +
-        "rotation, regions, import, nemesis, long, check-history.\n",
+        "setup, start, stop, status, test, slow, fast, file, lint, campaign, bench, docs, long, check-history.\n",
     );
+  });
+
+  it("names the campaigns to a person who mistypes one", () => {
+    const { status, stderr } = spawnSync(process.execPath, [runScript, "campaign", "modle"]);
+
+    assert.equal(status, 2);
+    assert.match(stderr.toString(), /^Usage: npm run campaign -- NAME[^]* model, /);
   });
 
   for (const version of ["18.20.4", "20.18.0", "21.7.3", "22.12.0", "23.11.0"]) {

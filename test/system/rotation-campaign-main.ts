@@ -1,4 +1,4 @@
-// The program of `npm run test:rotation`.
+// The program of `npm run campaign -- rotation`.
 import type { Context } from "mocha";
 import { Command, Option } from "commander";
 import { playRotations } from "../features/rotation/rotation-play.ts";
@@ -12,7 +12,7 @@ import { TestRegion } from "./test-region.ts";
 
 const engines = { postgresql: postgresDatabase, mariadb: mariadbDatabase };
 
-const values = new Command("npm run test:rotation --")
+const values = new Command("npm run campaign -- rotation")
   .description(
     "Rotates users of PostgreSQL and MariaDB while clients log in, and fails if a valid login is rejected.",
   )

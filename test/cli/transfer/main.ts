@@ -1,4 +1,4 @@
-// `npm run test:import`: imports many secrets from a real Vault into a node with the default rate
+// `npm run campaign -- import`: imports many secrets from a real Vault into a node with the default rate
 // limits, and measures the command. Then kills a second import half way, and runs it again.
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
@@ -13,7 +13,7 @@ import { startRegion, startVault, vaultProgram } from "./stores.ts";
 const bounds = { secrets: 10_000, seconds: 60, mebibytes: 300 };
 const reportUsage = `process.on("exit",()=>console.error("usage",JSON.stringify(process.resourceUsage())))`;
 
-const { secrets } = new Command("npm run test:import --")
+const { secrets } = new Command("npm run campaign -- import")
   .option("--secrets <count>", "how many secrets to import", wholeNumber, bounds.secrets)
   .parse()
   .opts<{ secrets: number }>();

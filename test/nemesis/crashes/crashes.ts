@@ -1,4 +1,4 @@
-// `npm run test:nemesis -- --kills N --power-cuts N --flips N`: nodes and their data, without a
+// `npm run campaign -- nemesis --kills N --power-cuts N --flips N`: nodes and their data, without a
 // network around them, so that thousands of crashes are cheap.
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";

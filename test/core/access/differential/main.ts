@@ -1,9 +1,9 @@
-// The program of `npm run test:policies`.
+// The program of `npm run campaign -- policies`.
 import { Command } from "commander";
 import { wholeNumber } from "../../../support/number-options.ts";
 import { compareDecisions } from "./compare-decisions.ts";
 
-const order = new Command("npm run test:policies --")
+const order = new Command("npm run campaign -- policies")
   .description(
     "Compares the policy engine with a naive evaluator, on random policies and requests.",
   )

@@ -1,4 +1,4 @@
-// `npm run test:regions -- oracle` runs many seeds, and prints the trace of a single one.
+// `npm run campaign -- regions oracle` runs many seeds, and prints the trace of a single one.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { storedState } from "../../../../src/contract/stored-state.ts";

@@ -1,4 +1,4 @@
-// The program of `npm run test:authorization`.
+// The program of `npm run campaign -- authorization`.
 import { Command, Option } from "commander";
 import { wholeNumber } from "../../../../support/number-options.ts";
 import { compareDenials } from "./compare-denials.ts";
@@ -16,7 +16,7 @@ const all = {
   proposals: seekProposalFaults,
 };
 
-const values = new Command("npm run test:authorization --")
+const values = new Command("npm run campaign -- authorization")
   .description("Searches for wrong predictions, revealing denials and privilege escalation.")
   .option("--cases <count>", "how many requests the searches share", wholeNumber, 200_000)
   .option("--seed <seed>", "the seed", wholeNumber, 1)
