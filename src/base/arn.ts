@@ -80,7 +80,8 @@ export function secretNameIn(secretId: string): string {
 
 /**
  * The same, for an ARN that may lack its suffix: that of `shop/api-backup` must not name
- * `shop/api`. `arnOf` looks a secret up by name. An ARN of no secret gives a name of none.
+ * `shop/api`. `arnOf` looks a secret up by name. Unless a secret has the ARN's account, name and
+ * suffix, this returns everything after `secret:`, without removing a suffix.
  */
 export function exactNameIn(secretId: string, arnOf: (name: string) => string | undefined): string {
   const name = secretNameIn(secretId);

@@ -53,7 +53,8 @@ function fieldOf(items: readonly string[], list: List): unknown {
 
 function includes(wider: string, narrower: string, list: List): boolean {
   if (wider === narrower) return true;
-  // One character does not stand for any number of them, and a variable may be anything.
+  // A `?` in the wider pattern would match a `*` in the narrower one, which covers longer strings
+  // too. The value of a policy variable is unknown here. Neither can prove inclusion.
   if (/\?|\$\{/.test(wider)) return false;
   return (list === "Action" ? matchesAction : matchesPattern)(wider, narrower);
 }

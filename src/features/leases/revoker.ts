@@ -271,7 +271,8 @@ export class Revoker {
     await this.#review();
     this.#hasSwept = true;
     this.#failures = 0;
-    // Nobody may read again to show that the cause is gone.
+    // A read that creates a login would clear this failure, but such a read might never come. So a
+    // successful sweep clears it once the failed attempt is a minute old.
     if (clock.monotonicMs() > this.#issuedAtMs + 60_000) this.#issueProblem = undefined;
     try {
       requireSameTime(...clocks);

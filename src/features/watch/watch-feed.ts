@@ -28,7 +28,7 @@ const maxRecentEvents = 500;
 export class WatchFeed {
   readonly #deps: WatchFeedDeps;
   readonly #watches = new Set<LiveWatch>();
-  /** Events up to this index are in the watchers' queues. `#notifiedWaiters` wait for it. */
+  /** Events up to this index have been read. Their delivery to watchers may be in progress. */
   #head = logIndex(0);
   #recent: { readonly after: LogIndex; readonly events: readonly EventView[] } | undefined;
   /** Events up to this index are in the watchers' queues. `#notifiedWaiters` wait for it. */

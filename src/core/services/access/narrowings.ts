@@ -1,12 +1,18 @@
 // Revocations of the kind `narrowed`: a change left a record in place, and took access away through
-// one part of it. The revocation only names that part. A source that has not seen it fetches the
-// record from the region that has, and keeps of that part what both allow. So a later change that
-// gave the access back counts too, and nothing is ever added to what the source allows.
+// one part of it. The revocation only names that part. If the region that manages identities has
+// missed it, that region fetches the current record from one that has it, and intersects that part
+// of its own record with the fetched one. Access that was later granted again is in both records,
+// so it stays. An intersection never adds access.
 import { compilePolicy } from "../../access/compiled-policy.ts";
 import { rankOf } from "../../access/grant-policy.ts";
 import { isWithin, withinBoth } from "../../access/policy-overlap.ts";
 import { isReadyMade } from "../../access/ready-made-policies.ts";
-import { narrowingOf, shortDigest, type Part } from "../regions/revocation-records.ts";
+import {
+  narrowingOf,
+  parseNarrowing,
+  shortDigest,
+  type Part,
+} from "../regions/revocation-records.ts";
 import type {
   ApprovalRule,
   ApprovalRules,
@@ -312,12 +318,12 @@ export function applyNarrowing(
   const [place, content] = [narrowablePlace(holder), theirs.get(holder)];
   const narrowable = place && narrowables.get(place.table);
   if (narrowable === undefined || place === undefined || content === undefined) return;
-  const [, was, kind = "", name = ""] = subject.split(" ");
+  const { digestBefore, kind, name } = parseNarrowing(subject);
   const overlap: Merge["overlap"] = (own, other) => {
     const both = withinBoth(own, other);
     const isValid =
       both === undefined || compilePolicy(both, kind === "trust" ? "trust" : "identity").ok;
-    if (both !== own && (!isValid || shortDigest(own) !== was)) {
+    if (both !== own && (!isValid || shortDigest(own) !== digestBefore)) {
       noteConflict(records, holder, { isMerged: isValid });
     }
     return isValid ? both : own;

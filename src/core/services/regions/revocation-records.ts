@@ -42,3 +42,9 @@ export function narrowingOf(holder: string, [part, was]: Part, at: number): Revo
   const subject = `${at}-${shortDigest(holder)} ${shortDigest(was)} ${part}`;
   return { kind: narrowedKind, subject, holder, count: 1, at };
 }
+
+/** Reads the subject that `narrowingOf` writes: the part's former digest, its kind and its name. */
+export function parseNarrowing(subject: string): Record<"digestBefore" | "kind" | "name", string> {
+  const [, digestBefore = "", kind = "", name = ""] = subject.split(" ");
+  return { digestBefore, kind, name };
+}
