@@ -7,8 +7,8 @@ import type { Column } from "./columns.ts";
 import { read } from "../ui/calls.ts";
 import { proposalPath } from "../ui/links.ts";
 import { PageLink, Secondary } from "../ui/text.tsx";
-import { Outcome } from "./outcome.tsx";
-import { useHasProposals } from "./pending.ts";
+import { Outcome } from "../proposals/outcome.tsx";
+import { useHasProposals } from "../proposals/pending.ts";
 
 /** A proposal is pending for at most seven days, so its outcome shows for at least three. */
 const recentMs = 10 * 86_400_000;
