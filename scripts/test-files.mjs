@@ -31,7 +31,7 @@ export function tiers() {
     .map((name) => `test/${name}`)
     .sort((one, other) => (times[other] ?? 0) - (times[one] ?? 0) || one.localeCompare(other));
   const first = all.filter((path) => !isSlow(path));
-  const fast = first.filter((path) => isUnit(path) && !isIn(suites.notFast, path));
+  const fast = first.filter(isUnit);
   return { all, first, second: all.filter(isSlow), fast };
 }
 

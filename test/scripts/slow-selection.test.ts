@@ -77,11 +77,11 @@ describe("the selection of the second tier", () => {
   });
 
   it("runs what belongs to a change before the rotation, and the closest files first", () => {
-    const changes = ["src/features/watch/watch.ts", "test/support/waiting.ts"];
+    const changes = ["src/features/audit-shipping/shipper.ts", "test/support/waiting.ts"];
     for (const position of positions(1_000)) {
       const { changed } = select(files, { position, changes });
 
-      assert.equal(changed[0]?.path, "test/system/watch.test.ts");
+      assert.equal(changed[0]?.path, "test/system/audit-shipping.test.ts");
     }
   });
 });

@@ -49,6 +49,16 @@ describeConsole(
       assert.equal((await run("secret get granted/db", token)).exitCode, 1);
     });
 
+    it("offboards a user, and lists what they have read", async () => {
+      await create("seen/db", { secretString: "Seen-Passw0rd-4711" });
+      const token = await harness.createUser("leaver");
+      await holdfast("access grant user/leaver read seen/");
+      await holdfast("secret get seen/db", token);
+
+      assert.match(await holdfast("access offboard user/leaver -o text"), /^seen\/db\t/m);
+      assert.equal((await run("secret get seen/db", token)).exitCode, 1);
+    });
+
     it("gives access once another user has approved the request", async () => {
       await create("requested/db");
       const [dana, lee] = [await harness.createUser("dana"), await harness.createUser("lee")];

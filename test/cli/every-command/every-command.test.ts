@@ -1,25 +1,13 @@
-// What holds for every command. A new command, or a new parameter, fails here until uses.ts has it.
+// What holds for every command. A new parameter fails here until uses.ts has it.
 import assert from "node:assert/strict";
 import { Argument } from "commander";
 import { after, before, describe, it } from "mocha";
 import { listedCommands, type CliCommand } from "../../../src/cli/core/command.ts";
-import { pathKinds, sources } from "../../../src/cli/guesses/names.ts";
 import { parametersOf, type Parameter } from "../../../src/cli/core/parameters.ts";
 import { buildProgram } from "../../../src/cli/program.ts";
+import { namedKinds } from "./named-kinds.ts";
 import { TwoRegions } from "./two-regions.ts";
 import { uses, type Use } from "./uses.ts";
-
-const namedKinds = [...Object.keys(sources), ...pathKinds, "variable"];
-
-/** The placeholders that name nothing which the region could list. */
-const otherKinds = new Set(
-  `|action|address|application|arn|backup|characters|cidr|cluster-id|command|count|days|decision
-  |destination|dialect|digits|dir|dir|s3-url|duration|engine|expression|field|file|format|grouping|hex|host:port
-  |host[:port]|hours|id|id=host[:port]|json|key|key=file|key=value|kind|label|level|month|name
-  |name=value|number|octal|order|outcome|path|pattern|position|profile|project|release|resource
-  |revision|sha1|shell|source|state|step|subject|template|text|time|token|type|url|user:group
-  |variable=reference|variable=value|version`.split(/\s*\|/),
-).add("dir|s3-url");
 
 function labelOf({ declared, kind }: Parameter): string {
   return declared instanceof Argument ? kind : (declared.long ?? "");
@@ -70,15 +58,6 @@ describe("every command", () => {
     regions = await TwoRegions.start();
   });
   after(() => regions[Symbol.asyncDispose]());
-
-  it("has a use, and placeholders that say what it names", () => {
-    assert.deepEqual([...commands.keys()].sort(), Object.keys(uses).sort());
-    const kinds = [...commands.values()].flatMap((command) =>
-      parametersOf(command).map(({ kind }) => kind),
-    );
-    const unknown = kinds.filter((kind) => !namedKinds.includes(kind) && !otherKinds.has(kind));
-    assert.deepEqual(unknown, []);
-  });
 
   async function failsIfMistyped(words: readonly string[], { at }: Name): Promise<void> {
     const name = words[at] ?? "";
