@@ -8,7 +8,7 @@
 //                              with "holdfast/v1/long-context" ‖ 0 ‖ SHA-256(context) in place of
 //                              a context of more than 1024 bytes
 //   commitment               = HMAC-SHA-256(commitment key, everything before it ‖ context)
-import { createHash } from "node:crypto";
+import { createHash, createHmac, hkdfSync } from "node:crypto";
 import nacl from "tweetnacl";
 import { assert } from "../../base/assert.ts";
 import {
@@ -22,7 +22,6 @@ import {
 } from "../../base/bytes.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { valueBytes } from "../../base/plaintext.ts";
-import { hkdfSha256, hmacSha256 } from "./keyed-hash.ts";
 import { OpenError } from "./open-error.ts";
 import { labelOf, purposes } from "./purpose.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
@@ -237,23 +236,15 @@ interface BlobKeys extends Disposable {
   readonly commitment: Uint8Array;
 }
 
-/** The keys of the blob in progress, in a buffer that the garbage collector does not move. */
-const derived = new Uint8Array(new ArrayBuffer(2 * keyBytes));
-let isDerived = false;
-const blobKeys: BlobKeys = {
-  box: derived.subarray(0, keyBytes),
-  commitment: derived.subarray(keyBytes),
-  [Symbol.dispose]: () => {
-    derived.fill(0);
-    isDerived = false;
-  },
-};
-
 function deriveKeys(key: SecretKey, salt: Uint8Array, context: Uint8Array): BlobKeys {
-  assert(!isDerived, "one blob is sealed or proved at a time");
-  hkdfSha256(key.reveal(), salt, infoOf(context), derived);
-  isDerived = true;
-  return blobKeys;
+  const derived = hkdfSync("sha256", key.reveal(), salt, infoOf(context), 2 * keyBytes);
+  return {
+    box: new Uint8Array(derived, 0, keyBytes),
+    commitment: new Uint8Array(derived, keyBytes),
+    [Symbol.dispose]: () => {
+      new Uint8Array(derived).fill(0);
+    },
+  };
 }
 
 /**
@@ -267,5 +258,5 @@ function infoOf(context: Uint8Array): Uint8Array {
 }
 
 function commitment(keys: BlobKeys, header: Uint8Array, context: Uint8Array): Uint8Array {
-  return hmacSha256(keys.commitment, [header, context]);
+  return createHmac("sha256", keys.commitment).update(header).update(context).digest();
 }

@@ -10,7 +10,6 @@ type Boxing = [into: Uint8Array, from: Uint8Array, nonce: Uint8Array, key: Uint8
 interface Sodium {
   readonly crypto_secretbox_easy: (...boxing: Boxing) => void;
   readonly crypto_secretbox_open_easy: (...boxing: Boxing) => boolean;
-  readonly crypto_hash_sha256: (digest: Uint8Array, content: Uint8Array) => void;
 }
 
 /** Undefined if the package is missing or was built for another platform. */

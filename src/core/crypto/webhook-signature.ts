@@ -1,8 +1,8 @@
 // The symmetric signature of Standard Webhooks (standardwebhooks.com, "Signature scheme").
-import { hex, utf8 } from "../../base/bytes.ts";
+import { createHmac } from "node:crypto";
+import { utf8 } from "../../base/bytes.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import { Plaintext } from "../../base/plaintext.ts";
-import { hmacSha256 } from "./keyed-hash.ts";
 
 const keyPrefix = "whsec_";
 
@@ -19,7 +19,7 @@ export function isSigningKey(text: string): boolean {
 /** Lets two regions compare a webhook's keys. It is never stored or shown, and signs nothing. */
 export function signingKeyDigest(signingKey: string, webhook: string): string {
   using key = Plaintext.take(utf8(signingKey));
-  return hex(hmacSha256(key.reveal(), [utf8(`signing-key-digest ${webhook}`)]));
+  return createHmac("sha256", key.reveal()).update(`signing-key-digest ${webhook}`).digest("hex");
 }
 
 /** `sentAt`, in epoch milliseconds, is the time of this attempt, not of the event. */
@@ -29,10 +29,10 @@ export function signatureHeaders(
 ): Record<string, string> {
   const timestamp = String(Math.floor(sentAt / 1_000));
   using key = Plaintext.take(Buffer.from(signingKey.slice(keyPrefix.length), "base64"));
-  const digest = hmacSha256(key.reveal(), [utf8(`${id}.${timestamp}.${body}`)]);
+  const hmac = createHmac("sha256", key.reveal()).update(`${id}.${timestamp}.${body}`);
   return {
     "webhook-id": id,
     "webhook-timestamp": timestamp,
-    "webhook-signature": `v1,${Buffer.from(digest).toString("base64")}`,
+    "webhook-signature": `v1,${hmac.digest("base64")}`,
   };
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { hash } from "node:crypto";
 import { inspect } from "node:util";
 import { describe, it } from "mocha";
 import { hex, textOf, utf8 } from "../../../src/base/bytes.ts";
@@ -230,6 +231,23 @@ describe("the HFV1 format", () => {
 
     assert.equal(hex(blob), goldenBlob.blobHex);
   });
+
+  for (const [length, digest] of [
+    [0, "a29b1ad25f84afa351a94086908e5c0d5cb23c07a46e24185ee434e92a7adc61"],
+    [1024, "793f3d9ee16868d6e604bc077cca2721f7091252592c5de31cc7485e792ca33a"],
+    [1025, "4bf48b7b617e059fcea67ee50f245cd379717b8bd28e98f0e5dfdd92dba1f8a7"],
+    [5000, "5720aaf0e1a1aff25a467619a2eae167cdd30c66451276d7c82ff93479f6109b"],
+  ] as const) {
+    it(`seals the same bytes as release 0.5.0 in a context of ${length} bytes`, () => {
+      using known = SecretKey.take(new Uint8Array(32).fill(7));
+      const sealing = { key: known, keyRef: "k#1", context: new Uint8Array(length).fill(1) };
+
+      const blob = seal({ ...sealing, plaintext: utf8("value") }, numberedEntropy("known"));
+
+      assert.equal(hash("sha256", blob), digest);
+      assert.equal(textOf(open(known, sealing.context, blob)), "value");
+    });
+  }
 });
 
 describe("SecretKey", () => {

@@ -11,7 +11,7 @@ import {
   isOneTimeCredentialSpent,
 } from "../../services/authorization/effective-policies.ts";
 import type { KnownPrincipals } from "../../services/authorization/known-principals.ts";
-import { scopeText, signingKey, UsedSignatures, type Scope } from "./signature.ts";
+import { scopeText, sha256Hex, signingKey, UsedSignatures, type Scope } from "./signature.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { Plaintext } from "../../../base/plaintext.ts";
@@ -145,7 +145,9 @@ export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
 
     signer: (accessKeyId, scope, sessionToken): Signer => {
       const presented = sessionToken && inSession({ accessKeyId, sessionToken }, deps);
-      if (presented) return signerIn(presented, scope);
+      if (presented) {
+        return { principal: presented.principal, signingKey: day().ofSession(presented, scope) };
+      }
       const signer = administrator.signer(accessKeyId, scope);
       if (signer.principal !== undefined) {
         const isOver = isOneTimeCredentialSpent(signer.principal, known, clock.now());
@@ -189,11 +191,6 @@ function holderOfCredential(
   return holder?.disabled === false ? holder : undefined;
 }
 
-function signerIn({ principal, secretAccessKey }: PresentedSession, scope: Scope): Signer {
-  using secret = Plaintext.take(utf8(secretAccessKey));
-  return { principal, signingKey: signingKey(secret.reveal(), scope) };
-}
-
 /** Returns undefined for an invalid session. Throws `credentials_expired` and `node_locked`. */
 function inSession(
   presented: Omit<SessionKeys, "secretAccessKey">,
@@ -234,12 +231,13 @@ function principalOf(
 
 /**
  * Caches the daily signing keys derived with one keyring, and is wiped with that keyring. Unknown
- * key IDs have a separate cache, so they cannot evict real keys.
+ * key IDs and sessions have separate caches, so they cannot evict the keys of users.
  */
 class DayKeys implements Disposable {
   readonly #keyring: Keyring;
   readonly #derived = maxCachedDayKeys();
   readonly #strangers = maxCachedDayKeys();
+  readonly #sessions = maxCachedDayKeys();
   readonly #decoy: Uint8Array;
 
   constructor(keyring: Keyring) {
@@ -256,6 +254,14 @@ class DayKeys implements Disposable {
     });
   }
 
+  /** Only the derivation is cached: the caller decrypts and checks the session on every request. */
+  ofSession({ secretAccessKey }: PresentedSession, scope: Scope): Uint8Array {
+    return cached(this.#sessions, placeOf(sha256Hex(secretAccessKey), scope), () => {
+      using secret = Plaintext.take(utf8(secretAccessKey));
+      return signingKey(secret.reveal(), scope);
+    });
+  }
+
   /** For an unknown or unusable key: does the same work as `of`, with the decoy secret. */
   ofNobody(accessKeyId: string, scope: Scope): Uint8Array {
     return cached(this.#strangers, placeOf(accessKeyId, scope), () => {
@@ -267,6 +273,7 @@ class DayKeys implements Disposable {
   [Symbol.dispose](): void {
     this.#derived.clear();
     this.#strangers.clear();
+    this.#sessions.clear();
   }
 }
 

@@ -1,10 +1,9 @@
 // Computes Signature Version 4 (AWS: "Create a signed AWS API request"): the string to sign and the
 // signing key. The path is always `/` and the query always empty: the server accepts no others.
-import { hash } from "node:crypto";
+import { createHmac, hash } from "node:crypto";
 import { concat, utf8 } from "../../../base/bytes.ts";
 import { epochMs, type EpochMs } from "../../../base/ids.ts";
 import { memoized } from "../../../base/lru-cache.ts";
-import { hmacSha256 } from "../../crypto/keyed-hash.ts";
 
 export interface SignedContent {
   /** By lower-case name; it holds every name of `signedHeaders`. */
@@ -59,7 +58,7 @@ export function scopeText({ time, region, service }: Scope): string {
 }
 
 function hmac(key: Uint8Array, content: string): Uint8Array {
-  return hmacSha256(key, [Buffer.from(content)]);
+  return createHmac("sha256", key).update(content).digest();
 }
 
 // Checks a request's signing time for clock skew. SDKs match on these error messages, and correct

@@ -3,7 +3,11 @@ import { beforeEach, describe, it } from "mocha";
 import assert from "node:assert/strict";
 import { utf8 } from "../../../../src/base/bytes.ts";
 import { systemEntropy } from "../../../../src/base/entropy.ts";
-import { mintAccessKey, mintToken } from "../../../../src/core/crypto/credential-text.ts";
+import {
+  mintAccessKey,
+  mintToken,
+  type SessionKeys,
+} from "../../../../src/core/crypto/credential-text.ts";
 import { OpenError } from "../../../../src/core/crypto/open-error.ts";
 import {
   administratorCredentials,
@@ -16,6 +20,7 @@ import { applyBootstrap } from "../../../../src/core/services/access/bootstrap.t
 import { changeRecords } from "../../../../src/core/services/change-records.ts";
 import { addUser, callOn, changeUser } from "../../services/access/known-user.ts";
 import { assertRefused, serviceNode, type ServiceNode } from "../../services/service-node.ts";
+import { Region, trusting } from "../../services/authorization/search/region.ts";
 import { recordTables } from "../../../../src/core/storage/codecs/record-tables.ts";
 
 const scope = { time: "20261122T031542Z", region: "us-east-1", service: "secretsmanager" };
@@ -58,6 +63,32 @@ describe("regionCredentials", () => {
     const tomorrow = { ...scope, time: "20261123T031542Z" };
     const later = store.signer(accessKey.accessKeyId, tomorrow).signingKey;
     assert.deepEqual(later, signingKey(utf8(accessKey.secretAccessKey), tomorrow));
+  });
+
+  it("derives a session's key once a day, checks the session each time, and wipes the key", async () => {
+    const region = new Region(node);
+    await region.must("CreatePrincipal", { principal: "role/own", trustPolicy: trusting(arn) });
+    const alice = store.bearerToken(token) ?? assert.fail();
+    const start = async () => {
+      const request = { role: "role/own", sessionName: "run" };
+      const { response } = await region.call(alice, { name: "AssumeRole", request });
+      return response as unknown as SessionKeys;
+    };
+    const signer = (keys: SessionKeys, at = scope) =>
+      store.signer(keys.accessKeyId, at, keys.sessionToken);
+    const [one, two] = [await start(), await start()];
+    const key = signer(one).signingKey;
+
+    for (const at of [scope, { ...scope, time: "20261123T031542Z" }]) {
+      for (const keys of [one, two]) {
+        assert.deepEqual(signer(keys, at).signingKey, signingKey(utf8(keys.secretAccessKey), at));
+      }
+    }
+    assert.equal(signer(one).signingKey, key);
+    await changeUser(node, "alice", (user) => ({ ...user, disabled: true }));
+    assert.equal(signer(one).principal, undefined);
+    node.keys.keyring()?.[Symbol.dispose]();
+    assert.ok(key.every((byte) => byte === 0));
   });
 
   it("knows a user by the token, and the administrator by its own", () => {
