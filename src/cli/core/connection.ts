@@ -6,8 +6,7 @@ import { maxFileBytes } from "../../base/text-file.ts";
 import type { AnswerNote, ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { optionsFromEnvironment, readSetting, SettingsError } from "../../client/environment.ts";
 import { withRegionCas } from "../../client/region-cas.ts";
-import { projectServer } from "./found-file.ts";
-import { serverIn } from "./plain-project.ts";
+import { projectServer, serverIn } from "./found-file.ts";
 import { isSettingsError } from "./errors.ts";
 import { holdNotices, printWarning, showProgress } from "./output.ts";
 import {

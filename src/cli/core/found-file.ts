@@ -6,11 +6,14 @@ import { textIfRegular } from "../../base/followed-file.ts";
 import { readFailure, readTextFile, TextError } from "../../base/text-file.ts";
 import { UsageError } from "./errors.ts";
 import type { Input } from "./input.ts";
-import { serverIn } from "./plain-project.ts";
 import { attempt } from "./attempt.ts";
 
 export const projectFileName = "holdfast.yaml";
 export const projectInput = { what: "the project file", limitBytes: 64 * 1024 };
+
+export function isEnvironmentName(text: string): boolean {
+  return /^[A-Za-z\d][\w.-]{0,63}$/.test(text);
+}
 
 export function nearestFile(folder = attempt(() => process.cwd())): string | undefined {
   if (folder === undefined) return undefined;
@@ -44,6 +47,15 @@ export function readFound(file: string, { what, limitBytes }: Input, option: str
 export function nearestText(): string | undefined {
   const file = nearestFile();
   return file && attempt(() => readFound(file, projectInput, "--project"));
+}
+
+const address = String.raw`https://(?:[A-Za-z\d.-]{1,253}|\[[\da-f:]{2,39}\])(?::\d{1,5})?/?`;
+const serverLine = new RegExp(String.raw`^server: +(["']?)(${address})\1(?: +#| *$)`, "m");
+
+/** Any command may need it, so it has a form that can be found without the YAML parser. */
+export function serverIn(text: string): string | undefined {
+  const [, , server = ""] = serverLine.exec(text) ?? [];
+  return URL.canParse(server) ? server : undefined;
 }
 
 /** The origin that the command's project file names as its `server`. It is untrusted. */

@@ -1,6 +1,6 @@
 // Names the environments of an application.
 import { byStage } from "../../contract/environment/stages.ts";
-import { isEnvironmentName } from "./plain-project.ts";
+import { isEnvironmentName } from "./found-file.ts";
 
 /** The environment names of the folders that are directly in `application`. */
 export function namesIn(application: string, folders: Iterable<string>): string[] {

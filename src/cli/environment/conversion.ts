@@ -10,7 +10,7 @@ import { planLines } from "../changes/plan.ts";
 import { applyChanges, type Change } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";
 import { resolveIn } from "../run/listed-variables.ts";
-import type { FolderProject } from "../core/plain-project.ts";
+import type { FolderProject } from "../run/project-file.ts";
 import { firstDefinitions } from "../../contract/environment/define.ts";
 import { definitionsOf, emptyDefinition } from "../../contract/environment/defined.ts";
 import { Session } from "./session.ts";

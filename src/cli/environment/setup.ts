@@ -19,8 +19,12 @@ import { loginAddress } from "../core/connection.ts";
 import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
 import { confirmPlan, type PlanOptions } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
-import type { ApplicationProject, FolderProject } from "../core/plain-project.ts";
-import { applicationProjectText, folderProjectText } from "../run/project-file.ts";
+import {
+  applicationProjectText,
+  folderProjectText,
+  type ApplicationProject,
+  type FolderProject,
+} from "../run/project-file.ts";
 import { projectFileName } from "../core/found-file.ts";
 import { findProject } from "../run/project.ts";
 import { planConversion, planDefinitions, type Application } from "./conversion.ts";

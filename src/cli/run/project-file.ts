@@ -1,6 +1,6 @@
 // The format of holdfast.yaml. The file comes with a cloned repository, so it is untrusted: it can
-// only name secrets, and no error quotes it.
-import * as z from "zod";
+// only name secrets, and no error quotes it. It is checked without zod, because loading that would
+// make `holdfast run` over a tenth slower.
 import { TextError } from "../../base/text-file.ts";
 import { lineOfField, parseYaml, yamlText } from "../../base/yaml-text.ts";
 import { ResolveError } from "../../contract/references.ts";
@@ -8,15 +8,46 @@ import { isObject } from "../../base/json-object.ts";
 import { isReservedInProject } from "../../contract/environment/guarded-names.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
 import { soleReference } from "./environment.ts";
-import {
-  isEnvironmentName,
-  maxEntries,
-  serverIn,
-  type ApplicationProject,
-  type FolderProject,
-} from "../core/plain-project.ts";
+import { attempt } from "../core/attempt.ts";
+import { isEnvironmentName, serverIn } from "../core/found-file.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
+export interface FolderProject {
+  readonly version: 2;
+  readonly default?: string | undefined;
+  /** A path below the project's folder. */
+  readonly overrides?: string | undefined;
+  /** Each folder has its final slash. */
+  readonly environments: Readonly<Record<string, readonly string[]>>;
+}
+
+/** Its environments are those that the server has defined in the application's folder. */
+export interface ApplicationProject extends Pick<FolderProject, "default" | "overrides"> {
+  readonly version: 3;
+  /** With its final slash. */
+  readonly application: string;
+  /** The console's address. */
+  readonly server?: string | undefined;
+}
+
+export interface ProjectEnvironment {
+  readonly from?: string[];
+  readonly fromPrefix?: string[];
+  readonly env?: Record<string, string>;
+  readonly upcase?: boolean | undefined;
+}
+
+interface OlderProject {
+  readonly version?: 1;
+  readonly default?: string;
+  readonly environments: Readonly<Record<string, ProjectEnvironment>>;
+}
+
+/** The versions that list their environments. */
+export type ListingProject = OlderProject | FolderProject;
+export type Project = ListingProject | ApplicationProject;
+
+const maxEntries = 100;
 const tooMany = `must have at most ${maxEntries} entries`;
 const aName = "must have up to 64 letters, digits and _ . - and start with a letter or digit";
 const aReference = "must be one reference such as shop/dev/db#password, without other text";
@@ -24,104 +55,149 @@ const aPrefix = "must be the start of a name, such as shop/dev/";
 const aFolder = "must be a folder, such as shop/dev/";
 const aServer = "must be a line such as server: https://secrets.example.com";
 const aFile = "must be a file in the project's folder, such as .env.local";
+const aVersion = "must be 1, 2 or 3; a later format needs a later release of Holdfast";
 
-const environmentName = z.string(aName).refine(isEnvironmentName, aName);
-const reference = z.string(aReference).refine(isReference, aReference);
-const variableName = z
-  .string()
-  .regex(/^[A-Za-z_]\w{0,255}$/, "is not the name of a variable")
-  .refine(
-    (name) => !isReservedInProject(name),
+type Path = readonly (string | number)[];
+/** Returns the checked value of the field at `path`. Throws `FieldError`. */
+type Check<Value> = (value: unknown, path: Path) => Value;
+
+class FieldError extends Error {
+  readonly path: Path;
+
+  constructor(path: Path, message: string) {
+    super(message);
+    this.path = path;
+  }
+}
+
+function reject(path: Path, message: string): never {
+  throw new FieldError(path, message);
+}
+
+function textThat(isValid: (text: string) => boolean, message: string): Check<string> {
+  return (value, path) =>
+    typeof value === "string" && isValid(value) ? value : reject(path, message);
+}
+
+function listOf(item: Check<string>): Check<string[]> {
+  return (value, path) => {
+    const list = typeof value === "string" ? [value] : value;
+    if (!Array.isArray(list)) reject(path, "must be a string or a list of strings");
+    if (list.length > maxEntries) reject(path, tooMany);
+    return list.map((each, index) => item(each, [...path, index]));
+  };
+}
+
+function mappingOf<Value>(key: Check<string>, item: Check<Value>): Check<Record<string, Value>> {
+  return (value, path) => {
+    if (!isObject(value)) reject(path, "must be a mapping");
+    const names = Object.keys(value).filter((name) => name !== "__proto__");
+    if (names.length > maxEntries) reject(path, tooMany);
+    return Object.fromEntries(
+      names.map((name) => [key(name, [...path, name]), item(value[name], [...path, name])]),
+    );
+  };
+}
+
+function onlyKeys<Shape>(
+  checks: { readonly [Key in keyof Shape]-?: Check<Shape[Key]> },
+  required?: keyof Shape,
+): Check<Shape> {
+  const keys = Object.keys(checks).join(", ");
+  return (value, path) => {
+    if (!isObject(value)) reject(path, `must map ${keys}`);
+    const unknown = Object.keys(value).find((key) => !Object.hasOwn(checks, key));
+    if (unknown !== undefined) reject([...path, unknown], `has an unknown key; expected ${keys}`);
+    const fields = Object.entries<Check<unknown>>(checks)
+      .filter(([key]) => key === required || value[key] !== undefined)
+      .map(([key, check]) => [key, check(value[key], [...path, key])]);
+    return Object.fromEntries(fields) as Shape;
+  };
+}
+
+function variableName(value: unknown, path: Path): string {
+  const name = String(value);
+  if (!/^[A-Za-z_]\w{0,255}$/.test(name)) reject(path, "is not the name of a variable");
+  if (!isReservedInProject(name)) return name;
+  return reject(
+    path,
     "is a variable that controls which code a program loads or where it connects; " +
       "only --env, --set or --overrides can set it",
   );
-
-function listOf(item: z.ZodType<string>): z.ZodType<string[]> {
-  return z.preprocess(
-    (value) => (typeof value === "string" ? [value] : value),
-    z.array(item, "must be a string or a list of strings").max(maxEntries, tooMany),
-  );
 }
 
-function mappingOf<Value>(
-  key: z.ZodType<string, string>,
-  value: z.ZodType<Value>,
-): z.ZodType<Record<string, Value>> {
-  return z
-    .record(key, value, "must be a mapping")
-    .refine((mapping) => Object.keys(mapping).length <= maxEntries, tooMany);
+const environmentFields = onlyKeys<ProjectEnvironment>({
+  from: listOf(textThat((text) => isReference(text) && !text.includes("{{"), aReference)),
+  fromPrefix: listOf(textThat((text) => /^(?!!)[\w/+=.@!-]{1,512}$/.test(text), aPrefix)),
+  env: mappingOf(variableName, textThat(isReference, aReference)),
+  upcase: (value, path) =>
+    typeof value === "boolean" ? value : reject(path, "must be true or false"),
+});
+
+function environment(value: unknown, path: Path): ProjectEnvironment {
+  const fields = environmentFields(value, path);
+  const { from = [], fromPrefix = [], env = {} } = fields;
+  if (from.length + fromPrefix.length + Object.keys(env).length > 0) return fields;
+  return reject(path, "names no secret; add from, fromPrefix or env");
 }
 
-function onlyKeys<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
-  const keys = Object.keys(shape).join(", ");
-  return z.strictObject(shape, {
-    error: ({ code }) =>
-      code === "unrecognized_keys" ? `has an unknown key; expected ${keys}` : `must map ${keys}`,
-  });
+function oneFolder(value: unknown, path: Path): string {
+  return (typeof value === "string" ? folderNamed(value) : undefined) ?? reject(path, aFolder);
 }
 
-const environment = onlyKeys({
-  from: listOf(reference.refine((text) => !text.includes("{{"), aReference)).optional(),
-  fromPrefix: listOf(z.string(aPrefix).regex(/^(?!!)[\w/+=.@!-]{1,512}$/, aPrefix)).optional(),
-  env: mappingOf(variableName, reference).optional(),
-  upcase: z.boolean("must be true or false").optional(),
-}).refine(
-  ({ from = [], fromPrefix = [], env = {} }) =>
-    from.length + fromPrefix.length + Object.keys(env).length > 0,
-  "names no secret; add from, fromPrefix or env",
+function folders(value: unknown, path: Path): string[] {
+  const list = listOf(oneFolder)(value, path);
+  return list.length > 0 ? list : reject(path, aFolder);
+}
+
+const environmentName = textThat(isEnvironmentName, aName);
+const overridesFile = textThat(
+  (text) => /^(?!(?:.*\/)?\.\.(?:\/|$))[\w.-][\w./-]{0,255}$/.test(text),
+  aFile,
 );
 
-const oneFolder = z.string(aFolder).transform(folderNamed).pipe(z.string(aFolder));
-const folders = listOf(oneFolder).refine((list) => list.length > 0, aFolder);
+const olderProject = onlyKeys<OlderProject>(
+  {
+    version: (value, path) => (value === 1 || value === "1" ? 1 : reject(path, aVersion)),
+    default: environmentName,
+    environments: mappingOf(environmentName, environment),
+  },
+  "environments",
+);
 
-const olderProject = onlyKeys({
-  version: z
-    .literal([1, "1"], "must be 1, 2 or 3; a later format needs a later release of Holdfast")
-    .optional(),
-  default: environmentName.optional(),
-  environments: mappingOf(environmentName, environment),
-});
+const folderProject = onlyKeys<FolderProject>(
+  {
+    version: () => 2,
+    default: environmentName,
+    overrides: overridesFile,
+    environments: mappingOf(environmentName, folders),
+  },
+  "environments",
+);
 
-const folderProject = onlyKeys({
-  version: z.unknown().transform(() => 2 as const),
-  default: environmentName.optional(),
-  overrides: z
-    .string(aFile)
-    .regex(/^(?!(?:.*\/)?\.\.(?:\/|$))[\w.-][\w./-]{0,255}$/, aFile)
-    .optional(),
-  environments: mappingOf(environmentName, folders),
-});
+const applicationProject = onlyKeys<ApplicationProject>(
+  {
+    version: () => 3,
+    application: oneFolder,
+    default: environmentName,
+    overrides: overridesFile,
+    server: textThat((text) => URL.canParse(text), aServer),
+  },
+  "application",
+);
 
-const applicationProject = onlyKeys({
-  version: z.unknown().transform(() => 3 as const),
-  application: oneFolder,
-  default: environmentName.optional(),
-  overrides: folderProject.shape.overrides,
-  server: z.string(aServer).optional(),
-});
-
-/** The versions that list their environments. */
-export type ListingProject = z.infer<typeof olderProject> | FolderProject;
-export type Project = ListingProject | ApplicationProject;
-export type ProjectEnvironment = z.infer<typeof environment>;
-
-function schemaFor(content: unknown, text: string): z.ZodType<Project> {
+function checkedProject(content: unknown, text: string): Project {
   const has = (version: number): boolean =>
     isObject(content) && [version, String(version)].includes(content["version"] as string);
   if (has(3)) {
-    const issue = { path: ["server"], error: aServer };
-    return applicationProject.refine(({ server }) => server === serverIn(text), issue);
+    const project = applicationProject(content, []);
+    return project.server === serverIn(text) ? project : reject(["server"], aServer);
   }
-  const project: z.ZodType<ListingProject> = has(2) ? folderProject : olderProject;
-  return project
-    .refine(({ environments }) => Object.keys(environments).length > 0, {
-      path: ["environments"],
-      error: "is empty",
-    })
-    .refine(
-      (file) => file.default === undefined || Object.hasOwn(file.environments, file.default),
-      { path: ["default"], error: "must be one of the environments" },
-    );
+  const project = (has(2) ? folderProject : olderProject)(content, []);
+  const names = Object.keys(project.environments);
+  if (names.length === 0) reject(["environments"], "is empty");
+  if (project.default === undefined || names.includes(project.default)) return project;
+  return reject(["default"], "must be one of the environments");
 }
 
 function isReference(text: string): boolean {
@@ -135,19 +211,15 @@ function isReference(text: string): boolean {
 
 /** Throws `TextError`. */
 export function parseProject(text: string): Project {
-  const { content } = parseYaml(text);
-  const { data: parsed, error } = schemaFor(content, text).safeParse(content);
-  if (parsed !== undefined) return parsed;
-  // A misspelled key also causes a missing one.
-  const unknown = error.issues.find((each) => each.code === "unrecognized_keys");
-  const issue = unknown ?? error.issues[0];
-  const line = lineOfField(text, [...(issue?.path ?? []), ...(unknown?.keys.slice(0, 1) ?? [])]);
-  const whole = issue?.path.length === 0 ? "it" : `"${String(issue?.path[0])}"`;
-  throw new TextError(`${line === undefined ? whole : `line ${line}`} ${messageOf(issue)}`);
-}
-
-function messageOf(issue: z.core.$ZodIssue | undefined): string {
-  return (issue?.code === "invalid_key" ? issue.issues[0] : issue)?.message ?? "is invalid";
+  try {
+    return checkedProject(parseYaml(text).content, text);
+  } catch (error) {
+    if (!(error instanceof FieldError)) throw error;
+    const { path, message } = error;
+    const line = lineOfField(text, path);
+    const whole = path.length === 0 ? "it" : `"${String(path[0])}"`;
+    throw new TextError(`${line === undefined ? whole : `line ${line}`} ${message}`);
+  }
 }
 
 function parseSource(source: string): { readonly name: string; readonly id: string } {
@@ -163,7 +235,7 @@ export function projectText(sources: readonly string[], upcase: true | undefined
     const key = /[/*]$/.test(id) ? "fromPrefix" : "from";
     const before = environments.get(name);
     const added = { ...before, [key]: [...(before?.[key] ?? []), id.replace(/\*$/, "")], upcase };
-    if (!environmentName.safeParse(name).success || !environment.safeParse(added).success) {
+    if (!isEnvironmentName(name) || attempt(() => environment(added, [])) === undefined) {
       throw new TextError(`"${source}" is not [ENVIRONMENT=]SECRET, such as dev=shop/dev/`);
     }
     environments.set(name, added);

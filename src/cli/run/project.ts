@@ -6,15 +6,15 @@ import type { GetEnvironmentRequest } from "../../generated/public-contract.ts";
 import { UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
 import {
+  isEnvironmentName,
   nearestFile,
   nearestText,
   projectFileName,
   projectInput as input,
   readFound,
 } from "../core/found-file.ts";
-import { isEnvironmentName, plainProject, type ApplicationProject } from "../core/plain-project.ts";
 import { attempt } from "../core/attempt.ts";
-import type { Project, ProjectEnvironment } from "./project-file.ts";
+import type { ApplicationProject, Project, ProjectEnvironment } from "./project-file.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const invalidName = "Invalid environment: expected a name such as dev, or a folder: shop/dev/";
@@ -47,8 +47,6 @@ export async function findProject(named?: string): Promise<FoundProject | undefi
   if (file === undefined) return undefined;
   const text =
     named === undefined ? readFound(file, input, "--project") : await readText(file, input);
-  const plain = plainProject(text);
-  if (plain !== undefined) return { file, project: plain };
   const { parseProject } = await import("./project-file.ts");
   return { file, project: inFile(file, input, () => parseProject(text)) };
 }

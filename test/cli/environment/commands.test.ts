@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
-import { plainProject } from "../../../src/cli/core/plain-project.ts";
+import { parseProject } from "../../../src/cli/run/project-file.ts";
 import { until } from "../../support/waiting.ts";
 import { Background, holdfast } from "../background.ts";
 import { startDevNode, type DevNode } from "../dev-node.ts";
@@ -75,7 +75,7 @@ describe("an environment on the command line", () => {
     assert.match(await admin.ok("setup APP"), /already set up.* It lacks APP\/qa\//);
 
     assert.equal(readFileSync(join(dev.root, "holdfast.yaml"), "utf8"), written);
-    assert.equal(plainProject(written)?.version, 2);
+    assert.equal(parseProject(written).version, 2);
     await dev.fails("setup other", /it exists/);
     await dev.fails("setup APP/dev --force", /is an environment/);
     for (const line of ["list -e prod", "get -e prod A", "diff dev prod", "run -e prod true"]) {

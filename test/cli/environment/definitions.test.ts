@@ -4,12 +4,12 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
-import { plainProject } from "../../../src/cli/core/plain-project.ts";
+import { parseProject } from "../../../src/cli/run/project-file.ts";
 import { startDevNode, type DevNode } from "../dev-node.ts";
 import { Workspace } from "./workspace.ts";
 
-function projectOf({ root }: Workspace): ReturnType<typeof plainProject> {
-  return plainProject(readFileSync(join(root, "holdfast.yaml"), "utf8"));
+function projectOf({ root }: Workspace): ReturnType<typeof parseProject> {
+  return parseProject(readFileSync(join(root, "holdfast.yaml"), "utf8"));
 }
 
 describe("a defined environment on the command line", () => {
@@ -185,12 +185,12 @@ describe("a defined environment on the command line", () => {
     const reader = await admin.as("rae", "read APP/");
 
     await reader.ok("setup APP");
-    assert.equal(projectOf(admin)?.version, 2);
+    assert.equal(projectOf(admin).version, 2);
     await admin.ok("setup APP --force");
     assert.deepEqual(await served(admin, "prod/"), {});
     assert.match(await admin.ok("setup APP"), /already set up, with dev, staging, prod\.\n$/);
     await reader.ok("setup APP --force");
-    assert.equal(projectOf(admin)?.version, 3);
+    assert.equal(projectOf(admin).version, 3);
   });
 
   it("replaces version 2 only when confirmed, and the plan names what changes", async () => {
