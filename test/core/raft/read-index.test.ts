@@ -24,12 +24,14 @@ import {
   only,
   outOfPatience,
   preCandidate,
+  preVote,
   propose,
   said,
   settings,
   settledLeader,
   stepThrough,
   ticks,
+  vote,
   withEntriesSent,
   withLanded,
 } from "./one-node.ts";
@@ -240,10 +242,19 @@ describe("step: read, when leadership is lost", () => {
   it("does not live on in the next term of the same leader", () => {
     const deposed = step(step(settledLeader(), read(1)).state, from(n2, heartbeat(5))).state;
     assert.equal(deposed.role.kind, "follower");
+    const standing = withLanded(
+      step(outOfPatience(deposed), from(n2, preVote(6, "granted"))).state,
+    );
+    const elected = withLanded(withEntriesSent(step(standing, from(n2, vote(6, "granted"))).state));
 
-    const { effects } = step(deposed, from(n2, heartbeatResponse(5, 9)));
+    const { effects } = stepThrough(
+      elected,
+      from(n2, matchedAt(6, 3)),
+      read(2),
+      from(n2, heartbeatResponse(6, 1)),
+    );
 
-    assert.deepEqual(effects, []);
+    assert.deepEqual(only(effects, "read_ready"), [{ kind: "read_ready", readId: 2, index: 3 }]);
   });
 });
 

@@ -18,6 +18,13 @@ const quotes = "'\"`\\;";
 const role = `app${quotes}`;
 const manager = { username: "manager", password: "managing" };
 
+const unknownUser = { failure: "refused" };
+const lockedUser = { obstacle: "blocked", message: /not permitted to log in|account is locked/i };
+const endedSession = {
+  failure: "transport",
+  message: /terminat|not queryable|closed|killed|ECONNRESET|EPIPE|ended/,
+};
+
 let server: PostgresServer | MariadbServer;
 let opened: AsyncDisposable[] = [];
 let signal: AbortSignal;
@@ -94,8 +101,8 @@ function onEveryServer(administrator: Partial<Login>, setup: readonly string[]):
     await first("CREATE TABLE shop.orders AS SELECT 7 AS id");
     assert.deepEqual(await second("SELECT id FROM shop.orders"), ["7"]);
     assert.deepEqual(await leased.drop(role, [one.username, "missing"]), {});
-    await assert.rejects(first("SELECT 1"));
-    await assert.rejects(connect(one));
+    await assert.rejects(first("SELECT 1"), endedSession);
+    await assert.rejects(connect(one), unknownUser);
     assert.deepEqual(await second("SELECT id FROM shop.orders"), ["7"]);
     assert.deepEqual(await leased.list(prefix), [two.username]);
     assert.deepEqual(await leased.list(prefix.replace("f", "_")), []);
@@ -185,9 +192,9 @@ for (const [release, attribute] of [
       await admin("BEGIN", "LOCK shop.busy");
       assert.match((await dropBoth())[one.username] ?? "", /lock timeout.*REASSIGN OWNED/);
       assert.deepEqual(await leased.list(prefix), [one.username]);
-      await assert.rejects(owner("SELECT 1"));
+      await assert.rejects(owner("SELECT 1"), endedSession);
       await leased.create(role, [one]);
-      await assert.rejects(connect(one));
+      await assert.rejects(connect(one), lockedUser);
       await admin("COMMIT");
       assert.deepEqual(await dropBoth(), {});
     });
@@ -241,7 +248,7 @@ for (const [release, attribute] of [
       )("SET ROLE NONE", "CREATE SCHEMA far");
       const left = await pooled.drop(role, [user.username, one.username]);
       assert.deepEqual(Object.keys(left), [one.username]);
-      await assert.rejects(connect({ ...user, ...place }));
+      await assert.rejects(connect({ ...user, ...place }), unknownUser);
       assert.deepEqual(
         await admin("SELECT pid FROM pg_stat_activity WHERE usename IS NULL AND usesysid > 0"),
         [],
@@ -285,7 +292,7 @@ for (const [title, start] of [
       );
       await connect(one);
       assert.match((await dropBoth(await leasedAs(manager)))[one.username] ?? "", /PROCESS/);
-      await assert.rejects(connect(one));
+      await assert.rejects(connect(one), lockedUser);
       await admin("GRANT PROCESS ON *.* TO manager");
       assert.match((await dropBoth(await leasedAs(manager)))[one.username] ?? "", /not owner/);
       assert.deepEqual(await leased.list(prefix), [one.username]);
@@ -304,15 +311,18 @@ for (const [title, start] of [
     it("ends sessions on a read-only server", async () => {
       const session = await connect(one);
       await admin("SET GLOBAL read_only = 1");
-      await assert.rejects(dropBoth().finally(() => admin("SET GLOBAL read_only = 0")));
-      await assert.rejects(session("SELECT 1"));
+      await assert.rejects(
+        dropBoth().finally(() => admin("SET GLOBAL read_only = 0")),
+        { failure: "transport", message: /--read-only option/ },
+      );
+      await assert.rejects(session("SELECT 1"), endedSession);
     });
 
     it("ends the session of a user that is already dropped", async () => {
       const session = await connect(one);
       await admin("DROP USER $one");
       assert.deepEqual(await dropBoth(), {});
-      await assert.rejects(session("SELECT 1"));
+      await assert.rejects(session("SELECT 1"), endedSession);
     });
 
     it("keeps the definer of a view locked, so that the view works", async () => {
@@ -324,7 +334,7 @@ for (const [title, start] of [
       assert.deepEqual(await leased.drop(role, [definer.username]), {});
       const [kept] = (await leased.survey(role, "hf_")).definers;
       assert.deepEqual([kept?.username, kept?.isLocked], [definer.username, true]);
-      await assert.rejects(connect(definer));
+      await assert.rejects(connect(definer), lockedUser);
       assert.deepEqual(await (await connect(two))("SELECT id FROM shop.seven"), ["7"]);
       await admin("DROP VIEW shop.seven");
       assert.deepEqual(await leased.drop(role, [definer.username]), {});
@@ -335,7 +345,7 @@ for (const [title, start] of [
       const session = await connect(one);
       await admin("FLUSH TABLES WITH READ LOCK");
       assert.match((await dropBoth())[two.username] ?? "", /Lock wait timeout|max_statement_time/);
-      await assert.rejects(session("SELECT 1"));
+      await assert.rejects(session("SELECT 1"), endedSession);
     });
   });
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import { RefusedError } from "../../../../src/contract/errors/errors.ts";
 import type { RaftNode } from "../../../../src/core/consensus/runtime/raft-node.ts";
 import { until } from "../../../support/waiting.ts";
 import { createNamed, RunningRegion, soon } from "../running-region.ts";
@@ -28,18 +29,21 @@ describe("RaftNode.resign", () => {
     assert.deepEqual(region.fatal, []);
   });
 
-  it("leaves no proposal without an answer, and loses none that was acknowledged", async () => {
+  it("leaves no proposal without a definite answer, and loses none that was acknowledged", async () => {
     await using region = await RunningRegion.start();
     const { id, node } = await region.leader();
     await node.readBarrier(soon());
-    const made: Promise<{ readonly name: string; readonly isDone: boolean }>[] = [];
+    const made: Promise<{ readonly name: string; readonly outcome: string }>[] = [];
     const write = (count: number): void => {
       for (let place = 0; place < count; place += 1) {
         const name = `secret-${String(made.length)}`;
         made.push(
           node.propose(createNamed(name), soon()).then(
-            ({ ok }) => ({ name, isDone: ok }),
-            () => ({ name, isDone: false }),
+            ({ ok }) => ({ name, outcome: ok ? "done" : "failed" }),
+            (error: unknown) => ({
+              name,
+              outcome: error instanceof RefusedError ? error.refusal.code : String(error),
+            }),
           ),
         );
       }
@@ -57,9 +61,12 @@ describe("RaftNode.resign", () => {
     await successor.node.readBarrier(soon());
 
     assert.notEqual(successor.id, id);
-    assert.equal(answers.length, 200);
-    const done = answers.filter(({ isDone }) => isDone);
-    assert.ok(done.length >= 100);
+    const outcomes = answers.map(({ outcome }) => outcome);
+    assert.deepEqual(new Set(outcomes.slice(0, 100)), new Set(["done"]));
+    // These race with the transfer. A dropped proposal would end as `outcome_unknown`.
+    for (const outcome of outcomes.slice(100, 150)) assert.match(outcome, /^(done|no_leader)$/);
+    assert.deepEqual(new Set(outcomes.slice(150)), new Set(["no_leader"]));
+    const done = answers.filter(({ outcome }) => outcome === "done");
     for (const { name } of done) assert.ok(successor.node.view.secret(name), name);
     assert.equal(successor.node.view.counters().secretCount, done.length);
     assert.equal(node.leadership().kind, "follower");
