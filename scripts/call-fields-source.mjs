@@ -26,6 +26,8 @@ const scalarShapes = {
 
 /** @param {protobuf.Service[]} services */
 export function callFieldsSource(services) {
+  /** @type {Map<string, string>} */
+  const names = new Map();
   const rows = services.flatMap((service) =>
     service.methodsArray.map((method) => {
       const row = {
@@ -35,11 +37,35 @@ export function callFieldsSource(services) {
         input: fieldsOf(service.lookupType(method.requestType)),
         output: fieldsOf(service.lookupType(method.responseType)),
       };
-      return `  ${operationNameOf(method)}: ${JSON.stringify(row)},\n`;
+      return `  ${operationNameOf(method)}: ${shared(row, names)},\n`;
     }),
   );
   const head = "// Generated from proto/holdfast/v1 by scripts/generate-types.mjs. Do not edit.\n";
-  return `${head}export const callFields = {\n${rows.join("")}} as const;\n`;
+  const parts = Array.from(
+    names,
+    ([text, name]) =>
+      `export type ${name} = Readonly<${text}>;\nconst ${name}: ${name} = ${text};\n`,
+  );
+  return `${head}${parts.join("")}export const callFields = {\n${rows.join("")}} as const;\n`;
+}
+
+/**
+ * Returns source text that is valid both as a value and as its type. Equal objects share one name,
+ * because most shapes recur, and the package holds them in each bundle and in the client's types.
+ *
+ * @param {unknown} value
+ * @param {Map<string, string>} names By the text of each object. Its parts precede it.
+ * @returns {string}
+ */
+function shared(value, names) {
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  const members = Object.entries(value)
+    .filter(([, member]) => member !== undefined)
+    .map(([key, member]) => `${key}: ${shared(member, names)}`);
+  const text = Array.isArray(value) ? JSON.stringify(value) : `{ ${members.join(", ")} }`;
+  const name = names.get(text) ?? `Part${names.size}`;
+  names.set(text, name);
+  return name;
 }
 
 /** An operation is named after its messages: Backup.Create is CreateBackup. */
