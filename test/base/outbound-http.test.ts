@@ -47,10 +47,10 @@ describe("outbound requests behind a proxy", () => {
         issuer: url,
         jwks_uri: `${url}/keys`,
         agent: request.headers["user-agent"],
-        s3: "ListBucketResult",
       };
       if (request.url === "/moved") response.writeHead(302, { location: "/" });
-      if (request.url !== "/silent") response.end(JSON.stringify(body));
+      if (request.url?.includes("list-type") === true) response.end("<ListBucketResult/>");
+      else if (request.url !== "/silent") response.end(JSON.stringify(body));
     });
     await once(server.listen(0, "127.0.0.2"), "listening");
     [url, ca, caFile] = [

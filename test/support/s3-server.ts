@@ -4,7 +4,8 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Context } from "mocha";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
-import { sendToS3, xmlOf, type S3Access } from "../../src/features/backups/s3-store.ts";
+import { s3Client } from "../../src/features/backups/s3-client.ts";
+import type { S3Access } from "../../src/features/backups/s3-store.ts";
 import { requireProgram, startServer } from "./private-server.ts";
 import { temporaryFolder } from "./temporary-folder.ts";
 import { until } from "./waiting.ts";
@@ -54,8 +55,8 @@ export async function startS3Server(test: Context): Promise<S3Server> {
     sessionToken: undefined,
   };
   const create = (): Promise<boolean> =>
-    sendToS3(access, { method: "PUT", bucket })
-      .then(xmlOf)
+    s3Client(access)
+      .then((client) => client.createBucket({ Bucket: bucket }))
       .then(
         () => true,
         () => false,

@@ -4,7 +4,6 @@ import type { AwsCredentials } from "./credentials.ts";
 
 export interface Unsigned {
   readonly method: string;
-  /** Its path is signed as it is, which S3 requires and which makes no difference for `/`. */
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | Uint8Array | undefined;
@@ -25,7 +24,7 @@ export async function signedHeaders(
     secretAccessKey,
     ...(sessionToken !== undefined && { sessionToken }),
   };
-  const signer = new SignatureV4({ ...scope, credentials, sha256: Sha256, uriEscapePath: false });
+  const signer = new SignatureV4({ ...scope, credentials, sha256: Sha256 });
   const signed = await signer.sign({
     method,
     protocol: url.protocol,

@@ -6,16 +6,11 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
+import { inspect } from "node:util";
 import { after, before, describe, it } from "mocha";
 import assert from "node:assert/strict";
-import {
-  resolveS3Access,
-  elements,
-  sendToS3,
-  urlOf,
-  xmlOf,
-  S3Store,
-} from "../../../src/features/backups/s3-store.ts";
+import { clientSettings, s3Client } from "../../../src/features/backups/s3-client.ts";
+import { resolveS3Access, S3Store } from "../../../src/features/backups/s3-store.ts";
 import { isFull } from "../../../src/features/backups/backup-store.ts";
 import { closedPort } from "../../support/private-server.ts";
 import { bucket, startS3Server, type S3Server } from "../../support/s3-server.ts";
@@ -36,11 +31,9 @@ describe("backups in a real S3-compatible bucket", () => {
   const storeAt = (key: string, access = s3.access) => new S3Store({ bucket, key }, access);
 
   async function unfinished(prefix: string): Promise<readonly string[]> {
-    const query = { uploads: "", prefix };
-    return elements(
-      await xmlOf(await sendToS3(s3.access, { method: "GET", bucket, query })),
-      "Key",
-    );
+    const client = await s3Client(s3.access);
+    const { Uploads = [] } = await client.listMultipartUploads({ Bucket: bucket, Prefix: prefix });
+    return Uploads.map(({ Key = "" }) => Key);
   }
 
   it("stores, lists and removes under a prefix with awkward characters, and nothing beside it", async () => {
@@ -50,6 +43,7 @@ describe("backups in a real S3-compatible bucket", () => {
     await storeAt("a b/ü+&<'(x)%20-other").write("three", Readable.from([Buffer.from("third")]));
 
     assert.deepEqual(await store.list(), ["one"]);
+    assert.deepEqual(await store.folders(), ["deeper"]);
     assert.equal(String(await buffer(store.read("one"))), "first");
     await store.remove("one");
     await store.remove("one");
@@ -85,9 +79,7 @@ describe("backups in a real S3-compatible bucket", () => {
 
   it("gives up the uploads that a killed node left, and nobody else's", async () => {
     for (const key of ["left/ours", "left/theirs"]) {
-      await xmlOf(
-        await sendToS3(s3.access, { method: "POST", bucket, key, query: { uploads: "" } }),
-      );
+      await (await s3Client(s3.access)).createMultipartUpload({ Bucket: bucket, Key: key });
     }
 
     await storeAt("left").removeUnfinished((name) => name === "ours");
@@ -140,8 +132,9 @@ describe("a request to S3", () => {
   type Reply = readonly [status: number, body: string];
   const failure = (status: number, code: string): Reply => [
     status,
-    `<Error><Code>${code}</Code></Error>`,
+    `<Error><Code>${code}</Code></Error>\n`,
   ];
+  const success = "<Result><UploadId>1</UploadId></Result>";
 
   /** Runs `use` against a server that sends `replies` in turn, then 200. Counts its requests. */
   async function requestsOf(
@@ -150,8 +143,10 @@ describe("a request to S3", () => {
   ): Promise<number> {
     let count = 0;
     await using server = createServer((request, response) => {
-      const [status, body] = replies[count++] ?? [200, ""];
-      request.resume().on("end", () => response.writeHead(status).end(body));
+      const [status, body] = replies[count++] ?? [200, success];
+      request
+        .resume()
+        .on("end", () => response.writeHead(status, { location: "/moved" }).end(body));
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -178,7 +173,7 @@ describe("a request to S3", () => {
   }
 
   it("is repeated when the completion of an upload fails after its status 200", async () => {
-    const replies = [[200, ""], [200, ""], failure(200, "InternalError")] as const;
+    const replies = [[200, success], [200, ""], failure(200, "InternalError")] as const;
 
     assert.equal(await requestsOf(replies, (store) => write(store, 8 * mebibyte)), 4);
   });
@@ -188,7 +183,7 @@ describe("a request to S3", () => {
     await using server = createServer((request, response) => {
       const header = "x-amz-server-side-encryption";
       seen.push([request.headers[header], request.headers[`${header}-aws-kms-key-id`]].join());
-      request.resume().on("end", () => response.end());
+      request.resume().on("end", () => response.end(success));
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -200,6 +195,56 @@ describe("a request to S3", () => {
     }
 
     assert.deepEqual(seen, ["aws:kms,alias/k", "aws:kms,alias/k", ",", ","]);
+  });
+
+  it("suits other stores: path style, any region, MD5 as the only checksum, renewed keys", async () => {
+    const seen: string[] = [];
+    await using server = createServer((request, response) => {
+      const { url, headers } = request;
+      const checks = Object.keys(headers).filter((name) => /md5|checksum|expect|token/.test(name));
+      const [, key, region] = /=(\w+)\/\d+\/([^/]+)/.exec(headers.authorization ?? "") ?? [];
+      seen.push([url, ...checks, key, region].join(" "));
+      request.resume().on("end", () => response.end());
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const access = {
+      endpoint: new URL(`http://localhost:${(server.address() as AddressInfo).port}/s3`),
+      region: "rack_1",
+      ca: undefined,
+      accessKeyId: "old",
+      secretAccessKey: "s",
+      expiration: new Date(0),
+      renew: () => Promise.resolve({ accessKeyId: "new", secretAccessKey: "s" }),
+    };
+
+    await write(new S3Store({ bucket, key: "" }, access), 3 * mebibyte);
+
+    assert.deepEqual(seen, ["/s3/backups/one content-md5 new rack_1"]);
+  });
+
+  it("follows no redirect, limits a response, and keeps an echoed request out of its error", async () => {
+    const echo = "<Error><Code>No</Code><Message>no</Message><Request>hunter2</Request></Error>";
+    for (const [reply, expected] of [
+      [[307, ""], /HTTP 307$/],
+      [[403, "x".repeat(4 * mebibyte + 1)], /larger than/],
+      [[403, echo], /HTTP 403 No: no$/],
+      [[403, "<html><hr>hunter2"], /HTTP 403$/],
+      [[200, "<html></html>"], /not a list of objects$/],
+    ] as const) {
+      await requestsOf([reply, reply, reply], (store) =>
+        assert.rejects(
+          store.list(),
+          (error: Error) => expected.test(error.message) && !inspect(error).includes("hunter2"),
+        ),
+      );
+    }
+  });
+
+  it("keeps the spaces in a listed key", async () => {
+    const listing = "<ListBucketResult><Contents><Key> 01</Key></Contents></ListBucketResult>";
+    await requestsOf([[200, listing]], async (store) => {
+      assert.deepEqual(await store.list(), [" 01"]);
+    });
   });
 
   it("is sent three times at most, and once if it is denied or the bucket is full", async () => {
@@ -313,11 +358,16 @@ describe("the settings for S3", () => {
     }
   });
 
-  it("address Amazon S3 by the bucket's host name, unless the name has dots", () => {
-    const at = (name: string) =>
-      urlOf({ endpoint: undefined, region: "eu-west-1" }, { bucket: name, key: "a b" }).href;
+  it("address Amazon S3 by the bucket's host name, unless the name has dots", async () => {
+    // Only the SDK's rules are evaluated: nothing is sent.
+    const keys = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
+    const endpoint = `http://127.0.0.1:${closedPort}`;
+    const { config } = await s3Client(await resolveS3Access({ endpoint }, keys));
+    const { region, forcePathStyle } = clientSettings({ endpoint: undefined, region: "eu-west-1" });
+    const at = (Bucket: string) =>
+      config.endpointProvider({ Bucket, Region: region, ForcePathStyle: forcePathStyle }).url.href;
 
-    assert.equal(at("vault"), "https://vault.s3.eu-west-1.amazonaws.com/a%20b");
-    assert.equal(at("my.vault"), "https://s3.eu-west-1.amazonaws.com/my.vault/a%20b");
+    assert.equal(at("vault"), "https://vault.s3.eu-west-1.amazonaws.com/");
+    assert.equal(at("my.vault"), "https://s3.eu-west-1.amazonaws.com/my.vault");
   });
 });
