@@ -6,7 +6,7 @@
 //   chunks/GROUP/RUNTIME/     V8's compiled form of each chunk
 //
 // The chunks are CommonJS, because Node.js 20 has no code cache for ES modules. So a program cannot
-// use top-level await. Rolldown builds them, because esbuild splits only ES modules.
+// use top-level await.
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";

@@ -3,7 +3,7 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { decodeText, TextError } from "./text.ts";
 
-export { decodeText, maxFileBytes, positionIn, TextError } from "./text.ts";
+export { decodeText, maxFileBytes, TextError } from "./text.ts";
 
 /** Reads a path or an open descriptor, a pipe's too. Throws `TextError` and the system's errors. */
 export function readTextFile(file: string | number, maxBytes: number): string {

@@ -1,12 +1,11 @@
 // The examples of docs/guides/client.md: each is a whole program, whose types are checked and which
 // is run, in order, against a real region; what it prints is what the page says that it prints.
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { after, before, describe, it } from "mocha";
-import ts from "typescript";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
 import { storeAll } from "../support/defined-environment.ts";
@@ -72,7 +71,7 @@ describe("the client's page of the manual", () => {
   });
 
   it("has examples whose types are right", () => {
-    assert.deepEqual(compile(files), []);
+    assert.deepEqual(compile(files), { status: 0, stdout: "" });
   });
 
   for (const [at, { heading, prints }] of examples.entries()) {
@@ -103,12 +102,11 @@ function examplesIn(page: string): readonly Example[] {
 }
 
 /** Makes a program that Node runs beside each file, and says what is wrong with any. */
-function compile(programs: readonly string[]): readonly string[] {
-  const compiler = ts.createProgram(programs, {
-    target: ts.ScriptTarget.ES2022,
-    lib: ["lib.es2023.d.ts", "lib.esnext.disposable.d.ts"],
-    module: ts.ModuleKind.NodeNext,
-    moduleResolution: ts.ModuleResolutionKind.NodeNext,
+function compile(programs: readonly string[]): { status: number | null; stdout: string } {
+  const compilerOptions = {
+    target: "es2022",
+    lib: ["es2023", "esnext.disposable"],
+    module: "nodenext",
     paths: { "holdfast/client": [`${client}.d.ts`] },
     typeRoots: [join(packageFolder(), "node_modules/@types")],
     types: ["node"],
@@ -116,9 +114,12 @@ function compile(programs: readonly string[]): readonly string[] {
     exactOptionalPropertyTypes: true,
     noUncheckedIndexedAccess: true,
     skipLibCheck: true,
-  });
-  const { diagnostics } = compiler.emit();
-  return [...ts.getPreEmitDiagnostics(compiler), ...diagnostics].map(({ file, messageText }) => {
-    return `${file?.fileName ?? ""}: ${ts.flattenDiagnosticMessageText(messageText, "\n")}`;
-  });
+  };
+  writeFileSync(
+    join(folder, "tsconfig.json"),
+    JSON.stringify({ compilerOptions, files: programs }),
+  );
+  const compiler = join(packageFolder(), "node_modules/typescript-native/bin/tsc");
+  const { status, stdout } = spawnSync(process.execPath, [compiler, "-p", folder]);
+  return { status, stdout: stdout.toString() };
 }

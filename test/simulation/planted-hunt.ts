@@ -1,22 +1,14 @@
 // Plants bugs, one at a time, in a copy of the compiled program, and lets the simulator loose on
 // it. The sources are patched, never the program that ships: there is no switch in it.
+import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import ts from "typescript";
 import { plantedBugs, type PlantedBug, type PlantedEdit } from "./planted-bugs.ts";
 import { findingSeeds } from "./planted-seeds.ts";
 import { runFleet, type FleetSummary } from "./simulation-fleet.ts";
 
 const compiledRoot = join(import.meta.dirname, "../..");
 const projectRoot = rootAbove(compiledRoot);
-
-const compilerOptions: ts.CompilerOptions = {
-  target: ts.ScriptTarget.ES2023,
-  module: ts.ModuleKind.ESNext,
-  rewriteRelativeImportExtensions: true,
-  verbatimModuleSyntax: true,
-  inlineSourceMap: true,
-};
 
 export interface Hunted {
   readonly bug: PlantedBug;
@@ -93,17 +85,18 @@ function describeHunt({ bug, seed, seeds, event, finding }: Hunted): string {
 export function plant(bug: PlantedBug, parts = ["test/simulation", "test/support"]): string {
   const folder = join(projectRoot, ".setup/planted", bug.name.replaceAll(/[^a-z]+/g, "-"));
   rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
   for (const part of ["src", ...parts]) {
     cpSync(join(compiledRoot, part), join(folder, part), { recursive: true });
   }
+  // The build's own compiler runs on a project that has only the edited files.
+  const edited = join(folder, "edited");
   for (const edit of editsOf(bug)) {
-    const { outputText } = ts.transpileModule(sourceWith(edit), {
-      compilerOptions,
-      fileName: edit.file,
-    });
-    writeFileSync(join(folder, edit.file.replace(/\.ts$/, ".js")), outputText);
+    mkdirSync(dirname(join(edited, edit.file)), { recursive: true });
+    writeFileSync(join(edited, edit.file), sourceWith(edit));
   }
+  writeFileSync(join(edited, "package-lock.json"), "");
+  execFileSync(process.execPath, [join(projectRoot, "scripts/compile.mjs")], { cwd: edited });
+  cpSync(join(edited, "dist"), folder, { recursive: true });
   return folder;
 }
 
