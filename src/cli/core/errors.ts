@@ -85,7 +85,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   secret_deleted: `Run ${quotedCommand("secret restore")} to cancel the deletion.`,
   secret_has_orphans: `Run ${quotedCommand("region orphans list")} to see them.`,
   environments_broken: "Correct that first, or add --force.",
-  proposal_not_found: `Run ${quotedCommand("proposal list", { all: true })} to see the proposals.`,
+  proposal_not_found: `Run ${quotedCommand("proposal list", { all: true })} to see the proposals. A failover cancels the pending ones: propose the change again.`,
   policy_malformed: validate,
   policy_too_broad: validate,
   rotation_not_configured: `Run ${quotedCommand("secret rotate", "SECRET", { function: "FUNCTION" })} to configure it.`,

@@ -41,6 +41,18 @@ export async function planDefinitions(
   }
 }
 
+/** Names the linked regions that would receive no definition, if the caller may see them. */
+export async function olderRegionWarnings(client: HoldfastClient): Promise<readonly string[]> {
+  const checks = [{ action: "holdfast:ListRegions" }];
+  if ((await client.checkPermissions({ checks })).allowed[0] !== true) return [];
+  return (await client.listRegions({})).regions
+    .filter(({ lacksEnvironments }) => lacksEnvironments === true)
+    .map(
+      ({ region }) =>
+        `Warning: Until ${region} is upgraded, it cannot serve a project of version 3, even after a failover.`,
+    );
+}
+
 type ChangedValue = Readonly<Record<"Environment" | "Name" | "Detail", string>>;
 
 interface Conversion {

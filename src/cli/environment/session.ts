@@ -175,9 +175,9 @@ export class Session implements Disposable {
     }
   }
 
-  /** Why `variables` may lack some. Throws if the caller sees nothing of a folder. */
-  gaps(): readonly string[] {
-    for (const { prefix, secrets } of this.folders) {
+  /** Why `variables` may lack some. Throws if the caller sees nothing of a required folder. */
+  gaps(required: readonly ListedFolder[] = this.folders): readonly string[] {
+    for (const { prefix, secrets } of required) {
       const warning = this.partial.get(prefix);
       if (warning !== undefined && secrets.length === 0) throw noAccess(warning);
     }
@@ -202,8 +202,8 @@ export class Session implements Disposable {
   }
 
   /** Returns whether there are gaps. */
-  warnOfGaps(self: Command): boolean {
-    const gaps = this.gaps();
+  warnOfGaps(self: Command, required?: readonly ListedFolder[]): boolean {
+    const gaps = this.gaps(required);
     for (const gap of gaps) printWarning(gap, self);
     return gaps.length > 0;
   }

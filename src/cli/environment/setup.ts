@@ -27,7 +27,12 @@ import {
 } from "../run/project-file.ts";
 import { projectFileName } from "../core/found-file.ts";
 import { findProject } from "../run/project.ts";
-import { planConversion, planDefinitions, type Application } from "./conversion.ts";
+import {
+  olderRegionWarnings,
+  planConversion,
+  planDefinitions,
+  type Application,
+} from "./conversion.ts";
 import { definitionsOf, emptyDefinition } from "../../contract/environment/defined.ts";
 import { namesIn } from "../core/list-definitions.ts";
 
@@ -118,7 +123,10 @@ async function defineMissing(task: Setup): Promise<Defined> {
   if (!dryRun) await applyChanges(client, changes);
   return {
     names,
-    notes: [`${dryRun ? "Would define" : "Defined"} ${[...wanted.keys()].join(", ")}.`],
+    notes: [
+      `${dryRun ? "Would define" : "Defined"} ${[...wanted.keys()].join(", ")}.`,
+      ...(await olderRegionWarnings(client)),
+    ],
   };
 }
 
@@ -182,7 +190,11 @@ async function converted(task: Setup, project: FolderProject): Promise<Output> {
     const output = kept(task, project, `It cannot be converted to version 3. ${plan}`);
     return { ...output, isFailure: (yes ?? dryRun) === true };
   }
-  const lines = [...plan.lines, "Version 3 needs this release of Holdfast on every machine."];
+  const lines = [
+    ...plan.lines,
+    "Version 3 needs this release of Holdfast on every machine.",
+    ...(await olderRegionWarnings(client)),
+  ];
   const changed = { ChangedValues: plan.changedValues };
   if (dryRun) return result(project, names, lines, changed);
   await confirmPlan(lines.join("\n"), task);

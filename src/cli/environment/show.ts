@@ -58,7 +58,8 @@ export async function list(options: EnvironmentOptions, self: Command): Promise<
   const environment = await environmentOf(options.environment);
   const local = overridesOf(environment);
   using session = await openEnvironment(environment, "read", self);
-  const isFailure = session.warnOfGaps(self);
+  // Someone who proposes changes may be allowed to list only the environment's own folder.
+  const isFailure = session.warnOfGaps(self, session.folders.slice(-1));
   const settings = [...session.variables.values()].filter(isSetting);
   await session.read(settings.map(({ name }) => name));
   const rows = new Map(

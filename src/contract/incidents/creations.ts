@@ -42,7 +42,15 @@ const binding: Removal = async (inquiry, { target, id }) => {
 
 const rotation: Removal = async (inquiry, { target, region }) => {
   const secret = inquiry.call(region, "DescribeSecret", { secretId: target });
-  const stays = await exists(secret, (found) => found.rotationEnabled === true);
+  const stays = await exists(secret, ({ rotationEnabled, rotationLambdaArn = "FUNCTION" }) => {
+    if (rotationEnabled !== true) return false;
+    // Never automatic: that would use the caller's rights on a target that the leaver chose.
+    const takeOver = commandLine("secret rotate", target, { function: rotationLambdaArn });
+    inquiry.notes.add(
+      `If they were the last to configure the rotation of ${target}, it runs as them, and can fail once they are offboarded. Check its value, and take it over first: ${takeOver}`,
+    );
+    return true;
+  });
   return stays ? commandLine("rotation cancel", target) : undefined;
 };
 

@@ -326,7 +326,7 @@ function scheduleNotes({ user, host, alternates }: Account, days: number): strin
 
 function conversionNotes(login: string): string[] {
   return [
-    "A program that reads these secrets through the AWS API would now see references in place of the user and the password. Programs that get their variables from Holdfast get the same login.",
+    "A program that reads these secrets through the AWS API would now see references in place of the user and the password. Programs that read the whole environment, with any client, get the same login.",
     `Readers of these variables must also be allowed to read ${login}. Access that was given or denied by a secret's name does not follow the password there.`,
   ];
 }

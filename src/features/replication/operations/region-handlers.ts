@@ -1,4 +1,5 @@
 // The operations on regions: peering, status and comparison, and the table of all region handlers.
+import { since } from "../../../contract/feature-levels.ts";
 import {
   decodeToken,
   encodeToken,
@@ -102,6 +103,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
           identityTrouble(view, known.region, remote),
         hasOrphans: remote?.hasOrphans,
         sharesIdentities: remote?.sharesIdentities,
+        lacksEnvironments: remote && remote.featureLevel < since.environments,
         ...lag,
         ...(history === true && { lagHistory: links.lagHistoryOf(known.region) }),
         behindSeconds: Math.max(0, Math.floor((now - (lag.behindSince ?? now)) / 1_000)),
