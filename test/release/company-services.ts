@@ -1,0 +1,84 @@
+// The three services of month.test.ts, and the check that each gets its variables.
+import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { optionsFromEnvironment } from "../../src/client/environment.ts";
+import { sdkFor } from "../system/sdk-client.ts";
+import { eventually } from "../support/waiting.ts";
+import type { Company, Region, Variables } from "./company.ts";
+
+export const services = ["shop", "billing", "mail"] as const;
+export type Service = (typeof services)[number];
+
+/** What production should hold now. A chapter that changes a variable says so here. */
+export const production: Record<Service | "shared", Variables> = {
+  shared: { LOG_LEVEL: "info", SENTRY_KEY: "sentry-7f3a9c41d2" },
+  shop: { PORT: "3000" },
+  billing: { STRIPE_KEY: "stripe-51b8e6f0aa" },
+  mail: { LOG_LEVEL: "warn", SMTP_PASSWORD: "smtp-c09d44e1b7" },
+};
+
+export const credentials = new Map<Service, Variables>();
+/** The services whose environment has a definition in the server. */
+export const defined = new Set<Service>();
+
+export function fields(json: unknown): Variables {
+  return JSON.parse(String(json)) as Variables;
+}
+
+/** By gRPC, the AWS SDK and `holdfast run`, with the credentials that the service got on 0.5.0. */
+export async function checkService(
+  company: Company,
+  service: Service,
+  region: Region,
+): Promise<void> {
+  const expected = { ...production.shared, ...production[service] };
+  const environment = { ...credentials.get(service), ...company.addressOf(region) };
+  async function variablesBy(read: (id: string) => Promise<unknown>): Promise<unknown> {
+    if (defined.has(service)) return fields(await read(`${service}/prod/`));
+    const entries = Object.keys(expected).map(
+      async (name) =>
+        [
+          name,
+          await read(`${name in production[service] ? service : "shared"}/prod/${name}`),
+        ] as const,
+    );
+    return Object.fromEntries(await Promise.all(entries));
+  }
+
+  using client = new HoldfastClient(optionsFromEnvironment(environment));
+  const byGrpc = async (secretId: string) =>
+    (await client.getSecretValue({ secretId })).secretString;
+  let found: unknown;
+  // Replication is asynchronous.
+  await eventually(
+    async () => isDeepStrictEqual((found = await variablesBy(byGrpc).catch(String)), expected),
+    () => `${service} in ${region}: ${JSON.stringify({ found, expected })}`,
+  );
+
+  const sdk = sdkFor(
+    { environment, ca: company.read("cas.pem") },
+    environment.AWS_ENDPOINT_URL_SECRETS_MANAGER,
+  );
+  const bySdk = async (SecretId: string) =>
+    (await sdk.call("GetSecretValue", { SecretId }))["SecretString"];
+  assert.deepEqual(await variablesBy(bySdk), expected);
+  sdk.destroy();
+
+  const printed = await company.shell(
+    service,
+    environment,
+  )(`cd ${service}; holdfast run -e prod --no-mask -- env`);
+  const given = printed
+    .trim()
+    .split("\n")
+    .filter(
+      (line) => !/^(holdfast: Using|HOLDFAST_|AWS_|(HOME|PATH|PWD|OLDPWD|SHLVL|_)=)/.test(line),
+    );
+  assert.deepEqual(
+    given.sort(),
+    Object.entries(expected)
+      .map((each) => each.join("="))
+      .sort(),
+  );
+}

@@ -1,0 +1,439 @@
+// A month in the life of a team of 30, from release 0.5.0 to the installed package of this build.
+// Most faults lie where two features meet, so each chapter builds on all before it. After each,
+// every service must get its variables in every running region, and the database login must work.
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "mocha";
+import { Client } from "pg";
+import type { Background } from "../cli/background.ts";
+import { installedFromTarball } from "../support/installed-package.ts";
+import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
+import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
+import { temporaryFolder } from "../support/temporary-folder.ts";
+import { eventually, until } from "../support/waiting.ts";
+import { Company, eu, publicUrl, us, type Region, type Shell } from "./company.ts";
+import {
+  checkService,
+  credentials,
+  defined,
+  fields,
+  production,
+  services,
+  type Service,
+} from "./company-services.ts";
+import { hasReleasedCommit, releasedBuild } from "./released-build.ts";
+
+/** Those who have a part. The other 25 are developers. */
+const groups = {
+  dana: ["developers"],
+  lee: ["developers", "leads"],
+  // Pat looks after the database, and leaves.
+  pat: ["developers", "leads", "database"],
+  otto: ["on-call"],
+  ada: ["auditors"],
+};
+
+const login = "shop/prod/DATABASE_LOGIN";
+const resources: AsyncDisposable[] = [];
+let company: Company;
+let sso: ScriptedProvider;
+let github: ScriptedProvider;
+let postgres: PostgresServer;
+let admin: Shell, dana: Shell, lee: Shell, pat: Shell, otto: Shell, ada: Shell, ci: Shell;
+let shopServer: Background;
+let pendingProposal: string;
+
+describe("a month in a team's life", function () {
+  this.bail(true);
+
+  before(async function () {
+    if (!hasReleasedCommit("0.5.0")) {
+      console.warn("      not run: the commit of 0.5.0 is missing: git fetch --unshallow");
+      this.skip();
+    }
+    postgres = kept(await postgresServer(this));
+    sso = kept(await ScriptedProvider.start());
+    github = kept(await ScriptedProvider.start());
+    const { cli } = await releasedBuild("0.5.0");
+    company = kept(new Company(kept(await temporaryFolder()).path, cli));
+    await company.createRegions();
+    admin = withToken("admin", company.adminToken(us), "public");
+    dana = company.shell("dana");
+    lee = company.shell("lee");
+    pat = company.shell("pat");
+    otto = company.shell("otto");
+    ada = company.shell("ada");
+  });
+
+  after(async () => {
+    for (const resource of resources.toReversed()) await resource[Symbol.asyncDispose]();
+  });
+
+  chapter("the team runs three services on 0.5.0, with single sign-on and a standby", async () => {
+    await (await sql("CREATE ROLE shop LOGIN PASSWORD 'first-8d1e5b72'")).end();
+    production.shop["DATABASE_URL"] = databaseUrl("shop", "first-8d1e5b72");
+    for (const [name, variables] of Object.entries(production)) {
+      company.write(
+        "prod.env",
+        Object.entries(variables)
+          .map((each) => `${each.join("=")}\n`)
+          .join(""),
+      );
+      await admin(`holdfast import prod.env -e ${name}/prod/ --yes`);
+    }
+    await admin("holdfast set -e shared/dev/ LOG_LEVEL=debug");
+    await admin("holdfast set -e shop/dev/ HOST=localhost 'URL=https://{{holdfast:./HOST}}/'");
+    await admin(
+      `holdfast access provider put company --issuer ${sso.issuer} --audience ${audience} --sso`,
+    );
+    const grants = [
+      "developers read shared/dev/",
+      "developers write shop/dev/",
+      "developers list shop/prod/",
+      "leads write shop/prod/",
+      "leads write shared/prod/",
+      "database manage shop/prod/",
+      "database write admin/",
+    ];
+    await Promise.all(grants.map((grant) => admin(`holdfast access grant company:group/${grant}`)));
+    for (const [role, group] of Object.entries({ operator: "on-call", auditor: "auditors" })) {
+      await admin(`holdfast access create role/${role} --policy ${role}`);
+      await admin(`holdfast access provider bind company role/${role} --claim groups=${group}`);
+    }
+    await Promise.all(services.map(addService));
+
+    const standbyAdmin = withToken("admin", company.adminToken(eu), eu);
+    const { Ticket } = fields(await admin("holdfast region invite -o json 2>/dev/null"));
+    await standbyAdmin(`holdfast region join ${Ticket}`);
+    await admin(`holdfast region identities share ${eu}`);
+    await standbyAdmin(`holdfast region identities follow ${us} --yes`);
+    await admin(`holdfast region protect --to ${eu}`);
+    await adminIn(eu)(`holdfast region stand-in enable ${us}`);
+
+    for (const [person, own] of Object.entries(groups)) {
+      await company.signIn(sso, person, own, `holdfast login ${publicUrl} --ca-file cas.pem`);
+    }
+    for (let index = 0; index < 25; index++) {
+      const token = {
+        sub: `id-${index}`,
+        email: `dev${index}@example.com`,
+        email_verified: true,
+        groups: ["developers"],
+      };
+      assert.match(await sso.signIn(company.addressOf("public"), { token }), /^hf/);
+    }
+    await dana("cd shop; holdfast get URL", /^https:\/\/localhost\/$/);
+  });
+
+  chapter("they upgrade the primary region, while the standby stays on 0.5.0", async () => {
+    await otto("holdfast backup create before-upgrade.hfb");
+    company.command = (await installedFromTarball()).command;
+    await upgrade(us);
+
+    await dana("cd shop; holdfast get URL", /^https:\/\/localhost\/$/);
+    await otto("holdfast region readiness");
+    const proposal = await propose("set -e prod PORT=3001");
+    await lee(`holdfast proposal approve ${proposal}`);
+    production.shop["PORT"] = "3001";
+    await admin("cd mail; holdfast setup mail --dry-run", /Until eu-west-1 is upgraded/);
+  });
+
+  chapter("they upgrade the standby, and move the environments into the server", async () => {
+    await admin("cd mail; holdfast setup mail --yes", /Converted/);
+    await otto("holdfast region readiness", /mail\/prod/, 1);
+    await upgrade(eu);
+    const invitation = await admin("holdfast region invite --standby 2>/dev/null");
+    await adminIn(eu)(`holdfast region join ${invitation.trim()} --yes`);
+    await admin("cd billing; holdfast setup billing --yes", /every machine.\nConverted/);
+    await admin("cd shop; holdfast setup shop --yes", /Converted/);
+    for (const service of services) defined.add(service);
+
+    await dana("cd shop; holdfast run --no-mask -- printenv URL LOG_LEVEL", /localhost\/\ndebug\n/);
+    await dana("cd shop; holdfast run -e prod -- true", /shop\/prod\//, 1);
+    await dana("cd shop; holdfast list -e prod", /shared\/prod\/[^]*DATABASE_URL/, 1);
+    const program = `sh -c 'echo "Serving with $DATABASE_URL $PORT."; exec sleep 86400'`;
+    const variables = { ...credentials.get("shop"), ...company.addressOf("public") };
+    shopServer = kept(
+      company.begin(
+        "shop",
+        `cd shop; holdfast run -e prod --watch --no-mask -- ${program}`,
+        variables,
+      ),
+    );
+  });
+
+  chapter("CI makes a preview for each pull request, with the identity of its job", async () => {
+    const sub = "repo:acme/shop:pull_request";
+    await admin("holdfast access create role/previews");
+    await admin(
+      `holdfast access provider put github --issuer ${github.issuer} --audience ${audience}`,
+    );
+    await admin(`holdfast access provider bind github role/previews --claim sub=${sub}`);
+    await admin("holdfast access grant role/previews write shop/previews/");
+    await admin(
+      "holdfast access grant role/previews read shop/dev/ --with-sources",
+      /shared\/dev\//,
+    );
+    ci = withToken("ci", await github.jwt({ sub }), "public");
+
+    await openPreview(1);
+    await openPreview(2);
+    await ci("cd shop; holdfast env update shop/previews/1/ --include prod --yes", /prod/, 1);
+    await ci("cd shop; holdfast env delete shop/previews/1/ --yes");
+    // The pull request is reopened.
+    await openPreview(1);
+  });
+
+  chapter("Pat has the database's password rotated", async () => {
+    company.write("postgres.pem", postgres.place.sslrootcert);
+    company.write("root.json", JSON.stringify({ ...postgres.place, ...postgres.superuser }));
+    await pat("holdfast secret create admin/postgres --value-stdin < root.json");
+    await pat(
+      "cd shop; holdfast rotation setup DATABASE_URL -e prod --superuser admin/postgres --trust ../postgres.pem --yes",
+    );
+    await pat(`holdfast secret rotate ${login}`);
+    await untilRotated();
+  });
+
+  chapter("Dana proposes changes of production, and Lee reviews them", async () => {
+    await dana("cd shop; holdfast set -e prod MAPS_KEY=maps-3e7d20c5f9", /--propose/, 1);
+    const proposal = await propose("set -e prod MAPS_KEY=maps-3e7d20c5f9");
+    await dana(`holdfast proposal approve ${proposal}`, /Another person/, 1);
+    await lee(`holdfast proposal show ${proposal} --show-values`, /maps-3e7d20c5f9/);
+    await lee(`holdfast proposal approve ${proposal}`);
+    production.shop["MAPS_KEY"] = "maps-3e7d20c5f9";
+    await lee("cd shop; holdfast history MAPS_KEY -e prod", /dana/);
+
+    await lee("holdfast set -e shared/prod/ LOG_LEVEL=error");
+    production.shared["LOG_LEVEL"] = "error";
+    await pat("cd shop; holdfast get MAPS_KEY -e prod");
+    pendingProposal = await propose("set -e prod PORT=3002");
+    await otto("holdfast region readiness");
+    await otto("holdfast doctor");
+  });
+
+  chapter("the primary region dies in the middle of a rotation, and Otto fails over", async () => {
+    const lock = await sql("BEGIN; LOCK pg_authid IN SHARE MODE");
+    await pat(`holdfast secret rotate ${login}`);
+    await until(
+      "the rotation waits for the database",
+      async () => (await lock.query("SELECT FROM pg_locks WHERE NOT granted")).rows.length > 0,
+    );
+    await company.stop(us, "SIGKILL");
+    await lock.end();
+    await dana("cd shop; holdfast run --no-mask -- printenv URL", /copy[^]*localhost/);
+    await checkProduction();
+
+    company.pointNameAt(eu);
+    await otto("holdfast region failover --dry-run", /holdfast login/, 1);
+    await signInAgain("otto");
+    await otto("holdfast region failover --dry-run");
+    await otto("holdfast region failover --yes");
+    await untilRotated();
+    await otto("holdfast doctor", /us-east-1 is unreachable/, 1);
+  });
+
+  chapter("work goes on in the standby", async () => {
+    await signInAgain("dana", "lee", "pat", "ada");
+    await lee(`holdfast proposal approve ${pendingProposal}`, /failover/, 1);
+    await lee(`holdfast proposal approve ${await propose("set -e prod PORT=3002 BANNER=on")}`);
+    Object.assign(production.shop, { PORT: "3002", BANNER: "on" });
+
+    await checkPreview(2);
+    await ci("cd shop; holdfast env delete shop/previews/2/ --yes");
+    await openPreview(3);
+
+    await pat(`holdfast secret rotate ${login}`);
+    await untilRotated();
+  });
+
+  chapter("Pat leaves", async () => {
+    const known = await pat("cd shop; holdfast get DATABASE_URL -e prod");
+    const proposal = await propose("set -e prod PORT=9999", pat);
+    const offboard = "holdfast access offboard company:person/pat@example.com";
+    const preview = await admin(`${offboard} --dry-run`, /us-east-1 is unreachable/, 1);
+    await admin("holdfast access grant company:person/lee@example.com manage shop/prod/");
+    await admin("holdfast access grant company:person/lee@example.com read admin/");
+    await lee(/take it over first: (.*)/.exec(preview)?.[1] ?? assert.fail(preview));
+    await untilRotated();
+    await admin(`${offboard} --rotate`, /Offboard them again when it is back/, 1);
+    await untilRotated();
+
+    await pat("cd shop; holdfast run -- true", /token .* is invalid/, 1);
+    await lee(`holdfast proposal approve ${proposal}`, /has lost the access/, 1);
+    await lee("cd shop; holdfast set -e prod MAPS_KEY=maps-b6a1f48d03");
+    production.shop["MAPS_KEY"] = "maps-b6a1f48d03";
+    await lee("holdfast set -e shared/prod/ SENTRY_KEY=sentry-20e8b5d6c3");
+    production.shared["SENTRY_KEY"] = "sentry-20e8b5d6c3";
+    await assert.rejects(logInToDatabase(known), /password authentication failed/);
+  });
+
+  chapter("Lee imports the wrong file, and undoes that after the next rotation", async () => {
+    const restore = `holdfast restore --prefix shop/prod/ --at ${new Date().toISOString()} --delete-new`;
+    company.write("shop/.env", "PORT=8080\nDEBUG=true\nDATABASE_URL=postgres://localhost/dev\n");
+    await lee("cd shop; holdfast import .env -e prod --existing overwrite --yes");
+    await lee("cd shop; holdfast env update prod --remove-include shared/prod/ --yes");
+    await admin(`holdfast secret rotate ${login}`);
+    await untilRotated();
+
+    await lee(`${restore} --dry-run`, /DATABASE_LOGIN[^]*rotat/);
+    await lee(`${restore} --skip-rotated --yes`);
+  });
+
+  chapter("the primary region returns, and Otto fails back", async () => {
+    const late = await propose("set -e prod BANNER=off");
+    await company.start(us);
+    await checkProduction();
+    await otto("holdfast region failback --yes", new RegExp(late));
+    company.pointNameAt(us);
+    await signInAgain("otto", "dana", "lee", "ada");
+
+    await lee(`holdfast proposal approve ${pendingProposal}`, /cancelled/, 1);
+    await lee(`holdfast proposal approve ${await propose("set -e prod BANNER=off")}`);
+    production.shop["BANNER"] = "off";
+    await assert.rejects(signInAgain("pat"), /not a code/);
+    await checkPreview(3);
+    await ci("cd shop; holdfast run -e shop/previews/2/ -- true", /no variable/, 1);
+    await ci("cd shop; holdfast env delete shop/previews/3/ --yes");
+    await admin(`holdfast secret rotate ${login}`);
+    await untilRotated();
+  });
+
+  chapter("at the end of the month, the reports tell what happened", async () => {
+    await otto("holdfast region readiness");
+    await otto("holdfast doctor");
+    await adminIn(eu)("holdfast doctor");
+    await admin(
+      "holdfast access offboard company:person/pat@example.com --dry-run",
+      /revoked: none[^]*admin\/postgres#password/,
+    );
+    assert.doesNotMatch(
+      await ada("holdfast access who-can shop/prod/MAPS_KEY", /lee@/),
+      /pat@|dana@/,
+    );
+    await ada("holdfast secret readers shop/prod/MAPS_KEY", /pat@/);
+    await ada("holdfast env list", /shop\/previews\/1\//);
+    await ada("cd shop; holdfast history PORT -e prod", /dana@example.com, approved by lee@/);
+  });
+});
+
+function chapter(title: string, events: () => Promise<void>): void {
+  it(title, async () => {
+    await events();
+    await checkProduction();
+  });
+}
+
+function kept<Resource extends AsyncDisposable>(resource: Resource): Resource {
+  resources.push(resource);
+  return resource;
+}
+
+function withToken(name: string, HOLDFAST_TOKEN: string, place: Region | "public"): Shell {
+  return company.shell(name, { ...company.addressOf(place), HOLDFAST_TOKEN });
+}
+
+function adminIn(region: Region): Shell {
+  return withToken("admin", company.adminToken(us), region);
+}
+
+async function signInAgain(...people: readonly (keyof typeof groups)[]): Promise<void> {
+  for (const person of people) await company.signIn(sso, person, groups[person], "holdfast login");
+}
+
+async function addService(service: Service): Promise<void> {
+  const stages = service === "shop" ? ["dev", "prod"] : ["prod"];
+  const lines = stages.map((stage) => `  ${stage}: [shared/${stage}/, ${service}/${stage}/]\n`);
+  company.write(
+    `${service}/holdfast.yaml`,
+    `version: 2\ndefault: ${stages[0]}\nenvironments:\n${lines.join("")}`,
+  );
+  await admin(`holdfast access create user/${service}`);
+  await admin(`holdfast access grant user/${service} read ${service}/prod/`);
+  await admin(`holdfast access grant user/${service} read shared/prod/`);
+  const create = async (kind: string) =>
+    fields(await admin(`holdfast access ${kind} create user/${service} -o json 2>/dev/null`));
+  const { Token = "" } = await create("token");
+  const { AccessKeyId = "", SecretAccessKey = "" } = await create("key");
+  credentials.set(service, {
+    HOLDFAST_TOKEN: Token,
+    AWS_REGION: us,
+    AWS_ACCESS_KEY_ID: AccessKeyId,
+    AWS_SECRET_ACCESS_KEY: SecretAccessKey,
+  });
+}
+
+async function upgrade(region: Region): Promise<void> {
+  await company.stop(region, "SIGTERM");
+  await company.start(region);
+  await adminIn(region)("holdfast cluster wait");
+}
+
+async function propose(change: string, person = dana): Promise<string> {
+  const printed = await person(`cd shop; holdfast ${change} --propose --reason Release --yes`);
+  return /proposal approve (\S+)/.exec(printed)?.[1] ?? assert.fail(printed);
+}
+
+async function openPreview(number: number): Promise<void> {
+  await ci(`cd shop; holdfast env create shop/previews/${number}/ --include dev`);
+  await ci(`cd shop; holdfast set -e shop/previews/${number}/ HOST=pr-${number}.localhost`);
+  await checkPreview(number);
+}
+
+async function checkPreview(number: number): Promise<void> {
+  await ci(
+    `cd shop; holdfast run -e shop/previews/${number}/ --no-mask -- printenv URL LOG_LEVEL`,
+    new RegExp(`^https://pr-${number}.localhost/\ndebug\n$`),
+  );
+}
+
+function databaseUrl(user: string, password: string): string {
+  return `postgres://${user}:${password}@${postgres.place.host}:${postgres.place.port}/postgres`;
+}
+
+async function connectTo(connectionString: string): Promise<Client> {
+  const client = new Client({ connectionString, ssl: { ca: postgres.place.sslrootcert } });
+  client.on("error", () => undefined);
+  await client.connect();
+  return client;
+}
+
+async function logInToDatabase(url: string): Promise<void> {
+  await (await connectTo(url)).end();
+}
+
+/** Runs a statement as the superuser, and leaves the connection open. */
+async function sql(statement: string): Promise<Client> {
+  const client = await connectTo(
+    databaseUrl(postgres.superuser.username, postgres.superuser.password),
+  );
+  await client.query(statement);
+  return client;
+}
+
+async function untilRotated(): Promise<void> {
+  let shown = "";
+  await eventually(
+    async () =>
+      /State: +(succeeded|failed)/.test((shown = await admin(`holdfast rotation show ${login}`))),
+    () => shown,
+  );
+  assert.match(shown, /every 30 days\nState: +succeeded/);
+  production.shop["DATABASE_LOGIN"] = await admin(`holdfast secret get ${login} --value-only`);
+  const { username = "", password = "" } = fields(production.shop["DATABASE_LOGIN"]);
+  assert.notEqual(databaseUrl(username, password), production.shop["DATABASE_URL"]);
+  production.shop["DATABASE_URL"] = databaseUrl(username, password);
+}
+
+async function checkProduction(): Promise<void> {
+  const regions = [...company.nodes.keys()];
+  await Promise.all(
+    regions.flatMap((region) => services.map((each) => checkService(company, each, region))),
+  );
+  await logInToDatabase(production.shop["DATABASE_URL"] ?? "");
+  if (!defined.has("shop")) return;
+  const serving = `Serving with ${production.shop["DATABASE_URL"]} ${production.shop["PORT"]}.`;
+  await eventually(
+    () => shopServer.stdout.match(/^Serving.*/gm)?.at(-1) === serving,
+    () => shopServer.stdout,
+  );
+}
