@@ -337,7 +337,9 @@ function adminIn(region: Region): Shell {
 }
 
 async function signInAgain(...people: readonly (keyof typeof groups)[]): Promise<void> {
-  for (const person of people) await company.signIn(sso, person, groups[person], "holdfast login");
+  for (const person of people) {
+    await company.signIn(sso, person, groups[person], "holdfast login --sso");
+  }
 }
 
 async function addService(service: Service): Promise<void> {

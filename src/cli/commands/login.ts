@@ -221,9 +221,7 @@ async function located(
 /** A person who signed in through the console last time does so again. */
 function signOnOf(profile: Profile, options: LoginOptions, given: Settings): LoginOptions["sso"] {
   const hasToken = (options.tokenStdin ?? given["HOLDFAST_TOKEN"]) !== undefined;
-  // With --no-browser, a pipe brings the code and not a token.
-  const isPiped = !process.stdin.isTTY && options.browser;
-  return options.sso ?? (hasToken || isPiped ? undefined : profile.console);
+  return options.sso ?? (hasToken || !process.stdin.isTTY ? undefined : profile.console);
 }
 
 async function withToken(
