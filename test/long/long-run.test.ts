@@ -71,13 +71,15 @@ describe("a long run", () => {
     );
   });
 
-  it("has a campaign for each script of the manual's table", () => {
+  it("has a campaign for each row of the manual's table", () => {
     const manual = readFileSync(join(packageFolder(), "docs/internals/testing.md"), "utf8");
     const listed = Array.from(
-      manual.matchAll(/^\| `(simulate|fuzz|test:\w+)` \|/gm),
+      (/^\| Campaign .*?\n\n/ms.exec(manual)?.[0] ?? "").matchAll(/^\| `(\w+)` \|/gm),
       ([, script]) => script,
     );
-    const scripts = new Set(real.map(({ command }) => command.split(" ")[0]));
+    const scripts = new Set(
+      real.map(({ command }) => command.replace("campaign -- ", "").split(" ")[0]),
+    );
 
     assert.deepEqual(new Set(listed), scripts);
   });

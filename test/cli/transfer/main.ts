@@ -1,5 +1,5 @@
-// `npm run campaign -- import`: imports many secrets from a real Vault into a node with the default rate
-// limits, and measures the command. Then kills a second import half way, and runs it again.
+// `npm run campaign -- import`: imports many secrets from a real Vault into a node with the default
+// rate limits, and measures the command. Then kills a second import half way, and runs it again.
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { availableParallelism, loadavg } from "node:os";

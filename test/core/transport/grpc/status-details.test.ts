@@ -19,6 +19,9 @@ import {
   type Streamed,
 } from "./plain-call.ts";
 
+/** The fields of a violation that Holdfast does not send. */
+const unset = { reason: "", localizedMessage: null };
+
 describeOverServers("the details of a gRPC status", () => {
   it("name the AWS exception, our code, the facts and the request", async () => {
     const facts = { label: "AWSCURRENT", versionId: "v1" };
@@ -58,8 +61,13 @@ describeOverServers("the details of a gRPC status", () => {
 
     assert.equal(ended.code, grpc.status.INVALID_ARGUMENT);
     assert.deepEqual(BadRequest?.["fieldViolations"], [
-      { field: "secretId", description: "Member must have length less than or equal to 2048" },
       {
+        ...unset,
+        field: "secretId",
+        description: "Member must have length less than or equal to 2048",
+      },
+      {
+        ...unset,
         field: "tags.2.member.key",
         description: "Member must have length greater than or equal to 1",
       },
@@ -82,7 +90,11 @@ describeOverServers("the details of a gRPC status", () => {
     const { BadRequest } = detailsOf(ended).details;
 
     assert.deepEqual(BadRequest?.["fieldViolations"], [
-      { field: "secretId", description: "Member must have length less than or equal to 2048" },
+      {
+        ...unset,
+        field: "secretId",
+        description: "Member must have length less than or equal to 2048",
+      },
     ]);
   });
 
