@@ -6,6 +6,7 @@ import type { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { HoldfastError } from "../../src/client/call-errors.ts";
 import type { ListOrphansResponse } from "../../src/generated/public-contract.ts";
+import { hangMs } from "../support/waiting.ts";
 
 export interface Written {
   readonly secretId: string;
@@ -21,7 +22,7 @@ export async function clientOfRegion(fleet: LocalFleet, region: string): Promise
     endpoints: nodes.map(({ grpc }) => grpc),
     token: environment["HOLDFAST_TOKEN"] ?? "",
     ca: readFileSync(environment["HOLDFAST_CA_FILE"] ?? "", "utf8"),
-    deadlineMs: 5_000,
+    deadlineMs: hangMs,
   });
 }
 
