@@ -127,11 +127,15 @@ function lastWrite(view: StateView, secret: SecretRecord, placement: Placement):
   // An entry without a generation is from before the first replica.
   const { generation = 1, at = 0, latest = at } = newestEntry(view, secret) ?? {};
   // The history says nothing of a rotation's settings, or of the replicas that a client asks for.
+  // But those settings cannot change during a rotation, and its version is in the history.
+  const { state, purpose, versionId = "" } = secret.rotation?.run ?? {};
+  const isRotating =
+    state === "running" && purpose === "rotation" && secret.versions.has(versionId);
   const isInHistory =
     secret.placement !== undefined &&
     supports(view, "sharedHistory") &&
     secret.changedAt <= latest &&
-    !secret.rotation &&
+    (!secret.rotation || isRotating) &&
     explicitCopies(secret).length === 0;
   const previous = placement.lineage.at(-1);
   if (!isInHistory) {

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
+import { RotationError } from "../../../src/features/rotation/functions/rotation-function.ts";
 import { stateFrom } from "../../support/kept-state.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { clientOf } from "./oracle/clients.ts";
@@ -79,6 +80,29 @@ describe("a scheduled rotation of a replicated secret", () => {
     assert.equal(await regions.america.value(secretId), "password-1");
     await account.check(regions.europe, { isSettled: true });
   });
+
+  for (const lost of ["its progress", "a tag"]) {
+    it(`leaves an orphan only for a write, if a failover loses ${lost}`, async () => {
+      const { america, europe } = regions;
+      account.meanwhile = async () => {
+        account.meanwhile = undefined;
+        await regions.settle();
+        setLink("cut");
+        throw new RotationError("transport", "The database does not respond.");
+      };
+      await account.work(america);
+      if (lost === "a tag") {
+        await clientOf(america).tagResource({ secretId, tags: [{ key: "team", value: "a" }] });
+      }
+      await regions.fleet.failOver(to, { from });
+      await account.work(europe);
+      setLink("whole");
+      await regions.settle();
+
+      assert.equal((await orphansIn(america)).length, lost === "a tag" ? 1 : 0);
+      await account.check(europe, { isSettled: true });
+    });
+  }
 
   it("is tried when orphans appear, and only the orphan that logs in becomes current", async () => {
     const { america, europe } = regions;

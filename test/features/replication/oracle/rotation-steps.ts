@@ -14,6 +14,8 @@ const secretId = rotatedName;
 
 /** An account with a superuser, and the rotation function that changes its password. */
 export class RotatedAccount {
+  /** Runs once the pending value is stored, and before the password changes. */
+  meanwhile: (() => Promise<void>) | undefined;
   #password = "password-0";
   #count = 0;
   readonly #function = inFourSteps("account", {
@@ -22,6 +24,7 @@ export class RotatedAccount {
       const current = await call.secrets.getSecretValue(call.secretArn);
       const isKnown = [current, pending].includes(this.#password);
       if (!isKnown && call.isAccountProven !== true) throw misconfigured("No value logs in.");
+      await this.meanwhile?.();
       await call.confirm?.();
       this.#password = pending;
     },
