@@ -49,7 +49,7 @@ export async function olderRegionWarnings(client: HoldfastClient): Promise<reado
     .filter(({ lacksEnvironments }) => lacksEnvironments === true)
     .map(
       ({ region }) =>
-        `Warning: Until ${region} is upgraded, it cannot serve a project of version 3, even after a failover.`,
+        `Warning: Until ${region} is upgraded, it cannot serve defined environments, even after a failover.`,
     );
 }
 

@@ -18,6 +18,7 @@ import { confirmPlan, type ProposeOptions } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
 import { emptyDefinition } from "../../contract/environment/defined.ts";
+import { olderRegionWarnings } from "./conversion.ts";
 import { definable, viewOf } from "./definitions.ts";
 import { offerProposal, propose } from "./propose.ts";
 import { deleteOfflineCopies, openEnvironment } from "./regions.ts";
@@ -97,9 +98,14 @@ async function define(
     throw new CommandFailure("upgrade_under_way", message, "Upgrade all of its nodes first.");
   }
   const { changes, readers, remarks, needsConsent } = await planDefinition(session, wanted);
+  const warnings = before ? [] : await olderRegionWarnings(session.client);
   const plan: Plan = {
     changes,
-    lines: [...differences(before ?? emptyDefinition, wanted), ...remarks.map(oneLine)],
+    lines: [
+      ...differences(before ?? emptyDefinition, wanted),
+      ...remarks.map(oneLine),
+      ...warnings,
+    ],
     verbs: before ? ["Would update", "Updated"] : ["Would create", "Created"],
     needsConsent,
   };
