@@ -135,6 +135,7 @@ describe("a month in a team's life", function () {
     await lee(`holdfast proposal approve ${proposal}`);
     production.shop["PORT"] = "3001";
     await admin("cd mail; holdfast setup mail --dry-run", /Until eu-west-1 is upgraded/);
+    await admin("holdfast env create tools/prod/ --dry-run", /Until eu-west-1 is upgraded/);
   });
 
   chapter("they upgrade the standby, and move the environments into the server", async () => {
@@ -253,13 +254,13 @@ describe("a month in a team's life", function () {
     const preview = await admin(`${offboard} --dry-run`, /us-east-1 is unreachable/, 1);
     await admin("holdfast access grant company:person/lee@example.com manage shop/prod/");
     await admin("holdfast access grant company:person/lee@example.com read admin/");
-    await lee(/take it over first: (.*)/.exec(preview)?.[1] ?? assert.fail(preview));
+    await lee(/take it over: (.*)/.exec(preview)?.[1] ?? assert.fail(preview));
     await untilRotated();
     await admin(`${offboard} --rotate`, /Offboard them again when it is back/, 1);
     await untilRotated();
 
     await pat("cd shop; holdfast run -- true", /token .* is invalid/, 1);
-    await lee(`holdfast proposal approve ${proposal}`, /has lost the access/, 1);
+    await lee(`holdfast proposal approve ${proposal}`, /cancelled/, 1);
     await lee("cd shop; holdfast set -e prod MAPS_KEY=maps-b6a1f48d03");
     production.shop["MAPS_KEY"] = "maps-b6a1f48d03";
     await lee("holdfast set -e shared/prod/ SENTRY_KEY=sentry-20e8b5d6c3");
@@ -300,12 +301,13 @@ describe("a month in a team's life", function () {
 
   chapter("at the end of the month, the reports tell what happened", async () => {
     await otto("holdfast region readiness");
-    await otto("holdfast doctor");
+    await otto("holdfast doctor", /^ok +orphans/m);
     await adminIn(eu)("holdfast doctor");
-    await admin(
+    const left = await admin(
       "holdfast access offboard company:person/pat@example.com --dry-run",
       /revoked: none[^]*admin\/postgres#password/,
     );
+    assert.doesNotMatch(left, /rotation cancel/);
     assert.doesNotMatch(
       await ada("holdfast access who-can shop/prod/MAPS_KEY", /lee@/),
       /pat@|dana@/,

@@ -1,12 +1,22 @@
 // What a leaver created, from the audit log, as far as it still exists.
+import type { LeftRotation } from "../../generated/public-contract.ts";
 import { proposalSightings, valueReads, valueWrites } from "./activity.ts";
 import { codeOf, type Inquiry, type RegionActivity, type Row } from "./inquiry.ts";
 import { commandLine } from "../commands/remedy.ts";
+
+/** The leaver's rotations, as the regions have listed them. */
+export interface ListedRotations {
+  /** By region, and then by secret. */
+  readonly byRegion: Map<string, Map<string, LeftRotation>>;
+  /** The regions whose list may lack some, so that the audit log decides. */
+  readonly partial: Set<string>;
+}
 
 /** Resolves to the command that removes it, or to undefined if it is gone. */
 type Removal = (
   inquiry: Inquiry,
   created: { readonly target: string; readonly id: string; readonly region: string },
+  listed: ListedRotations,
 ) => Promise<string | undefined>;
 
 /** What the caller cannot look up is taken to exist. */
@@ -40,14 +50,17 @@ const binding: Removal = async (inquiry, { target, id }) => {
   return stays ? commandLine("access provider unbind", name, target, { id }) : undefined;
 };
 
-const rotation: Removal = async (inquiry, { target, region }) => {
+const rotation: Removal = async (inquiry, { target, region }, { byRegion, partial }) => {
   const secret = inquiry.call(region, "DescribeSecret", { secretId: target });
-  const stays = await exists(secret, ({ rotationEnabled, rotationLambdaArn = "FUNCTION" }) => {
-    if (rotationEnabled !== true) return false;
-    // Never automatic: that would use the caller's rights on a target that the leaver chose.
+  const stays = await exists(secret, (found) => {
+    const { rotationEnabled, rotationLambdaArn = "FUNCTION", primaryRegion = region } = found;
+    const listed = byRegion.get(primaryRegion);
+    if (!rotationEnabled || listed?.has(target) || (listed && !partial.has(primaryRegion))) {
+      return false;
+    }
     const takeOver = commandLine("secret rotate", target, { function: rotationLambdaArn });
     inquiry.notes.add(
-      `If they were the last to configure the rotation of ${target}, it runs as them, and can fail once they are offboarded. Check its value, and take it over first: ${takeOver}`,
+      `The rotation of ${target} may run as them. Check its value, and take it over: ${takeOver}`,
     );
     return true;
   });
@@ -86,14 +99,24 @@ export async function creations(
   inquiry: Inquiry,
   activities: readonly RegionActivity[],
   names: ReadonlySet<string>,
+  listed: ListedRotations,
 ): Promise<readonly Row[]> {
   const rows = new Map<string, Row>();
   for (const { operation = "", target, id = "", region } of activities) {
     if (leavingNothing.includes(operation) || target === undefined || names.has(target)) continue;
     const [Kind, removal] = kinds[operation] ?? [`access change (${operation})`, noCommand];
-    const Command = await removal(inquiry, { target, id, region });
+    const Command = await removal(inquiry, { target, id, region }, listed);
     const Name = id === "" ? target : `${id} of ${target}`;
     if (Command !== undefined) rows.set(Kind + Name, { Kind, Name, Region: region, Command });
+  }
+  for (const [Region, rotations] of listed.byRegion) {
+    for (const [Name, { command }] of rotations) {
+      const [Kind, Command] = ["rotation", commandLine("rotation cancel", Name)];
+      rows.set(Kind + Name, { Kind, Name, Region, Command });
+      inquiry.notes.add(
+        `They configured the rotation of ${Name}. Check its value, and take it over: ${command}`,
+      );
+    }
   }
   return [...rows.values()];
 }

@@ -1,6 +1,6 @@
 // Offboards a person in every region. Access ends first, so the audit logs that are read afterwards
 // have every value that they saw.
-import type { Holding } from "../../generated/public-contract.ts";
+import type { Holding, LeftRotation } from "../../generated/public-contract.ts";
 import { leftOutNote } from "../sensitive.ts";
 import { Acceptance, unrecordedAcceptance } from "./acceptance.ts";
 import { exposedStates } from "./activity.ts";
@@ -15,7 +15,7 @@ import {
 import { isoTime } from "./coverage.ts";
 import { byCredential, placesIn, type Credential } from "./credentials.ts";
 import { knownValues, type Exposure, type KnownValues } from "./known-values.ts";
-import { creations } from "./creations.ts";
+import { creations, type ListedRotations } from "./creations.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 
 export interface OffboardOptions {
@@ -39,6 +39,7 @@ interface Findings {
   readonly remaining: Map<string, Row>;
   /** In a dry run: the leased secrets of which they hold a login. */
   readonly logins: Map<string, Row>;
+  readonly rotations: ListedRotations;
   isKnown: boolean;
   isRecorded: boolean;
   unmatched?: string | undefined;
@@ -57,6 +58,7 @@ export async function offboard(
     revoked: new Map(),
     remaining: new Map(),
     logins: new Map(),
+    rotations: { byRegion: new Map(), partial: new Set() },
     isKnown: false,
     isRecorded: false,
   };
@@ -73,7 +75,7 @@ export async function offboard(
   const exposures: Rotated[] = [];
   for (const exposure of withoutSettings(inquiry, known.exposures, options)) {
     if (acceptance.takes(exposure.name, exposedStates[exposure.state])) continue;
-    exposures.push({ ...exposure, rotation: await rotation(inquiry, exposure, options) });
+    exposures.push({ ...exposure, rotation: await rotation(inquiry, exposure, found, options) });
   }
   const logins = [...found.logins.values()];
   const credentials = [
@@ -83,7 +85,7 @@ export async function offboard(
   const revoked = [...found.revoked.values()];
   const remaining = [
     ...found.remaining.values(),
-    ...(await creations(inquiry, activities, names)),
+    ...(await creations(inquiry, activities, names, found.rotations)),
   ].filter(({ Name, Kind }) => !acceptance.takes(String(Name), String(Kind)));
   const tables = [
     { name: "Revoked", title: dryRun ? "Would be revoked" : "Revoked", rows: revoked },
@@ -156,9 +158,21 @@ function noteFindings(found: Findings, Region: string, response: Response<"Offbo
   }
   for (const each of response.remaining) noteRemaining(found, Region, each);
   noteLogins(found, Region, response);
+  noteRotations(found.rotations, Region, response);
   found.isKnown ||= response.isKnown === true;
   found.isRecorded ||= response.isRecorded === true;
   found.unmatched ??= response.unmatched;
+}
+
+function noteRotations(
+  { byRegion, partial }: ListedRotations,
+  region: string,
+  { rotations, hasAllRotations }: Response<"Offboard">,
+): void {
+  const listed = byRegion.get(region) ?? new Map<string, LeftRotation>();
+  for (const each of rotations) listed.set(each.name ?? "", each);
+  byRegion.set(region, listed);
+  if (hasAllRotations !== true) partial.add(region);
 }
 
 function noteLogins(
@@ -282,6 +296,7 @@ function loginRow({ Name = "", Knows = "", Rotation = "" }: Row): Row {
 async function rotation(
   inquiry: Inquiry,
   { name: secretId, secret: version, state }: Exposure,
+  { rotations }: Findings,
   { rotate, dryRun }: OffboardOptions,
 ): Promise<string> {
   if (version.primaryRegion === undefined) {
@@ -292,6 +307,12 @@ async function rotation(
   if (!version.hasRotation) return "none";
   if (!rotate || dryRun) return "available";
   const region = version.primaryRegion;
+  if (version.hasAlternatingUsers && rotations.byRegion.get(region)?.get(secretId)?.losesAccess) {
+    inquiry.problems.add(
+      `${secretId} was not rotated, because its rotation would read the superuser's secret as them. Take it over, then offboard them again.`,
+    );
+    return "failed to start";
+  }
   const start = async (): Promise<string> => {
     const clientRequestToken = crypto.randomUUID();
     await inquiry.call(region, "RotateSecret", { secretId, clientRequestToken });

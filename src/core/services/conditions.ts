@@ -57,7 +57,7 @@ export function isoTime(ms: number): string {
 
 /** Yields the secrets in an index that are neither deleted nor replicas, with the index term. */
 export async function* ownSecrets(
-  scan: Scan,
+  scan: Pick<Scan, "view" | "examined"> & Partial<Pick<Scan, "signal">>,
   index: IndexName,
   prefix: string,
 ): AsyncGenerator<readonly [SecretRecord, string]> {
@@ -67,13 +67,13 @@ export async function* ownSecrets(
     const range = { index, prefix, direction: "ascending", after, limit: pageSize } as const;
     const page = await view.indexed(range);
     for (const { name, term } of page) {
-      const secret = signal.aborted ? undefined : view.secret(name, "once");
+      const secret = signal?.aborted ? undefined : view.secret(name, "once");
       if (secret !== undefined && isOwn(secret)) yield [secret, term];
     }
     scan.examined += page.length;
     after = page.at(-1);
     await nextTurn();
-  } while (after !== undefined && !signal.aborted);
+  } while (after !== undefined && !signal?.aborted);
 }
 
 function isOwn(secret: SecretRecord): boolean {

@@ -93,7 +93,7 @@ export type IsPrimaryIn = (region: string, name: string) => Promise<boolean | un
 /** Called before a change. Its result, called after it, names other ways to what was lost. */
 export type WatchAccess = (call: OperationCall, holder: string) => () => Promise<readonly string[]>;
 
-/** Credentials that a feature has issued to a caller, and that work outside the region. */
+/** What a caller has in a feature, and what would outlast their access. */
 export interface Holdings {
   /** On the leader: revokes those of a leaver. The result is added to the response of Offboard. */
   offboard(
@@ -102,7 +102,7 @@ export interface Holdings {
     options: { readonly dryRun: boolean },
   ): Promise<Partial<ResponseOf<"Offboard">>>;
   /** A message for each that may outlast the revocation of a grant on `prefix`. */
-  outlasting(prefix: string, shown: (secretName: string) => string): Promise<readonly string[]>;
+  outlasting?(prefix: string, shown: (secretName: string) => string): Promise<readonly string[]>;
 }
 
 /** What one evaluation of the health checks reads. */

@@ -168,7 +168,8 @@ class Search {
     const rules = await remainingRules(this.#call, { holder: this.#holder, callers: all, prefix });
     for (const each of rules) this.messages.add(each);
     for (const holdings of this.#call.deps.extensions.holdings) {
-      const messages = await holdings.outlasting(this.#revoked.prefix, (name) => this.#shown(name));
+      const messages =
+        (await holdings.outlasting?.(this.#revoked.prefix, (name) => this.#shown(name))) ?? [];
       for (const message of messages) this.messages.add(message);
     }
     for (const each of await givenBy(this.#call, holder, prefix, grants)) {

@@ -1,6 +1,6 @@
 // A restore or a move between regions cancels what is pending: a backup may hold a proposal
 // that was rejected since, and a returning region one that was made again in the other. Epochs
-// only rise, so comparing them cancels a proposal for good, before any job has closed its record.
+// only rise, so comparing them cancels a proposal permanently, even before its record is closed.
 import type { QueryView } from "../../core/machine/state-view.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { decidingRegion, identityHomeId } from "../../core/services/regions/identity-home.ts";

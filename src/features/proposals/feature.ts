@@ -3,6 +3,7 @@ import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
 import { environments } from "../environments/feature.ts";
 import { proposalEvents } from "./events.ts";
 import { proposalHandlers } from "./handlers.ts";
+import { leaversProposals } from "./leavers-proposals.ts";
 import { proposalRequirements } from "./requirements.ts";
 import { startProposalSweep } from "./sweep.ts";
 import { proposalTables } from "./tables.ts";
@@ -20,6 +21,10 @@ export const proposals = defineFeature({
   start(node: Node) {
     const { enabled, url } = node.consoleSettings;
     const sweep = startProposalSweep(node);
-    return { handlers: proposalHandlers(enabled ? url : undefined), close: () => sweep.close() };
+    return {
+      handlers: proposalHandlers(enabled ? url : undefined),
+      holdings: leaversProposals,
+      close: () => sweep.close(),
+    };
   },
 });

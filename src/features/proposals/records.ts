@@ -53,7 +53,7 @@ export function outcomeOf(view: QueryView, proposal: StoredProposal, now: number
 }
 
 /** The step of a closing that no person decided. */
-function serverStep(at: number): ProposalStep {
+export function serverStep(at: number): ProposalStep {
   return { name: "", personIds: [], principal: "", person: "", at };
 }
 

@@ -241,7 +241,7 @@ class Reviewer {
     }
     const added = (list: "include" | "uses" | "allow"): readonly string[] =>
       next[list].filter((each) => old?.[list].includes(each) !== true);
-    const power = `Whoever may write it can then change ${folder} without review.`;
+    const power = `Anyone who may write it can then change ${folder} without review.`;
     notes.push(
       note("definition", `It ${old ? "replaces" : "creates"} the definition of ${folder}.`),
       ...added("include").map((each) => note("source", `It includes the folder ${each}. ${power}`)),

@@ -6,6 +6,7 @@ import { rotationConditions, rotationChecks } from "./health.ts";
 import { rotationHandlers } from "./operations/handlers.ts";
 import { checkHandlers } from "./check-rotation.ts";
 import { functionAt } from "./function-at.ts";
+import { leaversRotations } from "./leavers-rotations.ts";
 import { rotationMetrics } from "./operations/rotation-counts.ts";
 import type { ServiceJobDeps } from "../../core/services/background-job.ts";
 import type { Log } from "../../core/observability/log.ts";
@@ -27,6 +28,7 @@ export const rotation = defineFeature({
         ...checkHandlers((place) => functionAt(place, functionRules)),
       },
       checks: rotationChecks(scheduler),
+      holdings: leaversRotations,
       provides: { requireLogin: scheduler.logins.requireLogin.bind(scheduler.logins) },
       metrics: rotationMetrics(scheduler),
       health: () => ({ rotations: scheduler.counts }),

@@ -48,4 +48,44 @@ describe("a leaver who knows the password of an alternating user", () => {
     );
     for (const user of users) await assert.rejects(logIn(user), /password/);
   });
+
+  it("leaves their own rotation to someone who takes it over", async function () {
+    await using server = await postgres(this, "Debian's");
+    await using node = await leasingNode();
+    const login = { username: "shop", password: "shop-4711-first" };
+    const create = (name: string, fields: object) =>
+      node.client.createSecret({
+        name,
+        secretString: JSON.stringify({ ...server.place, ...fields }),
+      });
+    const settled = (name: string) =>
+      until("it has rotated", async () =>
+        /State: +succeeded/.test(await node.holdfast(`rotation show ${name}`)),
+      );
+    const { arn: masterarn } = await create("db/admin", { username: "postgres", password: "root" });
+    await server.admin(`CREATE USER shop PASSWORD '${login.password}'`);
+    await create("db/shop", { ...login, masterarn });
+    await node.client.createSecret({ name: "db/key", secretString: "key-4711-first" });
+    await node.holdfast("secret rotate db/key --function random-value --every 30");
+    await settled("db/key");
+    const pat = await node.holder("pat");
+    await node.holdfast("access grant pat manage db/");
+    await pat.says(0, "secret rotate db/shop --function postgres-alternating-users --every 30");
+    // Starting a rotation does not make it theirs.
+    await pat.says(0, "secret rotate db/key");
+    await settled("db/shop");
+    const known = await pat.login("db/shop");
+
+    const report = await node.says(1, "access offboard user/pat --rotate");
+
+    assert.doesNotMatch(report, /db\/key/);
+    assert.match(report, /db\/shop was not rotated/);
+    assert.match(await node.holdfast("rotation show db/shop"), /State: +succeeded/);
+    await node.holdfast(/take it over: holdfast (.*)/.exec(report)?.[1] ?? assert.fail(report));
+    await settled("db/shop");
+    assert.doesNotMatch(await node.says(0, "access offboard user/pat --rotate"), /cancel|take it/);
+    await settled("db/shop");
+    await assert.rejects(server.as({ ...known, dbname: "postgres" }, "SELECT 1"), /password/);
+    assert.match(await node.holdfast("access offboard user/pat --dry-run"), /Verdict: clear/);
+  });
 });

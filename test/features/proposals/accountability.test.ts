@@ -98,6 +98,18 @@ describe("the traces of a proposal", () => {
     }
   });
 
+  it("are cancelled by the offboarding of their proposer, but not by its preview", async () => {
+    const [jo, kim] = [await member("jo", "list", "left/"), await member("kim", "list", "left/")];
+    const [own, other] = [await propose(jo, "left/", "A"), await propose(kim, "left/", "B")];
+    const statusOf = async (id: typeof own) => (await node.client.getProposal(id)).proposal?.status;
+
+    assert.ok((await node.holdfast("access offboard user/jo --dry-run")).includes(own.proposalId));
+    assert.equal(await statusOf(own), "pending");
+    await node.holdfast("access offboard user/jo");
+
+    assert.deepEqual([await statusOf(own), await statusOf(other)], ["cancelled", "pending"]);
+  });
+
   it("credit an applied value to its proposer and viewers, and only name the others", async () => {
     const [fay, gus] = [await member("fay", "list", "c/"), await member("gus", "write", "c/")];
     const viewers = [await member("hal", "read", "c/"), await member("ivy", "list", "c/")];

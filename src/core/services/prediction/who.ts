@@ -57,7 +57,7 @@ export function activityFilterOf(
 }
 
 /** Whether `who` is the principal, or began its chain of sessions. */
-export function isBehind({ holder, person }: Who, principal: Principal): boolean {
+export function isBehind({ holder, person }: Omit<Who, "entity">, principal: Principal): boolean {
   if (person !== undefined) return isNamedBy(person, federatedPersonOf(principal));
   const starters = principal.session?.begunBy ?? [];
   return recordIdOf(principal.arn) === holder || starters.some((each) => each.id === holder);
