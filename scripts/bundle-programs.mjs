@@ -99,7 +99,7 @@ async function bundleGroup(group, programs) {
  */
 function eagerChunks(chunks) {
   const isRare = (/** @type {string} */ id) =>
-    /node_modules.(@aws-sdk|@smithy|bowser|pino|yaml|zod)\b/.test(id) ||
+    /node_modules.(@aws-sdk|@smithy|bowser|pino|zod)\b/.test(id) ||
     /cli.commands.(access|audit|backup|cluster|doctor|key|region|server|webhook)/.test(id) ||
     /contract.(logins|incidents).|cli.transfer./.test(id);
   return chunks.filter(({ moduleIds }) => !moduleIds.some(isRare)).map(({ fileName }) => fileName);
