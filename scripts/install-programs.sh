@@ -50,6 +50,8 @@ compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgres
 [ -x /usr/bin/bsdtar ] || missing+=(libarchive-tools)
 # A rendered file keeps its access control list.
 [ -x /usr/bin/setfacl ] || missing+=(acl)
+# Stored data is opened at the time at which it was written.
+compgen -G "/usr/lib/*/faketime" >/dev/null || missing+=(libfaketime)
 if [ "${#missing[@]}" -gt 0 ]; then
   echo "Installing ${missing[*]}"
   apt-get update -qq

@@ -1,19 +1,17 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { buildProgram } from "../../src/cli/program.ts";
 import { rejectedBy } from "./command-lines.ts";
-import { releases } from "./released-build.ts";
 
 describe("the command line", () => {
-  for (const [version, { featureLevel }] of Object.entries(releases)) {
-    // The commands of earlier releases were not recorded.
-    if (featureLevel < 15) continue;
-
+  const fixtures = join(packageFolder(), "test/release/fixtures");
+  // The commands of earlier releases were not recorded.
+  for (const version of readdirSync(fixtures).filter((each) => !/^0\.[123]\./.test(each))) {
     it(`parses every command and flag of release ${version}`, async () => {
-      const file = join(packageFolder(), "test/release/fixtures", version, "command-lines.txt");
+      const file = join(fixtures, version, "command-lines.txt");
       const lines = readFileSync(file, "utf8").trim().split("\n");
 
       assert.deepEqual(await rejectedBy(await buildProgram(() => true), lines), []);

@@ -5,6 +5,9 @@ import type { Argument, Command, Option } from "commander";
 /** A recorded line uses the first of these that its parser accepts. */
 const samples = ["x", "1", "12h", "a=b", "eu-west-1", "name=x", "x/", "2099-01-31T12:00:00Z"];
 
+/** Each of these flags needs the other. */
+const pair = new Set<string | undefined>(["--propose", "--reason"]);
+
 function commandsOf(command: Command, path: readonly string[] = []): [string[], Command][] {
   const inner = command.commands.flatMap((each) =>
     [each.name(), ...each.aliases()].flatMap((name) => commandsOf(each, [...path, name])),
@@ -34,7 +37,10 @@ export function commandLinesOf(program: Command): string[] {
   const lines = commandsOf(program).flatMap(([path, { options, registeredArguments }]) => {
     const required = registeredArguments.filter((each) => each.required);
     const line = (option?: Option, flag = "", values = required.map(firstValueOf)): string => {
-      const mandatory = options.filter((each) => each.mandatory && each !== option);
+      const isPaired = ({ long }: Option) => pair.has(long) && pair.has(option?.long);
+      const mandatory = options.filter(
+        (each) => (each.mandatory || isPaired(each)) && each !== option,
+      );
       const flags = [...mandatory.map((each) => spellingsOf(each)[0]), flag];
       return [...path, ...flags, ...values].filter((word) => word !== "").join(" ");
     };

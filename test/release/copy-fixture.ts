@@ -1,11 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { packageFolder } from "../../src/base/package-folder.ts";
-import type { Version } from "./released-build.ts";
 
 /** Copies a fixture, with its addresses moved. Returns what the release observed in it. */
 export function copyFixture(
-  version: Version,
+  version: string,
   home: string,
   moved: (address: string) => string,
 ): Readonly<Record<string, unknown>> {

@@ -1,9 +1,10 @@
 // What the fixture of 0.4.0 has beside its team: the state that feature level 15 added.
 import assert from "node:assert/strict";
-import { existsSync, readdirSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { leaseOf, leasingPostgres } from "../support/leasing-postgres.ts";
 import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
+import { requireProgram } from "../support/private-server.ts";
 import { until } from "../support/waiting.ts";
 import type { InitializedNode } from "./initialized-node.ts";
 import { asJson, primaryRegion, replicaRegion, runCli } from "./observations.ts";
@@ -55,13 +56,16 @@ export async function writeDisasters(
   return token;
 }
 
+export function libfaketime(test = { skip: (): never => assert.fail("no libfaketime") }): string {
+  const places = readdirSync("/usr/lib").map((folder) =>
+    join("/usr/lib", folder, "faketime/libfaketimeMT.so.1"),
+  );
+  return requireProgram(test, { places, install: "apt-get install libfaketime" });
+}
+
 /** A node issues logins only if its database has the same time. Needs Debian's libfaketime. */
 export async function earlierPostgres(days: number): Promise<PostgresServer> {
-  const LD_PRELOAD = readdirSync("/usr/lib")
-    .map((folder) => join("/usr/lib", folder, "faketime/libfaketime.so.1"))
-    .find(existsSync);
-  assert.ok(LD_PRELOAD !== undefined, "libfaketime is missing: apt-get install libfaketime");
-  Object.assign(process.env, { LD_PRELOAD, FAKETIME: `-${days}d` });
+  Object.assign(process.env, { LD_PRELOAD: libfaketime(), FAKETIME: `-${days}d` });
   try {
     // The port is stored, so it is one that no other test listens on.
     return await postgresServer({ skip: () => assert.fail("no PostgreSQL") }, "Debian's", 17_598);

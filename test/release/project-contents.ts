@@ -76,7 +76,7 @@ export async function observeProject(project: Project): Promise<Record<string, u
     ]);
     observed[name] = {
       run: linesOf(JSON.parse(run) as object).filter(
-        (line) => !/^(HOLDFAST|AWS|NODE|XDG)_/.test(line),
+        (line) => !/^(HOLDFAST|AWS|NODE|XDG|LD)_|^FAKETIME/.test(line),
       ),
       get,
       list: JSON.parse(list) as unknown,
@@ -94,7 +94,7 @@ function linesOf(variables: object): string[] {
     .sort();
 }
 
-async function outputOf(project: Project, args: readonly string[]): Promise<string> {
+export async function outputOf(project: Project, args: readonly string[]): Promise<string> {
   const options = { cwd: project.folder, env: project.environment };
   return (await promisify(execFile)(process.execPath, [project.cli, ...args], options)).stdout;
 }

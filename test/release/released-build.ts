@@ -69,6 +69,10 @@ export async function releasedBuild(version: Version): Promise<ReleasedBuild> {
       stdio: "pipe",
     });
   });
+  return buildIn(folder);
+}
+
+export async function buildIn(folder: string): Promise<ReleasedBuild> {
   const load = async (path: string): Promise<ReleasedBuild> =>
     (await import(pathToFileURL(join(folder, "dist", path)).href)) as ReleasedBuild;
   return {

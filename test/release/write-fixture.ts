@@ -5,6 +5,9 @@
 // - 0.3.0: the same directory with a team; a backup; an audit archive; a project file.
 // - 0.4.0: all of that after a failover and a theft, with a leased secret; its command lines.
 // - 0.5.0: a node with variables; a project of version 2; a backup; a profile; its command lines.
+// - 0.6.0: all of that with definitions, proposals, a standby and an offline copy.
+//
+// A version whose commit is not yet listed is written by this checkout's build.
 //
 //   node dist/test/release/write-fixture.js test/release/fixtures/0.2.0
 import assert from "node:assert/strict";
@@ -15,6 +18,7 @@ import { basename, dirname, join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
+import { packageFolder } from "../../src/base/package-folder.ts";
 import type { buildProgram } from "../../src/cli/program.ts";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
@@ -30,6 +34,7 @@ import {
   writeDisasters,
   writeLevel15,
 } from "./level-15-contents.ts";
+import { Site, writeLevel16 } from "./level-16-contents.ts";
 import {
   observeFiles,
   observeNode,
@@ -42,7 +47,7 @@ import {
   type Credentials,
 } from "./observations.ts";
 import { observeProject, writeProject } from "./project-contents.ts";
-import { releasedBuild, type Version } from "./released-build.ts";
+import { buildIn, releasedBuild, releases, type Version } from "./released-build.ts";
 import {
   EarlierClock,
   observeTeam,
@@ -55,19 +60,20 @@ import { detached } from "../support/detached-keys.ts";
 
 const [target = ""] = process.argv.slice(2);
 const version = basename(target) as Version;
-const released = await releasedBuild(version);
+const released = await (version in releases ? releasedBuild(version) : buildIn(packageFolder()));
 await using folder = await temporaryFolder();
 const home = folder.path;
 const guestArn = "arn:aws:iam::000000000000:user/guest";
 /** How `cli` reaches the primary region as its administrator. */
 let environment: Readonly<Record<string, string>>;
 
-const writers: Record<Version, () => Promise<object>> = {
+const writers = {
   "0.1.0": writeLinkedRegions,
   "0.2.0": writeInitializedNode,
   "0.3.0": writeNodeWithTeam,
   "0.4.0": writeNodeAfterDisasters,
   "0.5.0": writeNodeWithProject,
+  "0.6.0": writeNodeWithStandby,
 };
 keep("observed.json", JSON.stringify(await writers[version]()));
 
@@ -234,6 +240,16 @@ async function writeNodeWithProject(): Promise<object> {
   }
   copyToTarget();
   return { served, files: await observeNodeFiles(released.cli, home) };
+}
+
+async function writeNodeWithStandby(): Promise<object> {
+  await writeCommandLines();
+  // So long ago that the tests do not change as the fixture ages.
+  const ageMs = 400 * 86_400_000;
+  const observed = await writeLevel16(new Site(released.cli, home, Date.now() - ageMs));
+  copyToTarget();
+  const files = await observeNodeFiles(released.cli, home);
+  return { ...observed, files, writtenAt: Date.now() - ageMs };
 }
 
 async function writeBackupAndProject(): Promise<void> {
@@ -411,7 +427,7 @@ async function writeFullConfiguration(): Promise<unknown> {
 /** Without logs, locks, reserved space, and the certificates that no node renews itself. */
 function copyToTarget(): void {
   const left =
-    /(^|\/)(input|earlier|LOCK|LOG(\.old)?|reserve|(node|supervisor)\.log|(?<!tls\/)(?!root|unseal)[\w-]+\.(pem|key))$/;
+    /(^|\/)(input|earlier|LOCK|LOG(\.old)?|reserve|(node|supervisor)\.log|(?<!tls\/)(?!root|unseal|offline)[\w-]+\.(pem|key))$/;
   for (const entry of readdirSync(home, { recursive: true, withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name);
     if (!entry.isFile() || left.test(path)) continue;

@@ -70,6 +70,7 @@ describe("the selection of the second tier", () => {
 
     assert.deepEqual(pathsOf(always).sort(), [
       "test/front-door/readme.test.ts",
+      "test/release/fixture-with-standby.test.ts",
       "test/release/fixture.test.ts",
       upgrades.at(-1),
     ]);
