@@ -60,13 +60,13 @@ export async function s3Client(connection: S3Connection, signal?: AbortSignal): 
   silenceVersionNotice();
   const sdk = await import("@aws-sdk/client-s3");
   const { SignatureV4 } = await import("@smithy/signature-v4");
-  let calls = 0;
+  let latest: AwsCredentials | undefined;
   const client: S3 = new sdk.S3({
     ...clientSettings(connection),
     // The SDK calls this again shortly before they expire: an upload can outlast a role's session.
     credentials: async () => {
-      const renewed = calls++ === 0 ? undefined : await connection.renew?.();
-      const { accessKeyId, secretAccessKey, sessionToken = "", expiration } = renewed ?? connection;
+      latest = latest === undefined ? connection : await renewed(connection, latest);
+      const { accessKeyId, secretAccessKey, sessionToken = "", expiration } = latest;
       return { accessKeyId, secretAccessKey, sessionToken, ...(expiration && { expiration }) };
     },
     signer: {
@@ -102,6 +102,16 @@ export async function s3Client(connection: S3Connection, signal?: AbortSignal): 
   return client;
 }
 
+/** A failed renewal is tried again at the next request, for as long as `latest` is valid. */
+async function renewed({ renew }: S3Connection, latest: AwsCredentials): Promise<AwsCredentials> {
+  try {
+    return (await renew?.()) ?? latest;
+  } catch (error) {
+    if (Number(latest.expiration) > Date.now()) return latest;
+    throw error;
+  }
+}
+
 function originOf({ protocol, hostname, port }: HttpRequest): string {
   return `${protocol}//${hostname}${port === undefined ? "" : `:${port}`}`;
 }
@@ -119,6 +129,8 @@ async function exchange(
   const url = `${originOf(request)}${path}${search && "?"}${search}`;
   const stream = await openRequest(url, { method, headers, body, signal, ca, idleMs });
   const { statusCode = 0 } = stream;
+  // We use no date, and the SDK rejects a response that has one in an unexpected format.
+  delete stream.headers["last-modified"];
   const head = { statusCode, headers: stream.headers as Record<string, string> };
   const isRead = method === "GET" && statusCode < 300;
   if (isRead && search === "") return { response: { ...head, body: stream } };
@@ -127,8 +139,9 @@ async function exchange(
   if (isRead && "list-type" in query && !xml.includes("ListBucketResult")) {
     throw new StoreError("the response to a listing is not a list of objects");
   }
+  const undated = xml.replaceAll(/<(LastModified|Initiated)(\s*\/|>[^<]*<\/\1)>/g, "");
   // The SDK notices an error under status 200 only if nothing follows its closing tag.
-  return { response: { ...head, body: Buffer.from(xml.trim()) } };
+  return { response: { ...head, body: Buffer.from(undated.trim()) } };
 }
 
 /** The body of a response. Throws `StoreError` if the connection ends early. */

@@ -146,7 +146,11 @@ describe("a request to S3", () => {
       const [status, body] = replies[count++] ?? [200, success];
       request
         .resume()
-        .on("end", () => response.writeHead(status, { location: "/moved" }).end(body));
+        .on("end", () =>
+          response
+            .writeHead(status, { location: "/moved", "last-modified": "2027-01-01T00:00:00Z" })
+            .end(body),
+        );
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -220,6 +224,10 @@ describe("a request to S3", () => {
     await write(new S3Store({ bucket, key: "" }, access), 3 * mebibyte);
 
     assert.deepEqual(seen, ["/s3/backups/one content-md5 new rack_1"]);
+    const renew = () => Promise.reject(new Error("STS is down"));
+    const expiring = { ...access, renew, expiration: new Date(Date.now() + 240_000) };
+    await write(new S3Store({ bucket, key: "" }, expiring));
+    await assert.rejects(write(new S3Store({ bucket, key: "" }, { ...access, renew })), /STS/);
   });
 
   it("follows no redirect, limits a response, and keeps an echoed request out of its error", async () => {
@@ -238,6 +246,15 @@ describe("a request to S3", () => {
         ),
       );
     }
+  });
+
+  it("ignores the dates of a store that writes them in another format", async () => {
+    const object = "<Key>a</Key><LastModified>2027-01-01 00:00</LastModified>";
+    const listing = `<ListBucketResult><Contents>${object}</Contents></ListBucketResult>`;
+    await requestsOf([[200, listing]], async (store) => {
+      assert.deepEqual(await store.list(), ["a"]);
+      assert.equal(String(await Readable.from(store.read("a")).toArray()), success);
+    });
   });
 
   it("keeps the spaces in a listed key", async () => {
