@@ -87,7 +87,7 @@ export const grantCommands = [
     .addArgument(levelArgument())
     .argument(...targetArgument)
     .option("--for <duration>", "such as 12h or 7d; by default until it is revoked", duration)
-    .option("--with-sources", "also grant read on what the folder's environments include and use")
+    .option("--with-sources", "also grant read, or only list, on the environments' sources")
     .call(grantAccess),
 
   command("access revoke", "revoke a holder's grants on a folder", "group/developers shop/dev/")
@@ -308,10 +308,11 @@ async function grantAccess(
   };
   const message = await put({ level, prefix });
   await warnIfMistyped(client, message.grant?.prefix ?? prefix, self);
+  const needed = level === "list" ? level : "read";
   const missing = new Set(message.missingSources);
   for (const source of options.withSources ? message.missingSources : []) {
     try {
-      await put({ level: "read", prefix: await grantTarget(client, source) });
+      await put({ level: needed, prefix: await grantTarget(client, source) });
       missing.delete(source);
     } catch (error) {
       if (!isCallError(error) && !(error instanceof UsageError)) throw error;
@@ -321,7 +322,7 @@ async function grantAccess(
   const missingSources = [...missing];
   if (missing.size > 0 && !options.withSources) {
     printWarning(
-      `To read the environments in ${prefix}, ${holder} also needs ${missingSources.join(", ")}. Add --with-sources to grant read on them.`,
+      `To ${needed} the environments in ${prefix}, ${holder} also needs ${missingSources.join(", ")}. Add --with-sources to grant ${needed} on them.`,
       self,
     );
   }

@@ -188,6 +188,7 @@ export class Session implements Disposable {
     const isWhole = this.definition !== undefined && this.environment.needs !== undefined;
     const empty = this.folders
       .slice(0, -1)
+      .filter(({ prefix }) => !this.partial.has(prefix))
       .filter(({ definition, secrets }) => !isWhole && !definition && !secrets.some(hasVariables));
     return [
       ...(this.fallback === undefined ? [] : [this.fallback]),

@@ -22,17 +22,20 @@ export async function missingSources(
 ): Promise<readonly string[]> {
   const { group, clock } = call.deps;
   const [grantee] = callersNamed(call.deps, holder);
-  if (grantee === undefined || level === "list" || !prefix.endsWith("/")) return [];
+  if (grantee === undefined || !prefix.endsWith("/")) return [];
   const range = { index: "environment", direction: "ascending", after: undefined } as const;
   const lookup = { ...range, prefix: environmentTerm(prefix), limit: maxChecked };
   // The grant is committed, so a deadline must not fail the call.
   const slices = new WorkSlices(clock, Infinity);
+  const operation = level === "list" ? "DescribeSecret" : "GetSecretValue";
   const isMissing = new Map<string, boolean>();
   for (const { name } of await group.view.indexed(lookup)) {
     if (slices.isOver()) await slices.rest();
     for (const source of allSourcesOf(call, name)) {
       if (source.startsWith(prefix) || isMissing.has(source)) continue;
-      if (isMissing.size < maxChecked) isMissing.set(source, lacksAllow(call, grantee, source));
+      if (isMissing.size < maxChecked) {
+        isMissing.set(source, lacksAllow(call, grantee, operation, source));
+      }
     }
   }
   return [...isMissing.keys()].filter((source) => isMissing.get(source)).sort();
@@ -59,7 +62,12 @@ function sourcesOf(call: OperationCall, name: string): readonly string[] {
 }
 
 /** Against a Deny, a grant of `read` would not help, and could replace a higher one. */
-function lacksAllow({ deps }: OperationCall, grantee: Principal, source: string): boolean {
+function lacksAllow(
+  { deps }: OperationCall,
+  grantee: Principal,
+  operation: "DescribeSecret" | "GetSecretValue",
+  source: string,
+): boolean {
   // No secret has this name, so only a right to the whole folder covers it.
   const named = isFolder(source) ? `${source}\0` : source;
   const secret = isFolder(source) ? undefined : deps.group.view.secret(source);
@@ -70,5 +78,5 @@ function lacksAllow({ deps }: OperationCall, grantee: Principal, source: string)
       (each) => each.source === "identity" && each.statement.effect === "allow",
     );
   });
-  return !isMet(call, [own({ operation: "GetSecretValue", context: {} }, resource)]) && isLacking;
+  return !isMet(call, [own({ operation, context: {} }, resource)]) && isLacking;
 }

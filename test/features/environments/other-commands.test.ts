@@ -164,6 +164,18 @@ describe("an environment", () => {
     );
   });
 
+  it("is listed with its sources, which a grant of list neither opens nor narrows", async () => {
+    const space = await application(node);
+    const lister = await space.as("lister", "list APP/dev/", "write APP/keys/");
+    assert.doesNotMatch((await lister.type("list -e APP/dev/")).stderr, /has no secret/);
+
+    await space.ok("access grant user/lister-APP list APP/dev/ --with-sources");
+
+    assert.match((await lister.type("list -e APP/dev/")).stdout, /TOKEN/);
+    const { grants } = await node.client.listGrants({ holder: space.named("user/lister-APP") });
+    assert.deepEqual(grants.map(({ level }) => level).sort(), ["list", "list", "write"]);
+  });
+
   it("is granted in its application, but not with a source that has other environments", async () => {
     const space = await application(node);
     const secretString = space.named('{"include":["APP/","APP/keys/"]}');
