@@ -107,6 +107,8 @@ describe("the commands that change many secrets", () => {
     await client.disableKey({ keyId });
     await create("r/later");
 
+    const keeping = await holdfast(`restore --prefix r/ --at ${at} --dry-run`);
+    assert.match(keeping.printed, /Newer secrets stay in effect. Add --delete-new/);
     const first = await holdfast(`restore --prefix r/ --at ${at} --delete-new --yes`);
 
     assert.equal(first.exitCode, 1, first.printed);

@@ -8,6 +8,7 @@ import { EarlierValues } from "../../contract/undo/earlier-values.ts";
 import {
   estimateNote,
   joined,
+  didNotExist,
   planPurged,
   planRestore,
   rotationWarning,
@@ -186,6 +187,9 @@ export async function restore(
   const planned = await forEachSecret(secrets, (secret) =>
     planRestore(source, secret, { ...options, region }),
   );
+  if (planned.flat().some(({ action, detail }) => action === "keep" && detail === didNotExist)) {
+    printWarning("Newer secrets stay in effect. Add --delete-new to delete them.", self);
+  }
   const lost = planPurged(purgedSecrets, options.at);
   const output = await applyPlan(client, [...planned.flat(), ...lost].sort(byName), options, self);
   const json = { At: isoDate(options.at), ...output.json };

@@ -65,7 +65,13 @@ export const commands = [
         const message = await client.joinRegion({ ticket });
         const { region = "" } = message;
         const { waiting } = follow ? await followIdentities(client, { region }) : {};
-        if (waiting) throw new CommandFailure("identities_not_shared", ...waiting);
+        if (waiting) {
+          throw new CommandFailure(
+            "identities_not_shared",
+            `The regions are linked, but ${waiting[0]}`,
+            waiting[1],
+          );
+        }
         const text = `This region and ${region} are linked.${follow ? ` ${followedText(region)}` : ""}`;
         return reply("JoinRegionResponse", message, text);
       },

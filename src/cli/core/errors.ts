@@ -89,7 +89,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   policy_malformed: validate,
   policy_too_broad: validate,
   rotation_not_configured: `Run ${quotedCommand("secret rotate", "SECRET", { function: "FUNCTION" })} to configure it.`,
-  rotation_unfinished: `Run ${quotedCommand("secret versions", "SECRET")} to see which version is AWSPENDING.`,
+  rotation_unfinished: `Run ${quotedCommand("rotation show", "SECRET")} to see why. If the target still has the old value, ${quotedCommand("rotation abandon", "SECRET")} ends that rotation.`,
   region_unknown: `Run ${quotedCommand("region status")} to see the linked regions.`,
   unknown_node: `${members} the members.`,
   node_id_used: `${members} the IDs in use. The ID of a removed node cannot be reused.`,
@@ -102,7 +102,8 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   missing_authentication: "Provide an access token in HOLDFAST_TOKEN or --token-file.",
   unrecognized_client: `Sign in again with ${quotedCommand("login")}, or provide a valid token in HOLDFAST_TOKEN or --token-file.`,
   credentials_expired: `Sign in again with ${quotedCommand("login")}, or get a new token.`,
-  unreachable: "Check HOLDFAST_ENDPOINT or --endpoint, and HOLDFAST_CA_FILE.",
+  unreachable:
+    "Check HOLDFAST_ENDPOINT or --endpoint, and HOLDFAST_CA_FILE. After a failover, sign in to the region that took over.",
 };
 
 /** For a denial: what a command has found to work, which goes before the server's advice. */

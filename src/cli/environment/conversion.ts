@@ -71,7 +71,9 @@ export async function planConversion(
   const wanted = new Map<string, Definition>();
   for (const [name, folders] of Object.entries(project.environments)) {
     const home = `${prefix}${name}/`;
-    if (folders.at(-1) !== home) return `The last folder of ${name} would have to be ${home}.`;
+    if (folders.at(-1) !== home) {
+      return `The last folder of ${name} would have to be ${home}. Give each application a project file of its own.`;
+    }
     const include = folders.filter((each, at) => folders.lastIndexOf(each) === at).slice(0, -1);
     const stored = defined?.get(home);
     if (stored && (stored.include.length > 0 || include.length === 0)) continue;

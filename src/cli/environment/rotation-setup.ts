@@ -148,7 +148,7 @@ function outcomeLines(
   if (outcome === "unchanged") {
     const isOfTls = findings.some(({ sentence = "" }) => /TLS|SSL|certificate/i.test(sentence));
     const advice = isOfTls
-      ? " For a private CA, add --trust FILE; without TLS, add --no-tls. A superuser's secret needs its own field ssl or sslrootcert."
+      ? " For a private CA, add --trust FILE; without TLS, add --no-tls. Neither applies to a superuser's secret: give it the field sslrootcert with the CA's PEM text, or ssl with false."
       : "";
     return [`The check failed, so no variable was changed.${advice}`];
   }

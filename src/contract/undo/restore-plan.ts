@@ -115,11 +115,13 @@ function missingValue(
     : { name, action: "keep", detail: "it had no value at that time" };
 }
 
+export const didNotExist = "it did not exist at that time";
+
 function planNewer(
   { name, deletedDate, lastChangedDate }: ListedSecret,
   { deleteNew }: RestoreTarget,
 ): readonly RestoreItem[] {
-  const detail = "it did not exist at that time";
+  const detail = didNotExist;
   if (deletedDate !== undefined) return [];
   if (deleteNew !== true) return [{ name, action: "keep", detail }];
   const change = { name, action: "delete", expectedLastChangedDate: lastChangedDate };
