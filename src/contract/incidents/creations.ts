@@ -4,19 +4,21 @@ import { proposalSightings, valueReads, valueWrites } from "./activity.ts";
 import { codeOf, type Inquiry, type RegionActivity, type Row } from "./inquiry.ts";
 import { commandLine } from "../commands/remedy.ts";
 
-/** The leaver's rotations, as the regions have listed them. */
-export interface ListedRotations {
-  /** By region, and then by secret. */
+/** What the regions know about who last configured something, which the audit log does not show. */
+export interface Configured {
+  /** The leaver's rotations, by region and secret. */
   readonly byRegion: Map<string, Map<string, LeftRotation>>;
   /** The regions whose list may lack some, so that the audit log decides. */
   readonly partial: Set<string>;
+  /** The primary region and name of each leased secret that runs as someone else. */
+  readonly takenOver: Set<string>;
 }
 
 /** Resolves to the command that removes it, or to undefined if it is gone. */
 type Removal = (
   inquiry: Inquiry,
   created: { readonly target: string; readonly id: string; readonly region: string },
-  listed: ListedRotations,
+  listed: Configured,
 ) => Promise<string | undefined>;
 
 /** What the caller cannot look up is taken to exist. */
@@ -50,21 +52,26 @@ const binding: Removal = async (inquiry, { target, id }) => {
   return stays ? commandLine("access provider unbind", name, target, { id }) : undefined;
 };
 
+/** DescribeSecret cannot be called in another region, and this can. The version does not matter. */
+async function summaryOf(inquiry: Inquiry, region: string, name: string) {
+  const request = { versions: [{ name, versionId: "none" }] };
+  return (await inquiry.call(region, "CompareVersions", request)).versions[0];
+}
+
 const rotation: Removal = async (inquiry, { target, region }, { byRegion, partial }) => {
-  const secret = inquiry.call(region, "DescribeSecret", { secretId: target });
-  const stays = await exists(secret, (found) => {
-    const { rotationEnabled, rotationLambdaArn = "FUNCTION", primaryRegion = region } = found;
+  const stays = await exists(summaryOf(inquiry, region, target), (found) => {
+    const { state, hasRotation, isDeleted, primaryRegion = "" } = found ?? {};
     const listed = byRegion.get(primaryRegion);
-    if (!rotationEnabled || listed?.has(target) || (listed && !partial.has(primaryRegion))) {
-      return false;
-    }
-    const takeOver = commandLine("secret rotate", target, { function: rotationLambdaArn });
-    inquiry.notes.add(
-      `The rotation of ${target} may run as them. Check its value, and take it over: ${takeOver}`,
-    );
-    return true;
+    if (state === "absent" || hasRotation === false || listed?.has(target)) return false;
+    // A list omits secrets that are scheduled for deletion, whose rotation a restore resumes.
+    return listed === undefined || partial.has(primaryRegion) || isDeleted === true;
   });
-  return stays ? commandLine("rotation cancel", target) : undefined;
+  if (!stays) return undefined;
+  const takeOver = commandLine("secret rotate", target, { function: "FUNCTION" });
+  inquiry.notes.add(
+    `The rotation of ${target} may run as them. Check its value, and take it over: ${takeOver}`,
+  );
+  return commandLine("rotation cancel", target);
 };
 
 const rotationFunction: Removal = async (inquiry, { target, region }) => {
@@ -77,7 +84,13 @@ const noCommand: Removal = () => Promise.resolve("");
 
 const leasedSecret = [
   "leased secret (take it over with lease update)",
-  (_inquiry, { target }) => Promise.resolve(commandLine("lease update", target)),
+  async (inquiry, { target, region }, { takenOver }) => {
+    const stays = await exists(
+      summaryOf(inquiry, region, target),
+      (found) => found?.state !== "absent" && !takenOver.has(`${found?.primaryRegion} ${target}`),
+    );
+    return stays ? commandLine("lease update", target) : undefined;
+  },
 ] satisfies [string, Removal];
 
 const kinds: Readonly<Record<string, readonly [kind: string, Removal]>> = {
@@ -99,7 +112,7 @@ export async function creations(
   inquiry: Inquiry,
   activities: readonly RegionActivity[],
   names: ReadonlySet<string>,
-  listed: ListedRotations,
+  listed: Configured,
 ): Promise<readonly Row[]> {
   const rows = new Map<string, Row>();
   for (const { operation = "", target, id = "", region } of activities) {

@@ -15,7 +15,7 @@ import {
 import { isoTime } from "./coverage.ts";
 import { byCredential, placesIn, type Credential } from "./credentials.ts";
 import { knownValues, type Exposure, type KnownValues } from "./known-values.ts";
-import { creations, type ListedRotations } from "./creations.ts";
+import { creations, type Configured } from "./creations.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 
 export interface OffboardOptions {
@@ -39,7 +39,7 @@ interface Findings {
   readonly remaining: Map<string, Row>;
   /** In a dry run: the leased secrets of which they hold a login. */
   readonly logins: Map<string, Row>;
-  readonly rotations: ListedRotations;
+  readonly configured: Configured;
   isKnown: boolean;
   isRecorded: boolean;
   unmatched?: string | undefined;
@@ -58,7 +58,7 @@ export async function offboard(
     revoked: new Map(),
     remaining: new Map(),
     logins: new Map(),
-    rotations: { byRegion: new Map(), partial: new Set() },
+    configured: { byRegion: new Map(), partial: new Set(), takenOver: new Set() },
     isKnown: false,
     isRecorded: false,
   };
@@ -85,7 +85,7 @@ export async function offboard(
   const revoked = [...found.revoked.values()];
   const remaining = [
     ...found.remaining.values(),
-    ...(await creations(inquiry, activities, names, found.rotations)),
+    ...(await creations(inquiry, activities, names, found.configured)),
   ].filter(({ Name, Kind }) => !acceptance.takes(String(Name), String(Kind)));
   const tables = [
     { name: "Revoked", title: dryRun ? "Would be revoked" : "Revoked", rows: revoked },
@@ -158,21 +158,22 @@ function noteFindings(found: Findings, Region: string, response: Response<"Offbo
   }
   for (const each of response.remaining) noteRemaining(found, Region, each);
   noteLogins(found, Region, response);
-  noteRotations(found.rotations, Region, response);
+  noteConfigured(found.configured, Region, response);
   found.isKnown ||= response.isKnown === true;
   found.isRecorded ||= response.isRecorded === true;
   found.unmatched ??= response.unmatched;
 }
 
-function noteRotations(
-  { byRegion, partial }: ListedRotations,
+function noteConfigured(
+  { byRegion, partial, takenOver }: Configured,
   region: string,
-  { rotations, hasAllRotations }: Response<"Offboard">,
+  { rotations, hasAllRotations, leasedByOthers }: Response<"Offboard">,
 ): void {
   const listed = byRegion.get(region) ?? new Map<string, LeftRotation>();
   for (const each of rotations) listed.set(each.name ?? "", each);
   byRegion.set(region, listed);
   if (hasAllRotations !== true) partial.add(region);
+  for (const name of leasedByOthers) takenOver.add(`${region} ${name}`);
 }
 
 function noteLogins(
@@ -296,7 +297,7 @@ function loginRow({ Name = "", Knows = "", Rotation = "" }: Row): Row {
 async function rotation(
   inquiry: Inquiry,
   { name: secretId, secret: version, state }: Exposure,
-  { rotations }: Findings,
+  { configured }: Findings,
   { rotate, dryRun }: OffboardOptions,
 ): Promise<string> {
   if (version.primaryRegion === undefined) {
@@ -307,9 +308,10 @@ async function rotation(
   if (!version.hasRotation) return "none";
   if (!rotate || dryRun) return "available";
   const region = version.primaryRegion;
-  if (version.hasAlternatingUsers && rotations.byRegion.get(region)?.get(secretId)?.losesAccess) {
+  const isTheirs = configured.byRegion.get(region)?.get(secretId)?.losesAccess === true;
+  if (isTheirs && ((await failsCheck(inquiry, region, secretId)) ?? version.hasAlternatingUsers)) {
     inquiry.problems.add(
-      `${secretId} was not rotated, because its rotation would read the superuser's secret as them. Take it over, then offboard them again.`,
+      `${secretId} was not rotated, because its rotation runs as them and would fail. Take it over, then offboard them again.`,
     );
     return "failed to start";
   }
@@ -323,7 +325,7 @@ async function rotation(
     // One rotation only makes the current login the previous one, which goes on working.
     if (!version.hasAlternatingUsers || state === "previous") return "started";
     inquiry.notes.add(
-      `${secretId} is rotated twice, because both of its users' passwords work. Theirs works until the second rotation ends, and running programs must then fetch the new login.`,
+      `${secretId} is rotated twice, because its previous password works too. Theirs works until the second rotation ends, and running programs must then fetch the new login.`,
     );
     if (await becomesCurrent(inquiry, region, { name: secretId, versionId })) await start();
     else {
@@ -336,6 +338,16 @@ async function rotation(
     inquiry.fail(`Cannot rotate ${secretId}`, error);
     return "failed to start";
   }
+}
+
+/** A failed rotation would stand in the way of the take-over. Undefined if it cannot be checked. */
+async function failsCheck(
+  inquiry: Inquiry,
+  region: string,
+  secretId: string,
+): Promise<boolean | undefined> {
+  const result = await inquiry.call(region, "CheckRotation", { secretId }).catch(() => undefined);
+  return result?.findings.some(({ verdict, copy }) => verdict === "fails" && copy === undefined);
 }
 
 async function becomesCurrent(

@@ -18,7 +18,7 @@ import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import { currentValues } from "../../core/services/exposure/current-values.ts";
 import { mayRead, valueOf, type StoredPart } from "../../core/services/exposure/stored-parts.ts";
 import {
-  hasAlternatingUsers,
+  needsTwoRotations,
   otherLoginParts,
   versionState,
 } from "../../core/services/exposure/version-state.ts";
@@ -44,7 +44,7 @@ function summaryOf(deps: ServiceDeps, secret: SecretRecord) {
     primaryRegion: homeRegionOf(secret),
     hasRotation: secret.rotation?.isEnabled === true,
     isDeleted: secret.deletion !== undefined,
-    hasAlternatingUsers: current && hasAlternatingUsers(secret, current),
+    hasAlternatingUsers: current && needsTwoRotations(secret, current),
     hasAutoMark: (markIn(secret.tags) ?? autoMark) === autoMark,
   };
 }

@@ -240,7 +240,7 @@ export class Leases {
     { dryRun }: { readonly dryRun: boolean },
   ): Promise<readonly Offboarded[]> {
     const matches = (lease: Lease): boolean => isHeldBy(who, lease);
-    const secrets = (await this.#leasedSecrets()).filter((each) =>
+    const secrets = (await this.leasedSecrets()).filter((each) =>
       mayHaveUsers(this.deps.services.group.view, each),
     );
     const results = secrets.map(async (secret) => {
@@ -269,7 +269,7 @@ export class Leases {
   }
 
   async #advancePeriods(): Promise<void> {
-    for (const secret of await this.#leasedSecrets()) {
+    for (const secret of await this.leasedSecrets()) {
       if (secret.deletion !== undefined || isReplica(secret)) continue;
       const { store } = this.of(secret);
       try {
@@ -283,7 +283,7 @@ export class Leases {
 
   async #startRevocations(): Promise<void> {
     const { view } = this.deps.services.group;
-    for (const secret of await this.#leasedSecrets()) {
+    for (const secret of await this.leasedSecrets()) {
       const workers = this.of(secret);
       workers.inProgress ??= workers.revoker
         .doWhatIsDue()
@@ -309,7 +309,7 @@ export class Leases {
     else this.deps.onFatal(error);
   }
 
-  async #leasedSecrets(): Promise<readonly SecretRecord[]> {
+  async leasedSecrets(): Promise<readonly SecretRecord[]> {
     const { view } = this.deps.services.group;
     const range = {
       index: "tag-value",

@@ -6,6 +6,13 @@ import { allOf } from "../../core/services/all-records.ts";
 import { leaseTables } from "./tables.ts";
 import { includesSecret } from "../../core/access/grant-scope.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import { utf8 } from "../../base/bytes.ts";
+import type { Principal } from "../../core/access/principal.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import type { ServiceDeps } from "../../core/services/deps.ts";
+import { isBehind } from "../../core/services/prediction/who.ts";
+import { principalIn } from "../../core/services/principal-codec.ts";
+import { definitionOf } from "./lease-definition.ts";
 
 const hidden = "a leased secret that you may not see";
 
@@ -16,7 +23,12 @@ export function loginsHeld(leases: Leases): Holdings {
       const isVisible = nameVisibleTo(call);
       const held = all.filter((each) => options.dryRun && each.leases.length > 0);
       const command = commandLine("lease revoke", { principal: who.holder });
+      const others = (await leases.leasedSecrets()).filter((secret) => {
+        const creator = creatorOf(call.deps, secret);
+        return creator !== undefined && !isBehind(who, creator) && isVisible(secret.name);
+      });
       return {
+        leasedByOthers: others.map(({ name }) => name),
         revoked: all.flatMap((each) => each.leases.map((name) => ({ kind: "lease", name }))),
         hasStuckLeases: all.some(({ isStuck }) => isStuck),
         leasedSecrets: held.map(({ name }) => ({ name: isVisible(name) ? name : hidden, command })),
@@ -45,4 +57,13 @@ export function loginsHeld(leases: Leases): Holdings {
       });
     },
   };
+}
+
+function creatorOf(deps: ServiceDeps, secret: SecretRecord): Principal | undefined {
+  try {
+    return principalIn(utf8(definitionOf(deps, secret).creator));
+  } catch {
+    // A disabled key must not stop an offboarding.
+    return undefined;
+  }
 }

@@ -1,6 +1,8 @@
-// With alternating users, the password from before a rotation still logs in to PostgreSQL.
+// With alternating users, and in Redis, the password from before a rotation still logs in.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
+import { createClient } from "redis";
+import { redisServer } from "../../support/redis-server.ts";
 import { until } from "../../support/waiting.ts";
 import { postgres } from "../leases/databases/servers.ts";
 import { leasingNode } from "../leases/leasing-node.ts";
@@ -49,7 +51,7 @@ describe("a leaver who knows the password of an alternating user", () => {
     for (const user of users) await assert.rejects(logIn(user), /password/);
   });
 
-  it("leaves their own rotation to someone who takes it over", async function () {
+  it("leaves their own rotation and leased secret to someone who takes it over", async function () {
     await using server = await postgres(this, "Debian's");
     await using node = await leasingNode();
     const login = { username: "shop", password: "shop-4711-first" };
@@ -75,6 +77,8 @@ describe("a leaver who knows the password of an alternating user", () => {
     await pat.says(0, "secret rotate db/key");
     await settled("db/shop");
     const known = await pat.login("db/shop");
+    await server.admin("CREATE ROLE reports");
+    await pat.says(0, "lease create db/reports --superuser db/admin --role reports");
 
     const report = await node.says(1, "access offboard user/pat --rotate");
 
@@ -82,10 +86,63 @@ describe("a leaver who knows the password of an alternating user", () => {
     assert.match(report, /db\/shop was not rotated/);
     assert.match(await node.holdfast("rotation show db/shop"), /State: +succeeded/);
     await node.holdfast(/take it over: holdfast (.*)/.exec(report)?.[1] ?? assert.fail(report));
+    await node.holdfast(/holdfast (lease update \S+)/.exec(report)?.[1] ?? assert.fail(report));
     await settled("db/shop");
     assert.doesNotMatch(await node.says(0, "access offboard user/pat --rotate"), /cancel|take it/);
     await settled("db/shop");
     await assert.rejects(server.as({ ...known, dbname: "postgres" }, "SELECT 1"), /password/);
     assert.match(await node.holdfast("access offboard user/pat --dry-run"), /Verdict: clear/);
+  });
+});
+
+describe("a leaver who configured the rotation of a Redis user", () => {
+  it("is listed until their password stops working, and jams no rotation", async function () {
+    await using server = await redisServer(this);
+    await using node = await leasingNode();
+    const { host, port, sslrootcert: ca } = server.place;
+    const send = async (login: object, command: string) => {
+      const socket = { host, port, ca, tls: true, reconnectStrategy: false } as const;
+      const client = createClient({ ...login, socket, RESP: 2 }).on("error", () => undefined);
+      await (await client.connect()).sendCommand(command.split(" "));
+      client.destroy();
+    };
+    const create = (name: string, fields: object) =>
+      node.client.createSecret({
+        name,
+        secretString: JSON.stringify({ ...server.place, ...fields }),
+      });
+    const settled = (name: string) =>
+      until("it has rotated", async () =>
+        /State: +succeeded/.test(await node.holdfast(`rotation show db/${name}`)),
+      );
+    const { arn: masterarn } = await create("db/admin", server.superuser);
+    const kim = await node.holder("kim");
+    await node.holdfast("access grant kim manage db/");
+    const known: object[] = [];
+    // Only the first may change its own password.
+    for (const [username, rights] of Object.entries({ strong: "+@all", weak: "+get +ping" })) {
+      await send(server.superuser, `ACL SETUSER ${username} on >first-4711 ${rights}`);
+      await create(`db/${username}`, { username, password: "first-4711", masterarn });
+      await kim.says(0, `secret rotate db/${username} --function redis-single-user --every 30`);
+      await settled(username);
+      known.push({ username, password: (await kim.login(`db/${username}`)).password });
+    }
+
+    const report = await node.says(1, "access offboard user/kim --rotate");
+
+    assert.deepEqual(report.match(/\S+ was not rotated/g), ["db/weak was not rotated"]);
+    await node.holdfast(/take it over: holdfast (.* db\/weak .*)/.exec(report)?.[1] ?? "");
+    await Promise.all(["strong", "weak"].map(settled));
+    assert.match(
+      await node.says(0, "access offboard user/kim --rotate"),
+      /weak#password \(the prev/,
+    );
+    await settled("weak");
+    for (const login of known) await assert.rejects(send(login, "PING"), /WRONGPASS/);
+    await node.client.deleteSecret({ secretId: "db/strong" });
+    assert.match(
+      await node.says(0, "access offboard user/kim --dry-run"),
+      /rotation cancel db\/strong[^]*Credentials to change: none/,
+    );
   });
 });

@@ -40,9 +40,17 @@ export function versionState(
   return comparison === "parts and runs" && sharesRun(before, current) ? "unverified" : kept;
 }
 
-export function hasAlternatingUsers({ rotation }: SecretRecord, current: OpenedValue): boolean {
-  if (rotation === undefined || /single-?user/i.test(rotation.functionArn)) return false;
-  return jsonFields(current.text ?? "")?.has("masterarn") === true;
+/** Whether the login from before a rotation goes on working until the next one. */
+export function needsTwoRotations({ rotation }: SecretRecord, current: OpenedValue): boolean {
+  if (rotation === undefined) return false;
+  if (keepsFormerPassword(rotation.functionArn, current)) return true;
+  const hasSuperuser = jsonFields(current.text ?? "")?.has("masterarn") === true;
+  return hasSuperuser && !/single-?user/i.test(rotation.functionArn);
+}
+
+/** A function may be registered under any name, so the value's engine counts too. */
+function keepsFormerPassword(functionArn: string, { text = "" }: OpenedValue): boolean {
+  return /\b(redis|valkey)\b/i.test(`${functionArn} ${jsonFields(text)?.get("engine")}`);
 }
 
 /** Undefined if that login may not be read, or cannot be decrypted. */
@@ -57,21 +65,25 @@ export function otherLoginParts(
   return isReadable(secret, id) ? valueOf(deps, secret, id)?.parts : undefined;
 }
 
-/** The version with the login of the user before the current one, which may still work. */
+/** The version with the login before the current one, which may still work. */
 function otherLoginId(
   deps: ServiceDeps,
   secret: SecretRecord,
   current: OpenedValue,
 ): string | undefined {
-  const userIn = (value: OpenedValue | undefined) => jsonFields(value?.text ?? "")?.get("username");
-  const previous = secret.labels.get(previousLabel);
-  const user = previous && userIn(current);
-  if (previous === undefined || user === undefined) return undefined;
-  // An edit after a rotation takes the label from the other user's login.
-  const ids = hasAlternatingUsers(secret, current) ? [...secret.versions.keys()] : [previous];
+  const { rotation, labels, versions } = secret;
+  const previous = labels.get(previousLabel);
+  if (previous === undefined) return undefined;
+  const field =
+    rotation && keepsFormerPassword(rotation.functionArn, current) ? "password" : "username";
+  const loginIn = (value: OpenedValue | undefined) => jsonFields(value?.text ?? "")?.get(field);
+  const login = loginIn(current);
+  if (login === undefined) return undefined;
+  // An edit after a rotation takes the label from the other login.
+  const ids = needsTwoRotations(secret, current) ? [...versions.keys()] : [previous];
   return ids
     .slice(0, ids.indexOf(previous) + 1)
-    .findLast((id) => (userIn(valueOf(deps, secret, id)) ?? user) !== user);
+    .findLast((id) => (loginIn(valueOf(deps, secret, id)) ?? login) !== login);
 }
 
 /** Whether `after` has a run of an opaque part, or a credential where no parser finds it. */
