@@ -254,7 +254,8 @@ describe("a month in a team's life", function () {
     const preview = await admin(`${offboard} --dry-run`, /us-east-1 is unreachable/, 1);
     await admin("holdfast access grant company:person/lee@example.com manage shop/prod/");
     await admin("holdfast access grant company:person/lee@example.com read admin/");
-    await lee(/take it over: (.*)/.exec(preview)?.[1] ?? assert.fail(preview));
+    const advice = /take it over: (.*)/.exec(preview)?.[1] ?? assert.fail(preview);
+    for (const command of advice.split(" && ")) await lee(command);
     await untilRotated();
     await admin(`${offboard} --rotate`, /Offboard them again when it is back/, 1);
     await untilRotated();

@@ -52,26 +52,29 @@ const binding: Removal = async (inquiry, { target, id }) => {
   return stays ? commandLine("access provider unbind", name, target, { id }) : undefined;
 };
 
-/** DescribeSecret cannot be called in another region, and this can. The version does not matter. */
+/** Unlike DescribeSecret, this can be called in another region. Undefined if the call fails. */
 async function summaryOf(inquiry: Inquiry, region: string, name: string) {
   const request = { versions: [{ name, versionId: "none" }] };
-  return (await inquiry.call(region, "CompareVersions", request)).versions[0];
+  const response = await inquiry.call(region, "CompareVersions", request).catch(() => undefined);
+  return response?.versions[0];
 }
 
 const rotation: Removal = async (inquiry, { target, region }, { byRegion, partial }) => {
-  const stays = await exists(summaryOf(inquiry, region, target), (found) => {
-    const { state, hasRotation, isDeleted, primaryRegion = "" } = found ?? {};
-    const listed = byRegion.get(primaryRegion);
-    if (state === "absent" || hasRotation === false || listed?.has(target)) return false;
-    // A list omits secrets that are scheduled for deletion, whose rotation a restore resumes.
-    return listed === undefined || partial.has(primaryRegion) || isDeleted === true;
-  });
-  if (!stays) return undefined;
+  const cancel = commandLine("rotation cancel", target);
+  const found = await summaryOf(inquiry, region, target);
+  const { state, hasRotation, isDeleted, primaryRegion = "" } = found ?? {};
+  const listed = byRegion.get(primaryRegion);
+  if (state === "absent" || hasRotation === false || listed?.has(target)) return undefined;
+  // A list omits secrets that are scheduled for deletion, whose rotation a restore resumes.
+  if (isDeleted) {
+    return `${commandLine("secret restore", target)} && ${cancel} && ${commandLine("secret delete", target)}`;
+  }
+  if (listed !== undefined && !partial.has(primaryRegion)) return undefined;
   const takeOver = commandLine("secret rotate", target, { function: "FUNCTION" });
   inquiry.notes.add(
     `The rotation of ${target} may run as them. Check its value, and take it over: ${takeOver}`,
   );
-  return commandLine("rotation cancel", target);
+  return cancel;
 };
 
 const rotationFunction: Removal = async (inquiry, { target, region }) => {
@@ -85,10 +88,8 @@ const noCommand: Removal = () => Promise.resolve("");
 const leasedSecret = [
   "leased secret (take it over with lease update)",
   async (inquiry, { target, region }, { takenOver }) => {
-    const stays = await exists(
-      summaryOf(inquiry, region, target),
-      (found) => found?.state !== "absent" && !takenOver.has(`${found?.primaryRegion} ${target}`),
-    );
+    const { state, primaryRegion } = (await summaryOf(inquiry, region, target)) ?? {};
+    const stays = state !== "absent" && !takenOver.has(`${primaryRegion} ${target}`);
     return stays ? commandLine("lease update", target) : undefined;
   },
 ] satisfies [string, Removal];

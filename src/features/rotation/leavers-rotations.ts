@@ -22,7 +22,8 @@ export const leaversRotations: Holdings = {
       else {
         // A role that a user has assumed outlives the user.
         const losesAccess = who.person !== undefined || principal.session === undefined;
-        const command = commandLine("secret rotate", name, { function: rotation.functionArn });
+        const flags = { function: rotation.functionArn };
+        const command = `${commandLine("rotation check", name, flags)} && ${commandLine("secret rotate", name, flags)}`;
         rotations.push({ name, losesAccess, command });
       }
     }

@@ -5,7 +5,14 @@ import { createClient } from "redis";
 import { redisServer } from "../../support/redis-server.ts";
 import { until } from "../../support/waiting.ts";
 import { postgres } from "../leases/databases/servers.ts";
-import { leasingNode } from "../leases/leasing-node.ts";
+import { leasingNode, type Commands } from "../leases/leasing-node.ts";
+
+async function takeOver(person: Commands, report: string, name: string): Promise<void> {
+  const advice = new RegExp(`take it over: holdfast (.* ${name} .*)`).exec(report)?.[1];
+  for (const line of advice?.split(" && holdfast ") ?? assert.fail(report)) {
+    await person.says(0, line);
+  }
+}
 
 describe("a leaver who knows the password of an alternating user", () => {
   it("is listed until it stops working, which one offboarding achieves", async function () {
@@ -85,7 +92,7 @@ describe("a leaver who knows the password of an alternating user", () => {
     assert.doesNotMatch(report, /db\/key/);
     assert.match(report, /db\/shop was not rotated/);
     assert.match(await node.holdfast("rotation show db/shop"), /State: +succeeded/);
-    await node.holdfast(/take it over: holdfast (.*)/.exec(report)?.[1] ?? assert.fail(report));
+    await takeOver(node, report, "db/shop");
     await node.holdfast(/holdfast (lease update \S+)/.exec(report)?.[1] ?? assert.fail(report));
     await settled("db/shop");
     assert.doesNotMatch(await node.says(0, "access offboard user/pat --rotate"), /cancel|take it/);
@@ -131,7 +138,7 @@ describe("a leaver who configured the rotation of a Redis user", () => {
     const report = await node.says(1, "access offboard user/kim --rotate");
 
     assert.deepEqual(report.match(/\S+ was not rotated/g), ["db/weak was not rotated"]);
-    await node.holdfast(/take it over: holdfast (.* db\/weak .*)/.exec(report)?.[1] ?? "");
+    await takeOver(node, report, "db/weak");
     await Promise.all(["strong", "weak"].map(settled));
     assert.match(
       await node.says(0, "access offboard user/kim --rotate"),
@@ -142,7 +149,21 @@ describe("a leaver who configured the rotation of a Redis user", () => {
     await node.client.deleteSecret({ secretId: "db/strong" });
     assert.match(
       await node.says(0, "access offboard user/kim --dry-run"),
-      /rotation cancel db\/strong[^]*Credentials to change: none/,
+      /secret restore db\/strong[^]*Credentials to change: none/,
     );
+
+    // A switch to alternating users leaves the first user both of its passwords.
+    const lou = await node.holder("lou");
+    await node.holdfast("access grant lou read db/weak");
+    const { username, password } = await lou.login("db/weak");
+    for (const strategy of ["single-user", "alternating-users"]) {
+      await node.holdfast(`secret rotate db/weak --function redis-${strategy}`);
+      await settled("weak");
+    }
+    await send({ username, password }, "PING");
+    assert.match(await node.says(0, "access offboard user/lou --rotate"), /the previous login/);
+    await settled("weak");
+    await assert.rejects(send({ username, password }, "PING"), /WRONGPASS/);
+    assert.match(await node.says(0, "access offboard user/lou --dry-run"), /Verdict: clear/);
   });
 });

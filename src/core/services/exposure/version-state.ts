@@ -35,8 +35,10 @@ export function versionState(
   const pending = labelled(pendingLabel);
   if (pending !== undefined && keptOf(before, pending) === "current") return "pending";
   if (kept === "partial") return kept;
-  const other = valueOf(deps, secret, otherLoginId(deps, secret, current));
-  if (other && ["current", "partial"].includes(keptOf(before, other))) return "previous";
+  for (const id of otherLoginIds(deps, secret, current)) {
+    const other = valueOf(deps, secret, id);
+    if (other && ["current", "partial"].includes(keptOf(before, other))) return "previous";
+  }
   return comparison === "parts and runs" && sharesRun(before, current) ? "unverified" : kept;
 }
 
@@ -53,37 +55,41 @@ function keepsFormerPassword(functionArn: string, { text = "" }: OpenedValue): b
   return /\b(redis|valkey)\b/i.test(`${functionArn} ${jsonFields(text)?.get("engine")}`);
 }
 
-/** Undefined if that login may not be read, or cannot be decrypted. */
+/** Undefined if such a login may not be read, or cannot be decrypted. */
 export function otherLoginParts(
   deps: ServiceDeps,
   secret: SecretRecord,
   current: OpenedValue,
   isReadable: (secret: SecretRecord, versionId: string) => boolean,
 ): readonly StoredPart[] | undefined {
-  const id = otherLoginId(deps, secret, current);
-  if (id === undefined) return [];
-  return isReadable(secret, id) ? valueOf(deps, secret, id)?.parts : undefined;
+  const all = otherLoginIds(deps, secret, current).map((id) =>
+    isReadable(secret, id) ? valueOf(deps, secret, id)?.parts : undefined,
+  );
+  return all.every((parts) => parts !== undefined) ? all.flat() : undefined;
 }
 
-/** The version with the login before the current one, which may still work. */
-function otherLoginId(
-  deps: ServiceDeps,
-  secret: SecretRecord,
-  current: OpenedValue,
-): string | undefined {
+/** The versions with an earlier login that may still work. */
+function otherLoginIds(deps: ServiceDeps, secret: SecretRecord, current: OpenedValue): string[] {
   const { rotation, labels, versions } = secret;
-  const previous = labels.get(previousLabel);
-  if (previous === undefined) return undefined;
-  const field =
-    rotation && keepsFormerPassword(rotation.functionArn, current) ? "password" : "username";
-  const loginIn = (value: OpenedValue | undefined) => jsonFields(value?.text ?? "")?.get(field);
-  const login = loginIn(current);
-  if (login === undefined) return undefined;
+  const [latest, previous] = [labels.get(currentLabel), labels.get(previousLabel)];
+  const isRedis = rotation !== undefined && keepsFormerPassword(rotation.functionArn, current);
+  if (previous === undefined || !(isRedis || jsonFields(current.text ?? "")?.has("username"))) {
+    return [];
+  }
   // An edit after a rotation takes the label from the other login.
   const ids = needsTwoRotations(secret, current) ? [...versions.keys()] : [previous];
-  return ids
-    .slice(0, ids.indexOf(previous) + 1)
-    .findLast((id) => (loginIn(valueOf(deps, secret, id)) ?? login) !== login);
+  const fieldOf = (id: string | undefined, field: string) =>
+    jsonFields(valueOf(deps, secret, id)?.text ?? "")?.get(field);
+  const lastWithOther = (field: string, id: string | undefined): string | undefined => {
+    const [own, end] = [fieldOf(id, field), ids.indexOf((id === latest ? previous : id) ?? "")];
+    return ids.slice(0, end + 1).findLast((each) => (fieldOf(each, field) ?? own) !== own);
+  };
+  const otherUser = lastWithOther("username", latest);
+  const formerPasswords = (isRedis ? [latest, otherUser] : []).map((id) => {
+    const former = lastWithOther("password", id);
+    return fieldOf(former, "username") === fieldOf(id, "username") ? former : undefined;
+  });
+  return [otherUser, ...formerPasswords].filter((id) => id !== undefined);
 }
 
 /** Whether `after` has a run of an opaque part, or a credential where no parser finds it. */
