@@ -83,18 +83,21 @@ export async function repeatDeletions(
   });
   const orphans = revived.flatMap((secret) => allAsOrphans(view, secret, now));
   await storeOrphans(call, orphans);
-  const plan = (secret: SecretRecord): PlacementChange | undefined => {
-    const { placement } = secret;
-    if (placement === undefined || !isRevived(secret)) return undefined;
-    const others = placement.copies.filter((copy) => copy.region !== region);
-    if (others.length === 0) return { kind: "removed" };
-    const removals = others.map((copy) => owedCopy(copy, "remove", now));
-    const tombstone = { ...emptied(secret, now), placement: grown(placement, now, removals) };
-    return { kind: "document", secret: tombstone, values: [], policy: undefined };
-  };
+  const plan = (secret: SecretRecord): PlacementChange | undefined =>
+    secret.placement && isRevived(secret) ? deletionOf(secret, region, now) : undefined;
   await placeSecrets(
     call,
     revived.map(({ name }) => name),
     plan,
   );
+}
+
+/** Repeats the deletion by `region`. A tombstone stays until every other replica is removed. */
+export function deletionOf(secret: SecretRecord, region: string, now: EpochMs): PlacementChange {
+  const { placement } = secret;
+  const others = placement?.copies.filter((copy) => copy.region !== region) ?? [];
+  if (placement === undefined || others.length === 0) return { kind: "removed" };
+  const removals = others.map((copy) => owedCopy(copy, "remove", now));
+  const tombstone = { ...emptied(secret, now), placement: grown(placement, now, removals) };
+  return { kind: "document", secret: tombstone, values: [], policy: undefined };
 }

@@ -38,7 +38,9 @@ describe("a region and its standbys, whose clients go on creating and deleting",
    * deletion that one failover undoes and the next one repeats.
    */
   const standbySeeds =
-    SEED === undefined ? [2, 3, 4, 6, 13, 15, 28, 29, 37, 49, 55, 88, 350, 602, 1505] : seeds;
+    SEED === undefined
+      ? [2, 3, 4, 6, 13, 15, 28, 29, 37, 49, 55, 88, 350, 602, 1505, 600_584_485]
+      : seeds;
 
   it("leave nothing behind, and end with one primary and equal replicas", async () => {
     for (const seed of standbySeeds) {

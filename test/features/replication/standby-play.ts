@@ -49,8 +49,7 @@ export class StandbyPlay {
     };
   }
 
-  /** Resolves with the simulated milliseconds. */
-  static async run(seed: number, regions: readonly string[]): Promise<number> {
+  static async #open(seed: number, regions: readonly string[]): Promise<StandbyPlay> {
     const fleet = await FleetInProcess.open(...regions);
     const [origin, ...standbys] = fleet.regions;
     assert.ok(origin !== undefined);
@@ -63,13 +62,27 @@ export class StandbyPlay {
       await standby.call("SetStandIn", { region: origin.name, enabled: true });
     }
     await fleet.settle();
-    const play = new StandbyPlay(fleet, seed, principal);
+    return new StandbyPlay(fleet, seed, principal);
+  }
+
+  /** Plays these steps instead of random ones, and then checks the same. */
+  static async script(regions: readonly string[], act: (fleet: FleetInProcess) => Promise<void>) {
+    const play = await StandbyPlay.#open(1, regions);
+    const { network } = play.#fleet;
+    await act(play.#fleet);
+    play.#fleet.network = network;
+    await play.#end();
+  }
+
+  /** Resolves with the simulated milliseconds. */
+  static async run(seed: number, regions: readonly string[]): Promise<number> {
+    const play = await StandbyPlay.#open(seed, regions);
     try {
       for (let step = 0; step < steps; step += 1) {
         await play.#step([...play.#work, ...play.#events]);
       }
       await play.#end();
-      return fleet.clock.monotonicMs();
+      return play.#fleet.clock.monotonicMs();
     } catch (error) {
       throw new Error(`seed ${seed} fails after these steps:\n${play.#trace.join("\n")}`, {
         cause: error,

@@ -4,6 +4,7 @@ import { arnSuffix } from "../../../base/arn.ts";
 import { describeRefusal, RefusedError } from "../../../contract/errors/errors.ts";
 import type { RecordWrite } from "../../../core/machine/change-records.ts";
 import type { ForgottenTime } from "../../../core/machine/state-view.ts";
+import { deletionOf } from "../deleted-secrets.ts";
 import { missingVersions, offeredVersions, offerOf } from "../offered-secret.ts";
 import {
   judgeDocument,
@@ -217,10 +218,12 @@ function receiveRemoval(
     [...versions.values()].every(({ createdAt }) => createdAt > local.createdAt);
   const isDeleted = judged.kind === "take" && (versions.size === 0 || isSucceeded);
   const successor = { placement, versions: isDeleted ? undefined : versions, isForgotten: false };
+  const change: PlacementChange =
+    judged.kind === "take" ? { kind: "removed" } : deletionOf(local, context.from, context.now);
   return {
     name,
     answer: done,
-    placed: placedSecret(name, local, { kind: "removed" }),
+    placed: placedSecret(name, local, change),
     orphans: orphansLeftBehind(context, local, successor),
   };
 }
