@@ -142,6 +142,9 @@ describe("a month in a team's life", function () {
     await admin("cd mail; holdfast setup mail --yes", /Converted/);
     await otto("holdfast region readiness", /mail\/prod/, 1);
     await upgrade(eu);
+    await until("the standby has received the definition", () =>
+      otto("holdfast region readiness").then(Boolean, () => false),
+    );
     const invitation = await admin("holdfast region invite --standby 2>/dev/null");
     await adminIn(eu)(`holdfast region join ${invitation.trim()} --yes`);
     await admin("cd billing; holdfast setup billing --yes", /every machine.\nConverted/);

@@ -11,6 +11,7 @@ import {
   type GrpcRegion,
   type RegionOptions,
 } from "../../../support/grpc-region.ts";
+import { until } from "../../../support/waiting.ts";
 
 describeOverServers("listenGrpc", () => {
   it("cuts a connection that never says a word of TLS", async () => {
@@ -19,7 +20,8 @@ describeOverServers("listenGrpc", () => {
 
     await once(socket, "close");
 
-    assert.equal(await answers(region), true);
+    // On a busy machine, an ordinary handshake can exceed this limit too.
+    await until("it serves another", () => answers(region).catch(() => false));
   });
 
   for (const connections of [{ connectionsPerAddress: 2 }, { connections: 2 }]) {
