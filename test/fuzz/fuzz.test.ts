@@ -100,7 +100,7 @@ describe("the fuzz harness", () => {
     it(`names an input that never ends, ${how}`, async () => {
       const text =
         "import { workerData } from 'node:worker_threads';" +
-        `Atomics.store(new Int32Array(workerData.progress), 0, 4711); ${wait}`;
+        `new Int32Array(workerData.progress).set([4711, 1]); ${wait}`;
       const program = new URL(`data:text/javascript,${encodeURIComponent(text)}`);
       const target = faulty(() => undefined);
 

@@ -47,7 +47,8 @@ export async function runWatched(order: WatchedOrder): Promise<FuzzSummary> {
         // A busy machine gives the thread little at a time; what waits for ever uses no processor.
         idleLooks = used - usedBefore > stallMs * idleShare ? 0 : idleLooks + 1;
         usedBefore = used;
-        if (now !== runs) {
+        // The thread's own start is no input.
+        if (now !== runs || now === 0) {
           runs = now;
           idleLooks = 0;
           usedBefore = 0;
