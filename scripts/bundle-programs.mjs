@@ -133,6 +133,7 @@ function inputOptions() {
     plugins: [
       withSourceMaps(),
       withoutAzure(),
+      withoutYamlTracing(),
       withOwnProtoFiles(),
       withQuickAddressTest(),
       withMinifiedLibraries(),
@@ -218,6 +219,21 @@ function withoutAzure() {
       handler: (_name, importer = "") => (importer.includes("tedious") ? "empty:azure" : null),
     },
     load: { filter: { id: /^empty:/ }, handler: () => "module.exports = {};" },
+  };
+}
+
+/**
+ * yaml prints all that it parses, secret values included, if LOG_STREAM or LOG_TOKENS is set.
+ *
+ * @returns {import("rolldown").Plugin}
+ */
+function withoutYamlTracing() {
+  return {
+    name: "without-yaml-tracing",
+    load: {
+      filter: { id: /node_modules.yaml.dist.+\.js$/ },
+      handler: (path) => readFileSync(path, "utf8").replaceAll(/\w+\.env\.LOG_\w+/g, "false"),
+    },
   };
 }
 

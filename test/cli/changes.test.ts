@@ -335,6 +335,14 @@ describe("the commands that change many secrets", () => {
     assert.match((await apply("--yes")).stderr, /applied in 2\. Each batch is atomic/);
     assert.equal(await valueOf("many/500"), "s3cret");
   });
+
+  it("print no value if a debugging variable of the YAML parser is set", async () => {
+    const environment = { LOG_STREAM: "stdout", LOG_TOKENS: "1" };
+
+    await holdfast("apply - --yes", { stdin: "- name: quiet\n  value: s3cret", environment });
+
+    assert.equal(await valueOf("quiet"), "s3cret");
+  });
 });
 
 describe("a file of changes", () => {
