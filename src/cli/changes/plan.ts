@@ -76,7 +76,11 @@ async function check(
   }
   // The server checks environments last, and only one batch shows it the final state.
   const environments = length === 1 ? { lists: [], onHidden: () => undefined } : undefined;
-  await applyChanges(client, changes, { dryRun: true, check: environments }).catch(
+  using progress = showProgress("Checking", changes.length);
+  const onProgress = (done: number): void => {
+    progress.update(done);
+  };
+  await applyChanges(client, changes, { dryRun: true, check: environments, onProgress }).catch(
     (error: unknown) => {
       if (!isCallError(error)) throw error;
       if (error.code === "environments_broken") printWarning(error.message, self);
