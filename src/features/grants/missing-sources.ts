@@ -20,25 +20,36 @@ export async function missingSources(
   holder: string,
   { prefix, level }: Grant,
 ): Promise<readonly string[]> {
-  const { group, clock } = call.deps;
   const [grantee] = callersNamed(call.deps, holder);
-  if (grantee === undefined || !prefix.endsWith("/")) return [];
+  if (grantee === undefined) return [];
+  // The grant is committed, so a deadline must not fail the call.
+  const slices = new WorkSlices(call.deps.clock, Infinity);
+  const operation = level === "list" ? "DescribeSecret" : "GetSecretValue";
+  const missing: string[] = [];
+  for (const source of await outsideSources(call, prefix, slices)) {
+    if (slices.isOver()) await slices.rest();
+    if (lacksAllow(call, grantee, operation, source)) missing.push(source);
+  }
+  return missing.sort();
+}
+
+/** The folders and secrets outside `prefix` from which the environments in it take values. */
+export async function outsideSources(
+  call: OperationCall,
+  prefix: string,
+  slices: WorkSlices,
+): Promise<ReadonlySet<string>> {
+  const sources = new Set<string>();
+  if (!prefix.endsWith("/")) return sources;
   const range = { index: "environment", direction: "ascending", after: undefined } as const;
   const lookup = { ...range, prefix: environmentTerm(prefix), limit: maxChecked };
-  // The grant is committed, so a deadline must not fail the call.
-  const slices = new WorkSlices(clock, Infinity);
-  const operation = level === "list" ? "DescribeSecret" : "GetSecretValue";
-  const isMissing = new Map<string, boolean>();
-  for (const { name } of await group.view.indexed(lookup)) {
+  for (const { name } of await call.deps.group.view.indexed(lookup)) {
     if (slices.isOver()) await slices.rest();
     for (const source of allSourcesOf(call, name)) {
-      if (source.startsWith(prefix) || isMissing.has(source)) continue;
-      if (isMissing.size < maxChecked) {
-        isMissing.set(source, lacksAllow(call, grantee, operation, source));
-      }
+      if (!source.startsWith(prefix) && sources.size < maxChecked) sources.add(source);
     }
   }
-  return [...isMissing.keys()].filter((source) => isMissing.get(source)).sort();
+  return sources;
 }
 
 function isFolder(source: string): boolean {

@@ -1,6 +1,6 @@
 // What is left after access to a folder is taken away: each way in which the holder still reaches
 // it, with the command that closes that way. A message names only what the caller may see.
-import { actionsOfLevel } from "../../core/access/grant-policy.ts";
+import { actionsOfLevel, rankOf } from "../../core/access/grant-policy.ts";
 import { overlaps, prefixText, secretOf } from "../../core/access/grant-scope.ts";
 import type { Principal } from "../../core/access/principal.ts";
 import { prefixesOf } from "../../core/access/statement-prefixes.ts";
@@ -33,6 +33,8 @@ import { secretRequirements } from "../../core/services/secrets/requirements.ts"
 import { closingCommand, givenBy, maySeeGrant } from "./given-grants.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { isInForce } from "./folders.ts";
+import { outsideSources } from "./missing-sources.ts";
 import { remainingRules } from "./remaining-rules.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -175,6 +177,25 @@ class Search {
     for (const each of await givenBy(this.#call, holder, prefix, grants)) {
       this.messages.add(
         `${this.#holder} gave ${each.name}, which stays. To end it: ${each.command}`,
+      );
+    }
+    if (grants.length > 0) await this.#trySources();
+  }
+
+  /** `--with-sources` makes separate grants, which still open the values that are inherited. */
+  async #trySources(): Promise<void> {
+    const { holder, prefix, keeps = "" } = this.#revoked;
+    const { access, clock } = this.#call.deps;
+    if (rankOf(keeps) >= rankOf("read")) return;
+    const sources = await outsideSources(this.#call, prefix, this.#slices);
+    const names = holdersNamed(access.known.records, holder).map(({ name }) => name);
+    for (const { grant } of names.flatMap((name) => access.known.grantsOf(name))) {
+      const source = prefixText(grant.prefix);
+      if (!sources.has(source) || grant.level === keeps || !isInForce(grant, clock.now())) continue;
+      this.messages.add(
+        maySeeGrant(this.#call, grant, "")
+          ? `${this.#holder} can still ${grant.level} ${source}, a source of ${prefix}. If they need it for nothing else: ${closingCommand(this.#holder, grant)}`
+          : `${this.#holder} can still reach a source of ${prefix} through ${this.#hidden("a grant")}`,
       );
     }
   }

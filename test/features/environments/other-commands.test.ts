@@ -176,6 +176,27 @@ describe("an environment", () => {
     assert.deepEqual(grants.map(({ level }) => level).sort(), ["list", "list", "write"]);
   });
 
+  it("names the grants on its sources that outlast a revoked or lowered grant", async () => {
+    const space = await application(node);
+    const { client } = node;
+    const holder = space.named("user/former-APP");
+    await client.createPrincipal({ principal: holder });
+    const warnings = async (line: string) => (await space.type(`access ${line}`)).stderr;
+    await space.ok(`access grant ${holder} write APP/dev/ --with-sources`);
+
+    assert.doesNotMatch(await warnings(`grant ${holder} read APP/dev/`), /source/);
+    assert.match(await warnings(`grant ${holder} list APP/dev/`), /still read APP\/base\/, a so/);
+    const manager = await space.as("manager", "manage APP/dev/");
+    const { stderr } = await manager.type(`access revoke ${holder} APP/dev/`);
+    assert.match(stderr, /a grant that you may not see/);
+    assert.doesNotMatch(stderr, /keys/);
+
+    await space.ok(`access grant ${holder} read APP/dev/`);
+    const advice = await warnings(`revoke ${holder} APP/dev/`);
+    for (const [, line = ""] of advice.matchAll(/: holdfast (.*)/g)) await space.ok(line);
+    assert.deepEqual((await client.listGrants({ holder })).grants, []);
+  });
+
   it("is granted in its application, but not with a source that has other environments", async () => {
     const space = await application(node);
     const secretString = space.named('{"include":["APP/","APP/keys/"]}');
