@@ -448,6 +448,7 @@ export const publicRows: {
     on: "secret",
     audit: ["secretId", "rotationLambdaArn"],
     retry: "once",
+    isRelayed: true,
   },
   RetryRotation: { kind: "write", on: "secret", audit: ["secretId"] },
   AbandonRotation: { kind: "write", on: "secret", audit: ["secretId"] },

@@ -5,7 +5,23 @@ import { createClient } from "redis";
 import { redisServer } from "../../support/redis-server.ts";
 import { until } from "../../support/waiting.ts";
 import { postgres } from "../leases/databases/servers.ts";
-import { leasingNode, type Commands } from "../leases/leasing-node.ts";
+import {
+  commandsIn,
+  leasingNode,
+  type Commands,
+  type LeasingNode,
+} from "../leases/leasing-node.ts";
+
+function loginsIn(node: LeasingNode, place: object) {
+  return {
+    create: (name: string, fields: object) =>
+      node.client.createSecret({ name, secretString: JSON.stringify({ ...place, ...fields }) }),
+    settled: (name: string) =>
+      until("it has rotated", async () =>
+        /State: +succeeded/.test(await node.holdfast(`rotation show ${name}`)),
+      ),
+  };
+}
 
 async function takeOver(person: Commands, report: string, name: string): Promise<void> {
   const advice = new RegExp(`take it over: holdfast (.* ${name} .*)`).exec(report)?.[1];
@@ -20,8 +36,7 @@ describe("a leaver who knows the password of an alternating user", () => {
     await using node = await leasingNode();
     const { client } = node;
     const loginOf = (username: string) => ({ username, password: `${username}-4711-first` });
-    const create = (name: string, fields: object) =>
-      client.createSecret({ name, secretString: JSON.stringify({ ...server.place, ...fields }) });
+    const { create } = loginsIn(node, server.place);
     const { arn: masterarn } = await create("admin", { username: "postgres", password: "root" });
     const leaver = await node.user("lee");
     await node.holdfast("access grant lee read notes/");
@@ -62,15 +77,7 @@ describe("a leaver who knows the password of an alternating user", () => {
     await using server = await postgres(this, "Debian's");
     await using node = await leasingNode();
     const login = { username: "shop", password: "shop-4711-first" };
-    const create = (name: string, fields: object) =>
-      node.client.createSecret({
-        name,
-        secretString: JSON.stringify({ ...server.place, ...fields }),
-      });
-    const settled = (name: string) =>
-      until("it has rotated", async () =>
-        /State: +succeeded/.test(await node.holdfast(`rotation show ${name}`)),
-      );
+    const { create, settled } = loginsIn(node, server.place);
     const { arn: masterarn } = await create("db/admin", { username: "postgres", password: "root" });
     await server.admin(`CREATE USER shop PASSWORD '${login.password}'`);
     await create("db/shop", { ...login, masterarn });
@@ -102,6 +109,40 @@ describe("a leaver who knows the password of an alternating user", () => {
   });
 });
 
+describe("a leaver who configured a rotation in another region", () => {
+  it("has it checked there, and started only if it will work", async function () {
+    await using server = await postgres(this, "Debian's");
+    await using near = await leasingNode();
+    await using far = await leasingNode({ region: "eu-west-1" });
+    await far.holdfast(`region join ${(await near.holdfast("region invite")).trim()}`);
+    await near.client.shareIdentities({ region: "eu-west-1" });
+    const { token } = await near.holder("pat");
+    await near.holdfast("access grant pat manage db/");
+    const { create } = loginsIn(far, server.place);
+    const users = ["sound", "locked"];
+    for (const username of users) {
+      await server.admin(`CREATE USER ${username} PASSWORD '${username}-4711-first'`);
+      await create(`db/${username}`, { username, password: `${username}-4711-first` });
+    }
+    await far.client.followIdentities({ region: "us-east-1" });
+    const pat = commandsIn({ ...far.environment, HOLDFAST_TOKEN: token });
+    await until("pat is known there", () => pat.login("db/sound").then(Boolean, () => false));
+    for (const name of users.map((each) => `db/${each}`)) {
+      await pat.says(0, `secret rotate ${name} --function postgres-single-user --every 30`);
+      await until("it has rotated", async () =>
+        /State: +succeeded/.test(await pat.says(0, `rotation show ${name}`)),
+      );
+      await pat.login(name);
+    }
+    await server.admin("ALTER USER locked NOLOGIN");
+
+    const report = await near.says(1, "access offboard user/pat --rotate");
+
+    assert.deepEqual(report.match(/\S+ was not rotated/g), ["db/locked was not rotated"], report);
+    assert.match(report, /db\/sound.* started/);
+  });
+});
+
 describe("a leaver who configured the rotation of a Redis user", () => {
   it("is listed until their password stops working, and jams no rotation", async function () {
     await using server = await redisServer(this);
@@ -113,15 +154,7 @@ describe("a leaver who configured the rotation of a Redis user", () => {
       await (await client.connect()).sendCommand(command.split(" "));
       client.destroy();
     };
-    const create = (name: string, fields: object) =>
-      node.client.createSecret({
-        name,
-        secretString: JSON.stringify({ ...server.place, ...fields }),
-      });
-    const settled = (name: string) =>
-      until("it has rotated", async () =>
-        /State: +succeeded/.test(await node.holdfast(`rotation show db/${name}`)),
-      );
+    const { create, settled } = loginsIn(node, server.place);
     const { arn: masterarn } = await create("db/admin", server.superuser);
     const kim = await node.holder("kim");
     await node.holdfast("access grant kim manage db/");
@@ -131,7 +164,7 @@ describe("a leaver who configured the rotation of a Redis user", () => {
       await send(server.superuser, `ACL SETUSER ${username} on >first-4711 ${rights}`);
       await create(`db/${username}`, { username, password: "first-4711", masterarn });
       await kim.says(0, `secret rotate db/${username} --function redis-single-user --every 30`);
-      await settled(username);
+      await settled(`db/${username}`);
       known.push({ username, password: (await kim.login(`db/${username}`)).password });
     }
 
@@ -139,12 +172,12 @@ describe("a leaver who configured the rotation of a Redis user", () => {
 
     assert.deepEqual(report.match(/\S+ was not rotated/g), ["db/weak was not rotated"]);
     await takeOver(node, report, "db/weak");
-    await Promise.all(["strong", "weak"].map(settled));
+    await Promise.all(["db/strong", "db/weak"].map(settled));
     assert.match(
       await node.says(0, "access offboard user/kim --rotate"),
       /weak#password \(the prev/,
     );
-    await settled("weak");
+    await settled("db/weak");
     for (const login of known) await assert.rejects(send(login, "PING"), /WRONGPASS/);
     await node.client.deleteSecret({ secretId: "db/strong" });
     assert.match(
@@ -158,11 +191,11 @@ describe("a leaver who configured the rotation of a Redis user", () => {
     const { username, password } = await lou.login("db/weak");
     for (const strategy of ["single-user", "alternating-users"]) {
       await node.holdfast(`secret rotate db/weak --function redis-${strategy}`);
-      await settled("weak");
+      await settled("db/weak");
     }
     await send({ username, password }, "PING");
     assert.match(await node.says(0, "access offboard user/lou --rotate"), /the previous login/);
-    await settled("weak");
+    await settled("db/weak");
     await assert.rejects(send({ username, password }, "PING"), /WRONGPASS/);
     assert.match(await node.says(0, "access offboard user/lou --dry-run"), /Verdict: clear/);
   });
