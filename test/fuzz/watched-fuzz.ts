@@ -1,6 +1,7 @@
 // Runs a target in a thread and looks at it now and then: an input that holds its thread for good
 // is a failure like any other, though nothing after it can run.
 import { Worker } from "node:worker_threads";
+import { hangMs } from "../support/waiting.ts";
 import { Chance } from "./chance.ts";
 import type { WorkerOrder } from "./fuzz-worker.ts";
 import { describeFailure, type FuzzSummary } from "./run-fuzz.ts";
@@ -31,6 +32,7 @@ export async function runWatched(order: WatchedOrder): Promise<FuzzSummary> {
   const seen = new Int32Array(progress);
   const workerData: WorkerOrder = { target: target.name, seed, inputs, from, progress };
   const worker = new Worker(program, { workerData });
+  const startsBy = performance.now() + hangMs;
   let watch: NodeJS.Timeout | undefined;
   try {
     return await new Promise<FuzzSummary>((resolve, reject) => {
@@ -47,8 +49,8 @@ export async function runWatched(order: WatchedOrder): Promise<FuzzSummary> {
         // A busy machine gives the thread little at a time; what waits for ever uses no processor.
         idleLooks = used - usedBefore > stallMs * idleShare ? 0 : idleLooks + 1;
         usedBefore = used;
-        // The thread's own start is no input.
-        if (now !== runs || now === 0) {
+        const isStarting = now === 0 && performance.now() < startsBy;
+        if (now !== runs || isStarting) {
           runs = now;
           idleLooks = 0;
           usedBefore = 0;
