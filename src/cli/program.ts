@@ -1,11 +1,12 @@
 // The command line as a whole: top-level commands, global options, and how a failure is reported.
 // Commands are declared in commands/, and a file there loads only when the arguments name it.
+import { debuglog } from "node:util";
 import { Command, CommanderError, Help, Option } from "commander";
 import { packageVersion } from "../base/package-folder.ts";
 import { hasColour, printEscaped, styled } from "../base/terminal.ts";
 import { quotedCommand } from "../contract/commands/remedy.ts";
 import { group, isListed, subcommand, type CliCommand } from "./core/command.ts";
-import { exitCodes, mayBeMistyped, reportFailure, reportUsage } from "./core/errors.ts";
+import { exitCodes, mayBeMistyped, reportFailure, reportUsage, UsageError } from "./core/errors.ts";
 import { formatOf, formats, printWarning } from "./core/output.ts";
 
 type Loader = () => Promise<{ readonly commands: readonly CliCommand[] }>;
@@ -135,6 +136,7 @@ export async function runProgram(args: readonly string[]): Promise<number> {
   };
   program.hook("preAction", (_program, command) => {
     onCommand(command);
+    requireUntracedChildren(command);
     warnOfSecondEnvironment(command, words);
   });
   reportErrorsTo(program, onCommand);
@@ -147,6 +149,14 @@ export async function runProgram(args: readonly string[]): Promise<number> {
     const { nearMatches } = await import("./guesses/names.ts");
     return reportFailure(error, current, await nearMatches(current));
   }
+}
+
+/** A running process cannot turn that trace off. */
+function requireUntracedChildren(command: Command): void {
+  if (!["run", "agent"].includes(command.name()) || !debuglog("child_process").enabled) return;
+  throw new UsageError(
+    'NODE_DEBUG includes child_process, so Node.js would print the secrets. Set it only for your program, as in "env NODE_DEBUG=child_process PROGRAM".',
+  );
 }
 
 function warnOfSecondEnvironment(command: Command, words: readonly string[]): void {

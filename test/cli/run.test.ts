@@ -57,6 +57,17 @@ describe("giving secrets to a program", () => {
   }
 
   describe("holdfast run", () => {
+    it("does not let Node.js print the environment of the program", async () => {
+      const debugging = (NODE_DEBUG: string) =>
+        finished(runLine("--env ONE=db#password", "echo started"), { NODE_DEBUG });
+
+      const { stderr } = await debugging("app,child*");
+
+      assert.doesNotMatch(stderr, /s3cret/);
+      assert.match(stderr, /NODE_DEBUG.*child_process/);
+      assert.equal((await debugging("app")).stdout, "started\n");
+    });
+
     it("sets variables from every source, and removes Holdfast's credentials", async () => {
       writeFileSync(join(node.folder, "app.env"), `\ufeffFILE=${arn}:password::\r\nPLAIN=db\r\n`);
       const flags = `--no-mask --from app --from-prefix p/ --env ONE=db#password --env-file app.env`;
