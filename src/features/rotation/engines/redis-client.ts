@@ -19,7 +19,7 @@ export interface RedisLogin extends Login {
 }
 
 export async function openRedis(login: RedisLogin, signal: AbortSignal): Promise<RedisClient> {
-  const { createClient } = await import("redis");
+  const { createClient, ConnectionTimeoutError } = await import("redis");
   const context = { login, secrets: [login.password], failureOf };
   const { host, port, username, password, certificateNames = [host] } = login;
   const place = { host, port, connectTimeout: connectLimitMs, reconnectStrategy: false } as const;
@@ -44,6 +44,10 @@ export async function openRedis(login: RedisLogin, signal: AbortSignal): Promise
   try {
     await client.connect();
   } catch (error) {
+    // A server without TLS takes the handshake for the start of a command, and waits.
+    if (login.tls !== "off" && error instanceof ConnectionTimeoutError) {
+      error.message += `. If the server has no TLS, set "ssl": false in the secret of this user.`;
+    }
     throw failureFrom(error, context);
   }
   return {
