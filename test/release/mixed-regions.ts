@@ -96,6 +96,30 @@ function describeRegions(version: Version, older: string): void {
     });
 
     if (older === primaryRegion && version === "0.5.0") {
+      it("doubt a rotated password, whose predecessor that release does not check", async () => {
+        const options = optionsFromEnvironment(environmentOf(primaryRegion));
+        using client = new HoldfastClient(options);
+        const [principal, secretId] = ["user/lee", "cache/login"];
+        await client.createSecret({ name: secretId, secretString: "first-4711" });
+        await client.createPrincipal({ principal });
+        await client.putGrant({ holder: principal, level: "read", prefix: "cache/" });
+        const { token = "" } = await client.createToken({ principal });
+        using leaver = new HoldfastClient({ ...options, token });
+        await leaver.getSecretValue({ secretId });
+        await client.rotateSecret({ secretId, rotationLambdaArn: "random-value" });
+        using replica = new HoldfastClient(optionsFromEnvironment(environmentOf(replicaRegion)));
+        await until("it has rotated", () =>
+          replica
+            .getSecretValue({ secretId, versionStage: "AWSPREVIOUS" })
+            .then(Boolean, () => false),
+        );
+
+        const offboard = `access offboard ${principal}`;
+        await assert.rejects(holdfast(replicaRegion, offboard), /earlier release.*cache\/login/);
+        const { Verdict } = await holdfast(replicaRegion, `${offboard} --accept ${secretId}`);
+        assert.equal(Verdict, "clear");
+      });
+
       it("reject a proposal in the earlier release, and do not apply it", async () => {
         for (const line of ["set -e app/ A=new --propose --reason why", "proposal list"]) {
           const result = runCli(holdfastProgram, line.split(" "), environmentOf(primaryRegion));

@@ -9,6 +9,8 @@ export class Acceptance {
   readonly names: readonly string[] | undefined;
   readonly #rows = new Map<string, { Name: string; What: string }>();
   readonly #unused: Set<string>;
+  readonly #ofGaps = new Set<string>();
+  readonly #withheld = new Set<string>();
 
   constructor(names: readonly string[] = []) {
     this.names = names.length > 0 ? names : undefined;
@@ -20,7 +22,13 @@ export class Acceptance {
   }
 
   get notes(): readonly string[] {
-    return [...this.#unused].map((name) => `${name} names no row or gap that can be accepted.`);
+    return [
+      ...[...this.#unused].map((name) => `${name} names no row or gap that can be accepted.`),
+      ...[...this.#withheld].map(
+        (name) =>
+          `Only the gap of ${name} is accepted. To accept its rows too, give the name twice.`,
+      ),
+    ];
   }
 
   /** Whether it is accepted, in which case it is added to `rows`. */
@@ -31,10 +39,19 @@ export class Acceptance {
     return true;
   }
 
+  /** Like `takes`, but a name that was given for a gap does not also hide what is known. */
+  takesFinding(name: string, what: string): boolean {
+    const isOnce = this.names?.filter((each) => each === name).length === 1;
+    if (!isOnce || !this.#ofGaps.has(name)) return this.takes(name, what);
+    this.#withheld.add(name);
+    return false;
+  }
+
   /** The secrets of a gap that are not accepted. A folder stands for all those beneath it. */
   remaining(secrets: Iterable<string>, what: string): string[] {
     return [...secrets].filter((name) => {
       const folder = this.names?.find((each) => each.endsWith("/") && name.startsWith(each));
+      this.#ofGaps.add(folder ?? name);
       return !this.takes(name, what, folder);
     });
   }

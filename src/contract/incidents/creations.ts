@@ -124,11 +124,12 @@ export async function creations(
     if (Command !== undefined) rows.set(Kind + Name, { Kind, Name, Region: region, Command });
   }
   for (const [Region, rotations] of listed.byRegion) {
+    const check = Region === inquiry.nearest ? "Check" : `In ${Region}, check`;
     for (const [Name, { command }] of rotations) {
       const [Kind, Command] = ["rotation", commandLine("rotation cancel", Name)];
       rows.set(Kind + Name, { Kind, Name, Region, Command });
       inquiry.notes.add(
-        `They configured the rotation of ${Name}. Check its value, and take it over: ${command}`,
+        `They configured the rotation of ${Name}. ${check} its value, and take it over: ${command}`,
       );
     }
   }

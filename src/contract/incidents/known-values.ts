@@ -34,6 +34,8 @@ export interface KnownValues {
   readonly exposures: readonly Exposure[];
   /** By digest: where that part was last seen. */
   readonly sources: ReadonlyMap<string, readonly [Sighting, ValuePart]>;
+  /** The primary region of each rotated secret that they have seen. */
+  readonly rotated: ReadonlyMap<string, string>;
 }
 
 const urgency = Object.keys(exposedStates);
@@ -51,10 +53,11 @@ export async function knownValues(
   );
   await search.compare(activities.flatMap((each) => sightingIn(each, applied)));
   await search.findCopies();
-  const { exposures, sources } = search;
+  const { exposures, sources, rotated } = search;
   return {
     exposures: [...exposures.keys()].sort().flatMap((key) => exposures.get(key) ?? []),
     sources,
+    rotated,
   };
 }
 
@@ -71,6 +74,7 @@ function sightingIn(
 class Search {
   readonly exposures = new Map<string, Exposure>();
   readonly sources = new Map<string, readonly [Sighting, ValuePart]>();
+  readonly rotated = new Map<string, string>();
   readonly #inquiry: Inquiry;
   readonly #acceptance: Acceptance;
   /** The key of each region's digests, and the digests under each key. */
@@ -124,6 +128,7 @@ class Search {
       this.#seenIn.set(`${digest} ${seen.name}`, [seen, part]);
       this.sources.set(digest, [seen, part]);
     }
+    if (version.hasRotation) this.rotated.set(seen.name, version.primaryRegion ?? "");
     const state = version.isUnverified ? "unverified" : (version.state as Exposure["state"]);
     this.#add({ name: seen.name, state, secret: version, seen, parts: [] });
   }

@@ -13,9 +13,10 @@ import {
   type Row,
 } from "./inquiry.ts";
 import { isoTime } from "./coverage.ts";
-import { byCredential, placesIn, type Credential } from "./credentials.ts";
+import { byCredential, placesIn, someOf, type Credential } from "./credentials.ts";
 import { knownValues, type Exposure, type KnownValues } from "./known-values.ts";
 import { creations, type Configured } from "./creations.ts";
+import { rotateExposed } from "./rotate-exposed.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 
 export interface OffboardOptions {
@@ -29,9 +30,6 @@ export interface OffboardOptions {
 /** How long a follower may take to receive the revocations, before it makes them itself. */
 const replication = { attempts: 12, intervalMs: 250 };
 
-/** How long the first of two rotations may take. */
-const firstRotation = { attempts: 120, intervalMs: 500 };
-
 interface Findings {
   /** The person's names. More are added while they are being offboarded. */
   readonly names: Set<string>;
@@ -40,6 +38,8 @@ interface Findings {
   /** In a dry run: the leased secrets of which they hold a login. */
   readonly logins: Map<string, Row>;
   readonly configured: Configured;
+  /** The regions that run a release before 0.6.0. */
+  readonly earlierReleases: Set<string>;
   isKnown: boolean;
   isRecorded: boolean;
   unmatched?: string | undefined;
@@ -59,6 +59,7 @@ export async function offboard(
     remaining: new Map(),
     logins: new Map(),
     configured: { byRegion: new Map(), partial: new Set(), takenOver: new Set() },
+    earlierReleases: new Set(),
     isKnown: false,
     isRecorded: false,
   };
@@ -74,9 +75,11 @@ export async function offboard(
   const known = await knownValues(inquiry, activities, acceptance);
   const exposures: Rotated[] = [];
   for (const exposure of withoutSettings(inquiry, known.exposures, options)) {
-    if (acceptance.takes(exposure.name, exposedStates[exposure.state])) continue;
-    exposures.push({ ...exposure, rotation: await rotation(inquiry, exposure, found, options) });
+    if (isAccepted(acceptance, exposure)) continue;
+    const rotation = await rotateExposed(inquiry, exposure, found.configured, options);
+    exposures.push({ ...exposure, rotation });
   }
+  doubtEarlierReleases(inquiry, found, known, acceptance);
   const logins = [...found.logins.values()];
   const credentials = [
     ...logins.map(loginRow),
@@ -86,7 +89,7 @@ export async function offboard(
   const remaining = [
     ...found.remaining.values(),
     ...(await creations(inquiry, activities, names, found.configured)),
-  ].filter(({ Name, Kind }) => !acceptance.takes(String(Name), String(Kind)));
+  ].filter(({ Name, Kind }) => !acceptance.takesFinding(String(Name), String(Kind)));
   const tables = [
     { name: "Revoked", title: dryRun ? "Would be revoked" : "Revoked", rows: revoked },
     { name: "Remaining", title: "Created by them, and not removed", rows: remaining },
@@ -98,6 +101,34 @@ export async function offboard(
     (dryRun ? revoked.length : 0) + remaining.length + credentials.length,
     acceptance,
   );
+}
+
+/** A version that is lost or may not be checked is both a gap and a row. */
+function isAccepted(acceptance: Acceptance, { name, state }: Exposure): boolean {
+  return state === "unknown" || state === "denied"
+    ? acceptance.takes(name, exposedStates[state])
+    : acceptance.takesFinding(name, exposedStates[state]);
+}
+
+function doubtEarlierReleases(
+  { problems }: Inquiry,
+  { earlierReleases }: Findings,
+  { rotated, exposures }: KnownValues,
+  acceptance: Acceptance,
+): void {
+  const listed = new Set(
+    exposures.filter(({ state }) => state !== "plain").map(({ name }) => name),
+  );
+  for (const region of earlierReleases) {
+    const own = [...rotated.keys()].filter(
+      (name) => rotated.get(name) === region && !listed.has(name),
+    );
+    const names = acceptance.remaining(own, "a previous password was not checked");
+    if (names.length === 0) continue;
+    problems.add(
+      `${region} runs an earlier release, which overlooks a previous Redis password that still works. Upgrade it, or use --accept for those that are no Redis logins: ${someOf(names)}.`,
+    );
+  }
 }
 
 function unknown(who: string, { unmatched }: Findings, { dryRun }: OffboardOptions): string {
@@ -159,6 +190,7 @@ function noteFindings(found: Findings, Region: string, response: Response<"Offbo
   for (const each of response.remaining) noteRemaining(found, Region, each);
   noteLogins(found, Region, response);
   noteConfigured(found.configured, Region, response);
+  if (response.hasAllRotations === undefined) found.earlierReleases.add(Region);
   found.isKnown ||= response.isKnown === true;
   found.isRecorded ||= response.isRecorded === true;
   found.unmatched ??= response.unmatched;
@@ -292,73 +324,4 @@ function credentialRow({ digests, holders }: Credential<Rotated>, { sources }: K
 function loginRow({ Name = "", Knows = "", Rotation = "" }: Row): Row {
   const [Seen, StillIn] = [[String(Name)], [String(Knows)]];
   return { Seen, How: ["read"], When: "", StillIn, Rotation: [String(Rotation)] };
-}
-
-async function rotation(
-  inquiry: Inquiry,
-  { name: secretId, secret: version, state }: Exposure,
-  { configured }: Findings,
-  { rotate, dryRun }: OffboardOptions,
-): Promise<string> {
-  if (version.primaryRegion === undefined) {
-    inquiry.problems.add("Some secrets could not be checked: you may not describe them.");
-    return "unknown";
-  }
-  if (version.isDeleted) return "scheduled for deletion";
-  if (!version.hasRotation) return "none";
-  if (!rotate || dryRun) return "available";
-  const region = version.primaryRegion;
-  const isTheirs = configured.byRegion.get(region)?.get(secretId)?.losesAccess === true;
-  if (isTheirs && ((await failsCheck(inquiry, region, secretId)) ?? version.hasAlternatingUsers)) {
-    inquiry.problems.add(
-      `${secretId} was not rotated, because its rotation runs as them and would fail. Take it over, then offboard them again.`,
-    );
-    return "failed to start";
-  }
-  const start = async (): Promise<string> => {
-    const clientRequestToken = crypto.randomUUID();
-    await inquiry.call(region, "RotateSecret", { secretId, clientRequestToken });
-    return clientRequestToken;
-  };
-  try {
-    const versionId = await start();
-    // One rotation only makes the current login the previous one, which goes on working.
-    if (!version.hasAlternatingUsers || state === "previous") return "started";
-    inquiry.notes.add(
-      `${secretId} is rotated twice, because its previous password works too. Theirs works until the second rotation ends, and running programs must then fetch the new login.`,
-    );
-    if (await becomesCurrent(inquiry, region, { name: secretId, versionId })) await start();
-    else {
-      inquiry.problems.add(
-        `${secretId} needs a second rotation, but the first has not finished. See ${quotedCommand("rotation show", secretId)}, then offboard them again.`,
-      );
-    }
-    return "started";
-  } catch (error) {
-    inquiry.fail(`Cannot rotate ${secretId}`, error);
-    return "failed to start";
-  }
-}
-
-/** A failed rotation would stand in the way of the take-over. Undefined if it cannot be checked. */
-async function failsCheck(
-  inquiry: Inquiry,
-  region: string,
-  secretId: string,
-): Promise<boolean | undefined> {
-  const result = await inquiry.call(region, "CheckRotation", { secretId }).catch(() => undefined);
-  return result?.findings.some(({ verdict, copy }) => verdict === "fails" && copy === undefined);
-}
-
-async function becomesCurrent(
-  inquiry: Inquiry,
-  region: string,
-  version: { readonly name: string; readonly versionId: string },
-): Promise<boolean> {
-  for (let attempt = 0; attempt < firstRotation.attempts; attempt += 1) {
-    await pause(firstRotation.intervalMs);
-    const { versions } = await inquiry.call(region, "CompareVersions", { versions: [version] });
-    if (versions[0]?.state === "current") return true;
-  }
-  return false;
 }

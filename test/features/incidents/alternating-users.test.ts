@@ -139,7 +139,9 @@ describe("a leaver who configured a rotation in another region", () => {
     const report = await near.says(1, "access offboard user/pat --rotate");
 
     assert.deepEqual(report.match(/\S+ was not rotated/g), ["db/locked was not rotated"], report);
+    assert.match(report, /was not rotated.*not permitted to log in/);
     assert.match(report, /db\/sound.* started/);
+    assert.match(report, /In eu-west-1, check its value, and take it over/);
   });
 });
 
@@ -184,6 +186,21 @@ describe("a leaver who configured the rotation of a Redis user", () => {
       await node.says(0, "access offboard user/kim --dry-run"),
       /secret restore db\/strong[^]*Credentials to change: none/,
     );
+
+    // A manual change of the newer password leaves the older one.
+    const max = await node.holder("max");
+    await node.holdfast("access grant max read db/weak");
+    const older = { username: "weak", password: (await max.login("db/weak")).password };
+    await node.holdfast("secret rotate db/weak");
+    await settled("db/weak");
+    const newer = (await node.login("db/weak")).password;
+    await send(server.superuser, `ACL SETUSER weak >manual-4711 <${newer}`);
+    await node.holdfast("secret set db/weak password=manual-4711");
+    await send(older, "PING");
+    assert.match(await node.says(0, "access offboard user/max --rotate"), /the previous login/);
+    await settled("db/weak");
+    await assert.rejects(send(older, "PING"), /WRONGPASS/);
+    assert.match(await node.says(0, "access offboard user/max --dry-run"), /Verdict: clear/);
 
     // A switch to alternating users leaves the first user both of its passwords.
     const lou = await node.holder("lou");

@@ -149,6 +149,22 @@ describe("the verdict on a leaver", () => {
     await untilAudited(node, ["old/purged", "old/kept"]);
   });
 
+  it("does not accept a value that they know with a lost version of its secret", async () => {
+    const [leaver, name] = [await reader("gus", "again/"), "again/KEY"];
+    await node.client.createSecret({ name, secretString: "first-Zq81mK4t" });
+    await leaver.getSecretValue({ secretId: name });
+    await node.client.deleteSecret({ secretId: name, forceDeleteWithoutRecovery: true });
+    await node.client.createSecret({ name, secretString: "second-Lw97pR2x" });
+    await leaver.getSecretValue({ secretId: name });
+
+    const once = await reportOf(node, `access offboard user/gus ${accepting([name])}`);
+    const twice = await reportOf(node, `access offboard user/gus ${accepting([name, name])}`);
+
+    assert.deepEqual([once.Verdict, ...namesIn(once.Secrets)], ["findings", name]);
+    assert.match(once.Notes.join(), /give the name twice/);
+    assert.equal(twice.Verdict, "clear");
+  });
+
   it("names each mark that was made by hand, which a promotion leaves behind", async () => {
     const names = Array.from({ length: 22 }, (_, at) => `KEY_${at}`);
     await node.holdfast(`set --plain ${names.join("=dummy ")}=dummy -e hand/dev/`);

@@ -85,11 +85,15 @@ function otherLoginIds(deps: ServiceDeps, secret: SecretRecord, current: OpenedV
     return ids.slice(0, end + 1).findLast((each) => (fieldOf(each, field) ?? own) !== own);
   };
   const otherUser = lastWithOther("username", latest);
-  const formerPasswords = (isRedis ? [latest, otherUser] : []).map((id) => {
+  // Only a rotation is known to remove passwords, so each since the last one may have stayed.
+  const rotatedAt = rotation?.rotatedAt ?? Infinity;
+  const last = [...versions.values()].findLastIndex(({ createdAt }) => createdAt <= rotatedAt);
+  const edited = ids.slice(Math.max(last, 0), ids.indexOf(previous) + 1);
+  const formerPasswords = (isRedis ? [latest, otherUser, ...edited] : []).map((id) => {
     const former = lastWithOther("password", id);
     return fieldOf(former, "username") === fieldOf(id, "username") ? former : undefined;
   });
-  return [otherUser, ...formerPasswords].filter((id) => id !== undefined);
+  return [...new Set([otherUser, ...formerPasswords])].filter((id) => id !== undefined);
 }
 
 /** Whether `after` has a run of an opaque part, or a credential where no parser finds it. */
