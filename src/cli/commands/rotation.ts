@@ -48,7 +48,7 @@ export const commands = [
     .option("--every <days>", "the interval; 30 days by default", days)
     .option(
       "--superuser <secret>",
-      "JSON with the host, port, username and password of a user who creates users; two users then alternate",
+      "JSON with the engine, host, port, username and password of a user who creates users; two users then alternate",
     )
     .addOption(
       new Option("--engine <engine>", "the database, if no variable says so").choices(engineNames),
