@@ -118,6 +118,13 @@ function describeRegions(version: Version, older: string): void {
         await assert.rejects(holdfast(replicaRegion, offboard), /earlier release.*cache\/login/);
         const { Verdict } = await holdfast(replicaRegion, `${offboard} --accept ${secretId}`);
         assert.equal(Verdict, "clear");
+        // Its own region shows that the function is not one for Redis.
+        const own = await runCli(
+          holdfastProgram,
+          offboard.split(" "),
+          environmentOf(primaryRegion),
+        );
+        assert.equal(own["Verdict"], "clear");
       });
 
       it("reject a proposal in the earlier release, and do not apply it", async () => {

@@ -79,7 +79,7 @@ export async function offboard(
     const rotation = await rotateExposed(inquiry, exposure, found.configured, options);
     exposures.push({ ...exposure, rotation });
   }
-  doubtEarlierReleases(inquiry, found, known, acceptance);
+  await doubtEarlierReleases(inquiry, found, known, acceptance);
   const logins = [...found.logins.values()];
   const credentials = [
     ...logins.map(loginRow),
@@ -110,25 +110,35 @@ function isAccepted(acceptance: Acceptance, { name, state }: Exposure): boolean 
     : acceptance.takesFinding(name, exposedStates[state]);
 }
 
-function doubtEarlierReleases(
-  { problems }: Inquiry,
+async function doubtEarlierReleases(
+  inquiry: Inquiry,
   { earlierReleases }: Findings,
   { rotated, exposures }: KnownValues,
   acceptance: Acceptance,
-): void {
+): Promise<void> {
   const listed = new Set(
     exposures.filter(({ state }) => state !== "plain").map(({ name }) => name),
   );
-  for (const region of earlierReleases) {
-    const own = [...rotated.keys()].filter(
-      (name) => rotated.get(name) === region && !listed.has(name),
-    );
-    const names = acceptance.remaining(own, "a previous password was not checked");
-    if (names.length === 0) continue;
-    problems.add(
-      `${region} runs an earlier release, which overlooks a previous Redis password that still works. Upgrade it, or use --accept for those that are no Redis logins: ${someOf(names)}.`,
-    );
+  const doubted: string[] = [];
+  for (const [name, region] of rotated) {
+    if (!earlierReleases.has(region) || listed.has(name)) continue;
+    if (await mayBeRedis(inquiry, region, name)) doubted.push(name);
   }
+  const names = acceptance.remaining(doubted, "a previous password was not checked");
+  if (names.length === 0) return;
+  const orAccept = earlierReleases.has(inquiry.nearest)
+    ? ""
+    : ", or use --accept for each that is not a Redis login";
+  inquiry.problems.add(
+    `An earlier release overlooks a previous Redis password that still works, so these were not checked: ${someOf(names)}. Upgrade ${[...earlierReleases].join(", ")}${orAccept}.`,
+  );
+}
+
+/** Another region's secrets cannot be described from here. */
+async function mayBeRedis(inquiry: Inquiry, region: string, secretId: string): Promise<boolean> {
+  if (region !== inquiry.nearest) return true;
+  const secret = await inquiry.call(region, "DescribeSecret", { secretId }).catch(() => undefined);
+  return secret === undefined || /redis|valkey/i.test(secret.rotationLambdaArn ?? "");
 }
 
 function unknown(who: string, { unmatched }: Findings, { dryRun }: OffboardOptions): string {
