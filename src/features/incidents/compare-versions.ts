@@ -17,11 +17,8 @@ import { trustedSessionKey } from "../../core/services/authorization/session-key
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import { currentValues } from "../../core/services/exposure/current-values.ts";
 import { mayRead, valueOf, type StoredPart } from "../../core/services/exposure/stored-parts.ts";
-import {
-  needsTwoRotations,
-  otherLoginParts,
-  versionState,
-} from "../../core/services/exposure/version-state.ts";
+import { versionState } from "../../core/services/exposure/version-state.ts";
+import { needsTwoRotations, otherLoginParts } from "../../core/services/exposure/earlier-logins.ts";
 import { mayDescribe, nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";

@@ -22,11 +22,8 @@ import {
   type OpenedValue,
   type StoredPart,
 } from "../../core/services/exposure/stored-parts.ts";
-import {
-  otherLoginParts,
-  versionState,
-  type Comparison,
-} from "../../core/services/exposure/version-state.ts";
+import { versionState, type Comparison } from "../../core/services/exposure/version-state.ts";
+import { otherLoginParts } from "../../core/services/exposure/earlier-logins.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { isBootstrapToken } from "../../core/access/principal.ts";
 import { kindOf } from "../../core/services/extensions.ts";

@@ -106,6 +106,17 @@ describe("a leaver who knows the password of an alternating user", () => {
     await settled("db/shop");
     await assert.rejects(server.as({ ...known, dbname: "postgres" }, "SELECT 1"), /password/);
     assert.match(await node.holdfast("access offboard user/pat --dry-run"), /Verdict: clear/);
+
+    // After a switch to a single user, nothing changes the other user's password.
+    const sam = await node.holder("sam");
+    await node.holdfast("access grant sam read db/shop");
+    const retired = await sam.login("db/shop");
+    for (const strategy of ["alternating-users", "single-user"]) {
+      await node.holdfast(`secret rotate db/shop --function postgres-${strategy}`);
+      await settled("db/shop");
+    }
+    await server.as({ ...retired, dbname: "postgres" }, "SELECT 1");
+    assert.match(await node.says(0, "access offboard user/sam"), /the previous login/);
   });
 });
 
@@ -202,13 +213,16 @@ describe("a leaver who configured the rotation of a Redis user", () => {
     await assert.rejects(send(older, "PING"), /WRONGPASS/);
     assert.match(await node.says(0, "access offboard user/max --dry-run"), /Verdict: clear/);
 
-    // A switch to alternating users leaves the first user both of its passwords.
+    // A switch to alternating users leaves the first user all of its passwords.
     const lou = await node.holder("lou");
     await node.holdfast("access grant lou read db/weak");
     const { username, password } = await lou.login("db/weak");
     for (const strategy of ["single-user", "alternating-users"]) {
       await node.holdfast(`secret rotate db/weak --function redis-${strategy}`);
       await settled("db/weak");
+      if (strategy !== "single-user") continue;
+      await send(server.superuser, "ACL SETUSER weak >manual-0815");
+      await node.holdfast("secret set db/weak password=manual-0815");
     }
     await send({ username, password }, "PING");
     assert.match(await node.says(0, "access offboard user/lou --rotate"), /the previous login/);
