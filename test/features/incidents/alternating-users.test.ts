@@ -117,6 +117,14 @@ describe("a leaver who knows the password of an alternating user", () => {
     }
     await server.as({ ...retired, dbname: "postgres" }, "SELECT 1");
     assert.match(await node.says(0, "access offboard user/sam"), /the previous login/);
+
+    // A rollback does not change the database.
+    const tom = await node.holder("tom");
+    await node.holdfast("access grant tom read db/shop");
+    const undone = await tom.login("db/shop");
+    await node.holdfast("secret rollback db/shop --yes");
+    await server.as({ ...undone, dbname: "postgres" }, "SELECT 1");
+    assert.match(await node.says(0, "access offboard user/tom"), /the previous login/);
   });
 });
 
@@ -223,6 +231,12 @@ describe("a leaver who configured the rotation of a Redis user", () => {
       if (strategy !== "single-user") continue;
       await send(server.superuser, "ACL SETUSER weak >manual-0815");
       await node.holdfast("secret set db/weak password=manual-0815");
+    }
+    // So does a rollback to that user, and the rotation away from it.
+    for (const line of ["secret rollback db/weak --yes", "secret rotate db/weak"]) {
+      await node.holdfast(line);
+      await settled("db/weak");
+      assert.match(await node.says(0, "access offboard user/lou --dry-run"), /the previous login/);
     }
     await send({ username, password }, "PING");
     assert.match(await node.says(0, "access offboard user/lou --rotate"), /the previous login/);

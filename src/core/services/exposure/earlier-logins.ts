@@ -53,9 +53,14 @@ export function otherLoginIds(
     .map((id) => loginIn(id, valueOf(deps, secret, id)))
     .filter(({ username, password }) => (isRedis ? password : username) !== undefined);
   const turns = lastTurns([...earlier, own]);
+  const lastRotated = [...earlier, own].findLast((each) => precedesRotationEnd(secret, each));
   const working = [...turns].flatMap(([username, turn]) => {
     if (username !== own.username) return isRedis ? turn : turn.slice(-1);
-    return isRedis ? sinceRotation(secret, turn).filter((each) => !hasSamePassword(each, own)) : [];
+    // A rollback does not change the database, which may have a later password.
+    const undone = turn.slice(turn.findIndex((each) => hasSamePassword(each, own)));
+    const held = lastRotated?.username === username ? sinceRotation(secret, turn) : turn;
+    const kept = isRedis ? [...held, ...undone] : undone;
+    return [...new Set(kept)].filter((each) => !hasSamePassword(each, own));
   });
   return working.map(({ id }) => id);
 }
@@ -79,12 +84,14 @@ function earlierIds(secret: SecretRecord, current: OpenedValue): readonly string
   return ids.slice(0, ids.indexOf(previous) + 1);
 }
 
-/** Each user's last consecutive versions. A rotation back to a user replaces all its passwords. */
+/** Each user's versions since a return to it with a new password, which replaces all others. */
 function lastTurns(logins: readonly StoredLogin[]): Map<string | undefined, StoredLogin[]> {
   const turns = new Map<string | undefined, StoredLogin[]>();
   let turn: StoredLogin[] = [];
   for (const login of logins) {
-    if (turn[0]?.username !== login.username) turn = [];
+    const last = turns.get(login.username) ?? [];
+    const continues = last === turn || last.some((each) => hasSamePassword(each, login));
+    turn = continues ? last : [];
     turn.push(login);
     turns.set(login.username, turn);
   }
@@ -92,12 +99,12 @@ function lastTurns(logins: readonly StoredLogin[]): Map<string | undefined, Stor
 }
 
 /** A rotation leaves its own password and the one before it. A manual change may remove none. */
-function sinceRotation(
-  { rotation, versions }: SecretRecord,
-  turn: readonly StoredLogin[],
-): readonly StoredLogin[] {
-  const rotatedAt = rotation?.rotatedAt ?? 0;
-  const last = turn.findLastIndex(({ id }) => (versions.get(id)?.createdAt ?? 0) <= rotatedAt);
+function sinceRotation(secret: SecretRecord, turn: readonly StoredLogin[]): readonly StoredLogin[] {
+  const last = turn.findLastIndex((each) => precedesRotationEnd(secret, each));
   const former = turn.findLastIndex((each, at) => at < last && !hasSamePassword(each, turn[last]));
   return turn.slice(Math.max(former, 0));
+}
+
+function precedesRotationEnd({ rotation, versions }: SecretRecord, { id }: StoredLogin): boolean {
+  return (versions.get(id)?.createdAt ?? 0) <= (rotation?.rotatedAt ?? 0);
 }
