@@ -39,7 +39,7 @@ export async function rotateExposed(
     const versionId = await start();
     if (state === "previous") {
       inquiry.notes.add(
-        "If a previous login is still listed after its rotation, disable that user in the database, and accept the row.",
+        "If a previous login is still listed after a successful rotation, and no program uses its user, disable that user in the database and accept the row.",
       );
     }
     // One rotation only makes the current login the previous one, which goes on working.
