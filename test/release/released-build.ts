@@ -22,6 +22,7 @@ export const releases = {
   "0.3.0": { commit: "150e07a7", featureLevel: 14 },
   "0.4.0": { commit: "2b16bfa4", featureLevel: 15 },
   "0.5.0": { commit: "ecc66450", featureLevel: 15 },
+  "0.6.0": { commit: "7b727148", featureLevel: 16 },
 } as const;
 
 export type Version = keyof typeof releases;
