@@ -56,6 +56,8 @@ describe("the definition of an environment", () => {
     await regions.protect();
     const replica = regions.europe.group.view.secret(secretId) ?? assert.fail();
     assert.equal(replica.definition, undefined);
+    const { secretString } = await regions.europe.call("GetSecretValue", { secretId });
+    assert.equal(secretString, '{"include":["shared/"],"uses":["keys/C"]}');
   });
 
   for (const level of [15, 16]) {

@@ -6,7 +6,7 @@ import { connectionIn } from "../../../../src/contract/login-grammar.ts";
 import { seeds } from "../../../features/environments/oracle/generator.ts";
 import { Random } from "../../../nemesis/random.ts";
 import { startDrivers, type Drivers, type Fields } from "./drivers.ts";
-import { forms, inputOf, usualForms, variablesIn, type Form } from "./forms.ts";
+import { forms, inputOf, literalVariables, variablesIn, type Form } from "./forms.ts";
 import { awkwardPasswords } from "./generator.ts";
 
 const plain = { host: "127.0.0.1", port: "1234", user: "app", password: "pw", database: "1" };
@@ -15,6 +15,9 @@ const pieces = [
   ...Array.from(" '\"\\;:=&?#/+%,{}()[]$é\u00a0"),
   ...["%41", "%2F", "%20", "%25", "%C3%A9", "''", '""', "a", "b", "c"],
 ] as const;
+
+/** The grammar rejects these forms, because they name a part twice. */
+const ambiguous = ["a port in the query (postgres)", "a repeated keyword (postgres)"];
 
 /** One part is awkward, and half of the time it is not encoded. */
 function textOf(form: Form, random: Random): string {
@@ -41,7 +44,9 @@ describe("the grammar of logins, judged by real drivers", () => {
   async function read({ driver, engine }: Form, text: string): Promise<Fields | undefined> {
     try {
       return await drivers?.[driver].parse(engine, [text]);
-    } catch {
+    } catch (error) {
+      // The driver's process has ended, which is no verdict on the text.
+      if (error instanceof assert.AssertionError) throw error;
       return undefined;
     }
   }
@@ -73,6 +78,10 @@ describe("the grammar of logins, judged by real drivers", () => {
 
   for (const form of forms.filter(({ templates }) => !("PASSWORD" in templates))) {
     it(`agrees on the form of ${form.name}`, async () => {
+      const [ordinary = ""] = inputOf(form, "", literalVariables(form, "", plain)) ?? [];
+      const { host, password } =
+        (await drivers?.[form.driver].parse(form.engine, [ordinary])) ?? {};
+      assert.deepEqual([host, password], [plain.host, plain.password]);
       const texts = seeds(2).flatMap((seed) => {
         const random = new Random(seed);
         return Array.from({ length: 200 }, () => textOf(form, random));
@@ -85,7 +94,8 @@ describe("the grammar of logins, judged by real drivers", () => {
 
       const shortestFirst = compared.flat().sort((a, b) => a.length - b.length);
       assert.equal(shortestFirst.length, 0, shortestFirst.slice(0, 8).join("\n"));
-      if (usualForms.includes(form)) assert.ok(compared.length > texts.length / 10);
+      if (ambiguous.includes(form.name)) assert.equal(connectionIn(ordinary), undefined);
+      else assert.ok(compared.length > texts.length / 10, `${compared.length} were compared`);
     });
   }
 });
