@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import { later } from "../../../src/base/clock.ts";
+import { RegionProtection } from "../../../src/features/replication/protection/region-protection.ts";
 import { RegionUnreachable } from "../../../src/features/replication/region-wire.ts";
 import { versionToken } from "../../features/replication/fleet-in-process.ts";
 import { allow, from, to } from "../../features/replication/protected-fleet.ts";
 import { assertRefused } from "../services/service-node.ts";
 import { SimulatedSite } from "./simulated-site.ts";
+import { standbyDrills } from "./standby-drills.ts";
 
 let site: SimulatedSite;
 
@@ -63,9 +66,45 @@ describe("a standby that is asked for its own readiness", () => {
     assert.doesNotMatch(JSON.stringify(response), /billing/);
   });
 
+  it("receives the assessment without the names of secrets", async () => {
+    await site.regions.create("billing/key");
+    await ask();
+    const found = site.europe.protection.ownFindings(from);
+    assert.deepEqual(found, [{ kind: "no_replica", count: 1, examples: [] }]);
+  });
+
+  it("bounds the assessment, and relies on it only while in contact", async () => {
+    const { wire } = await site.europe.pushParts();
+    const deps = {
+      service: site.europe.service,
+      wire,
+      later,
+      onFatal: assert.ifError,
+      strandedIn: () => [],
+    };
+    const lengths = [undefined, "no route"].map((trouble) => {
+      const protection = new RegionProtection({ ...deps, troubleWith: () => trouble });
+      protection.noteAssessed(from, [{ kind: "x".repeat(65), count: 1, examples: [] }]);
+      return protection.ownFindings(from)?.[0]?.kind.length;
+    });
+    assert.deepEqual(lengths, [64, undefined]);
+  });
+
   it("must be a standby", async () => {
     await assertRefused(site.america.call("CheckReadiness", { to: from }), "region_unknown");
   });
+});
+
+describe("the readiness of a standby", () => {
+  for (const kind of ["sso_redirect_differs", "webhook_key_differs", "primary_inactive"]) {
+    it(`reports ${kind}`, async function () {
+      const drill =
+        standbyDrills.find(({ check }) => check === `readiness/${kind}`) ?? assert.fail();
+      assert.equal(await site.problems(drill.check), "");
+      await drill.cause(site, this);
+      assert.notEqual(await site.problems(drill.check), "");
+    });
+  }
 });
 
 describe("during a takeover", () => {

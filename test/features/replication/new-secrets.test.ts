@@ -96,6 +96,32 @@ describe("a secret that is created during a takeover", () => {
     assert.deepEqual((await regions.failBack()).problems, []);
   });
 
+  it("stays with keepNew although it has a replica", async () => {
+    const regions = await takeOver(await pair({}));
+    await create(regions.europe, "app/new");
+    await regions.settle();
+    await regions.failBack({ keepNew: true });
+    assert.equal(await writing(regions.europe, "app/new"), "ok");
+  });
+
+  it("is reported as a namesake at most 20 times, and named only if the caller may list it", async () => {
+    const regions = await pair({ prefix: "app/" });
+    const operator = await regions.user(
+      "operator",
+      allow("*"),
+      deny("secretsmanager:ListSecrets"),
+      deny("secretsmanager:DescribeSecret"),
+    );
+    const { america, europe } = await takeOver(regions);
+    for (let at = 0; at < 21; at += 1) {
+      for (const region of [america, europe]) await create(region, `both/${at}`);
+    }
+    await regions.failBack();
+    const { problems = [] } = await europe.call("FailBack", { takeNew: true }, operator);
+    assert.equal(problems.length, 20);
+    assert.doesNotMatch(problems.join(), /both\//);
+  });
+
   it("is rejected by a standby that no longer stands in", async () => {
     const { europe } = await takeOver(await pair({ standby: true }));
     await europe.call("SetStandIn", { region: from, enabled: false });
@@ -115,6 +141,17 @@ describe("an inactive region", () => {
     await assertRefused(regions.europe.call("DeleteSecret", deletion), "region_inactive");
     await takeOver(regions);
     await assertRefused(create(regions.america, "app/new"), "region_inactive", { region: to });
+  });
+
+  it("creates no leased secret, and no successor of a secret that it has deleted", async () => {
+    const regions = await pair({ standby: true });
+    const { america, europe } = regions;
+    await america.call("SwitchOver", { to, prefix: "app/" });
+    await regions.settle();
+    const lease = { name: "app/db", superuser: "app/old", databaseRole: "app" };
+    await assertRefused(europe.call("CreateLeasedSecret", lease), "region_inactive");
+    await europe.call("DeleteSecret", { secretId: "app/old", forceDeleteWithoutRecovery: true });
+    await assertRefused(create(europe, "app/old"), "region_inactive");
   });
 
   it("is no standby while it runs an earlier release", async () => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { listRegions } from "../../../../src/features/replication/operations/region-handlers.ts";
 import { refuseCall } from "../../../../src/contract/errors/errors.ts";
 import { RegionLinks } from "../../../../src/features/replication/sending/region-links.ts";
 import { RegionUnreachable } from "../../../../src/features/replication/region-wire.ts";
@@ -71,6 +72,9 @@ describe("the links of a region", () => {
       europe.announceLevel(level);
       for (let round = 0; round < 10; round += 1) await look();
       assert.equal(isCopied(name), level === 16);
+      const list = listRegions({ service: america.service, links });
+      const { regions } = await list({ deps: america.parts }, {});
+      assert.equal(regions?.[0]?.lacksEnvironments, level < 16);
     }
   });
 
