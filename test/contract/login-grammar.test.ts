@@ -38,9 +38,29 @@ describe("the grammar of logins", () => {
     "mysql://app:a@tcp(127.0.0.1:9)/shop",
     "host=127.0.0.1 password=a password=b",
     "Server=127.0.0.1;Password=a;b",
+    "host=127.0.0.1",
+    "host=127.0.0.1 password=a\u0001b",
+    "host=127.0.0.1 password=a\u00a0b",
+    "host=127.0.0.1 password='a",
+    "host=127.0.0.1 password=a\\ b",
+    "host=127.0.0.1 service=shop",
+    "host=127.0.0.1 hostaddr=127.0.0.2",
+    "host=127.0.0.1 port=0x9",
+    "postgres://127.0.0.1:9/shop?port=10",
+    "postgres://127.0.0.1/a%2Fb",
+    "postgres://127.0.0.1/shop?password=a#b",
+    "app:a@tcp(127.0.0.1:9)/shop?loc=a/b",
+    "sqlserver://127.0.0.1;password='a'",
+    "sqlserver://127.0.0.1;password=a ;",
+    "Server=127.0.0.1;Password={a}",
   ]) {
-    it(`rejects ${text}`, () => {
+    it(`rejects ${JSON.stringify(text)}`, () => {
       assert.equal(connectionIn(text), undefined);
     });
   }
+
+  it("reads at most 8,192 characters", () => {
+    assert.ok(connectionIn("postgres://127.0.0.1/".padEnd(8_192, "a")));
+    assert.equal(connectionIn("postgres://127.0.0.1/".padEnd(8_193, "a")), undefined);
+  });
 });
