@@ -17,8 +17,16 @@ const compiled = new Map<string, ReturnType<typeof compileFunction>>();
 
 type OwnProcess = ReturnType<typeof newProcess>;
 
-export async function runInProcess(args: readonly string[], env: NodeJS.ProcessEnv, stdin: string) {
+export async function runInProcess(
+  args: readonly string[],
+  env: NodeJS.ProcessEnv,
+  stdin: string,
+  streams: "pipes" | "terminal" = "pipes",
+) {
   const own = newProcess(env);
+  if (streams === "terminal") {
+    for (const each of [own.stdin, own.stdout, own.stderr]) Object.assign(each, { isTTY: true });
+  }
   own.stdin.end(stdin);
   const output = Promise.all([buffer(own.stdout), buffer(own.stderr)]);
   const program = requireWith(own)("./cli.program.cjs") as { runProgram: typeof runProgram };

@@ -38,7 +38,7 @@ import {
   sourcesOf,
   type Override,
 } from "./planning.ts";
-import { outcomeOf } from "./records.ts";
+import { needProposal, outcomeNow } from "./decide.ts";
 import { mayDecide } from "./requirements.ts";
 
 type Review = Omit<ResponseOf<"GetProposal">, "proposal">;
@@ -79,9 +79,7 @@ export async function reviewOf(
     ? await planApproval(silently(call), proposal, batch).then(() => undefined, messageOf)
     : undefined;
   // The rest is one turn of the event loop, so each "before" is the pinned one.
-  if (outcomeOf(call.deps.group.view, proposal, call.deps.clock.now()).status !== "pending") {
-    return {};
-  }
+  if (outcomeNow(call, needProposal(call, proposal.id)).status !== "pending") return {};
   const reviewer = new Reviewer(call, proposal, { overrides, ...around });
   const review = batch.changes.map((change, at) => ({
     name: change.name,

@@ -4,8 +4,8 @@ import { beforeEach, describe, it } from "mocha";
 import type { DraftOf } from "../../../src/contract/operations.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { without } from "../../../src/base/objects.ts";
-import { assertRefused } from "../../core/services/service-node.ts";
-import { allow, deny, ProtectedFleet } from "../replication/protected-fleet.ts";
+import { administrator, assertRefused } from "../../core/services/service-node.ts";
+import { allow, deny, from, ProtectedFleet } from "../replication/protected-fleet.ts";
 import type { RegionInProcess } from "../replication/region-in-process.ts";
 
 const tags = [{ key: "holdfast:environment", value: "" }];
@@ -253,6 +253,19 @@ describe("an environment", () => {
     }
     const reader = await regions.user("reader", allow("secretsmanager:GetSecretValue"));
     assert.deepEqual(await read("dev/", reader), { DB_PASSWORD: "p", HOST: "own", URL: "//own" });
+  });
+
+  it("has none of a stand-in's own secrets for a client of the other region", async () => {
+    const [{ europe }, client] = [regions, { ...administrator, signedFor: from }];
+    await europe.call("SetStandIn", { region: from, enabled: true });
+    await regions.protect();
+    region = europe;
+    await store({ "dev/LOCAL": "1", "local/.environment": {} });
+    assert.deepEqual(await read("dev/", client), { HOST: "own", URL: "//own" });
+    await assertRefused(
+      europe.call("GetResourcePolicy", { secretId: "local/" }, client),
+      "secret_not_found",
+    );
   });
 
   it("blocks a change of its source only for a caller who may describe it", async () => {

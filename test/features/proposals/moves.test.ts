@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
 import type { Principal } from "../../../src/core/access/principal.ts";
+import { assertRefused } from "../../core/services/service-node.ts";
+import { denyOn, duringListing } from "../environments/shop.ts";
 import { allow, from, ProtectedFleet, to } from "../replication/protected-fleet.ts";
 import type { RegionInProcess } from "../replication/region-in-process.ts";
 
@@ -72,5 +74,26 @@ describe("proposals in two regions", () => {
     await assertCancelled(america, [moved]);
     const { entries = [] } = await europe.call("GetSecretHistory", { secretId: "b/OLD" });
     assert.equal(entries[0]?.proposedBy, "user/ann");
+  });
+
+  it("are named without their folder in the plan of a caller who may not see them", async () => {
+    const [id, by] = [
+      await propose(both.america, "a/NEW"),
+      await both.user("op", allow("*"), denyOn("a/NEW")),
+    ];
+    const plan = await both.america.call("SwitchOver", { to, dryRun: true }, by);
+    assert.deepEqual(plan.cancelledProposals, [id]);
+  });
+
+  it("are neither stored nor looked up in a standby, even if it became one meanwhile", async () => {
+    const { america } = both;
+    await both.protect({ standby: true });
+    duringListing(america.group.view, async () => {
+      while (!(await america.call("SwitchOver", { to })).complete) await both.settle();
+    });
+    await assert.rejects(propose(america, "a/NEW"));
+    await assertRefused(propose(america, "a/OLD"), "region_inactive");
+    const proposalId = await propose(both.europe, "a/OLD");
+    await assertRefused(america.call("GetProposal", { proposalId }), "region_inactive");
   });
 });

@@ -1,0 +1,180 @@
+// When the commands for environments and proposals stop, warn or mask, and what a node audits.
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { after, before, beforeEach, describe, it } from "mocha";
+import { sendProposal } from "../../../src/cli/environment/propose.ts";
+import type { Session } from "../../../src/cli/environment/session.ts";
+import type { SecretChange } from "../../../src/generated/public-contract.ts";
+import { storeAll } from "../../support/defined-environment.ts";
+import { startDevNode, type DevNode } from "../dev-node.ts";
+import { runInProcess } from "../in-process.ts";
+import { baseEnvironment } from "../run-holdfast.ts";
+import { Workspace } from "./workspace.ts";
+
+describe("a command for an environment", () => {
+  /** Without a working directory, a command runs in the test's process. */
+  const inProcess = { cwd: undefined };
+  let node: DevNode;
+  let admin: Workspace;
+
+  before(async () => {
+    node = await startDevNode({
+      settings: { limits: { requestsPerSecond: { batchChange: 1_000 } } },
+    });
+  });
+  after(() => node[Symbol.asyncDispose]());
+  beforeEach(async () => {
+    admin = new Workspace(node);
+    const { app } = admin;
+    await storeAll(node.client, {
+      [`${app}/keys/MAIL`]: "hunter2",
+      [`${app}/base/HOST`]: "base",
+      [`${app}/dev/db/URL`]: "{{holdfast:./HOST}}",
+      [`${app}/dev/.environment`]: { include: [`${app}/base/`] },
+      [`${app}/prod/.environment`]: {},
+    });
+  });
+
+  /** Returns both streams of a command that must succeed. */
+  async function ok(line: string, by = admin, stdin = ""): Promise<string> {
+    const { exitCode, stdout, stderr } = await by.type(line, { ...inProcess, stdin });
+    assert.equal(exitCode, 0, stderr);
+    return stdout + stderr;
+  }
+  const fails = (line: string, message: RegExp, by = admin, stdin = "") =>
+    by.fails(line, message, { ...inProcess, stdin });
+  const assertUnchanged = async () => {
+    assert.equal(await admin.stored("dev/"), '{"HOST":"base","db_URL":"base"}');
+  };
+  const proposals = async () => (await node.client.listProposals({ prefix: admin.app })).proposals;
+
+  const rejected = {
+    "env update APP/dev/": /Expected a change/,
+    "env update APP/dev/ --remove-use APP/keys/MAIL": /does not have/,
+    "env update APP/dev/ --offline 31d": /Cannot define/,
+    "env update APP/dev/ --remove-include APP/base/": /no longer resolve/,
+    "env create APP/dev/db/ --force": /out of APP\/dev\/[^]*type "yes"/,
+    "env delete APP/dev/": /type "yes"/,
+    "unset -e APP/base/ HOST": /In APP\/dev\//,
+    "unset -e APP/base/ HOST --dry-run": /In APP\/dev\//,
+    "promote APP/dev/ APP/dev/": /folders are the same/,
+    "promote APP/dev/ APP/prod/ HOST --yes": /is inherited/,
+    "promote APP/keys/ APP/dev/ --propose --reason Why": /type "yes"/,
+  };
+  for (const [line, message] of Object.entries(rejected)) {
+    it(`changes nothing: ${line}`, async () => {
+      await fails(line, message);
+      await assertUnchanged();
+    });
+  }
+
+  it("changes nothing in a dry run", async () => {
+    await ok("env delete APP/dev/ --dry-run");
+    await ok("set -e APP/dev/ A=1 --propose --reason Why --dry-run");
+    await assertUnchanged();
+    assert.deepEqual(await proposals(), []);
+  });
+
+  it("does not use an outside secret that it copies, even beside a guarded variable", async () => {
+    await admin.store({ "x/K": "{{holdfast:APP/keys/MAIL}}", "x/NODE_OPTIONS": "-v" });
+    await fails("promote APP/x/ APP/dev/ --yes", /--use APP\/keys\/MAIL/);
+  });
+
+  it("names the readers whom a new source locks out", async () => {
+    const web = await admin.as("web", "read APP/dev/");
+    const writer = await admin.as("writer", "write APP/");
+    const line = "env update APP/dev/ --include APP/keys/";
+    await fails(line, /web-APP is locked out[^]*type "yes"/);
+    assert.match(await ok(`${line} --propose --reason Why`, writer), /Not all could be checked/);
+    assert.match(await ok(`proposal show ${(await proposals())[0]?.proposalId}`), /is locked out/);
+    assert.match(await ok("set -e APP/dev/ A={{holdfast:APP/keys/MAIL}}"), /is locked out/);
+    await fails("set -e APP/dev/ B=1", /add --propose/, web, "Why\n");
+  });
+
+  it("warns of an affected environment that the caller may not see", async () => {
+    const owner = await admin.as("owner", "write APP/base/");
+    assert.match(await ok("set -e APP/base/ A=1", owner), /1 environment that you may not/);
+    assert.match(await ok("env create APP/base/", owner), /you may not see: 1/);
+  });
+
+  it("proposes neither more than one batch, nor a rename with a description", async () => {
+    const send = (changes: SecretChange[]) => sendProposal({} as Session, changes, {});
+    await assert.rejects(
+      send(Array.from({ length: 501 }, (_, at) => ({ name: `V${at}`, action: "put" }))),
+      /one batch/,
+    );
+    await assert.rejects(send([{ name: "A", action: "put", description: "kept" }]), /cannot carry/);
+  });
+
+  it("fails if a region is missing from the list of proposals", async () => {
+    const other = Object.entries({ ...node.environment, HOLDFAST_TOKEN: "hft_unknown" });
+    admin.write("other.env", other.map(([name, value]) => `export ${name}='${value}'\n`).join(""));
+    await ok("proposal list");
+    admin.environment["HOLDFAST_OTHER_REGIONS"] = `${admin.root}/other.env`;
+    await fails("proposal list", /is left out/);
+  });
+
+  it("reports a region's outage, and not that a proposal does not exist", async () => {
+    const other = Object.entries({ ...node.environment, HOLDFAST_ENDPOINT: "127.0.0.1:1" });
+    admin.write("other.env", other.map(([name, value]) => `export ${name}='${value}'\n`).join(""));
+    admin.environment["HOLDFAST_OTHER_REGIONS"] = `${admin.root}/other.env`;
+    await fails("proposal reject 0123456789ab", /Cannot reach/);
+  });
+
+  it("asks on a terminal before it approves", async () => {
+    const proposer = await admin.as("proposer", "read APP/");
+    await ok("set -e APP/keys/ MAIL=new --propose --reason Why", proposer);
+    const args = ["proposal", "approve", (await proposals())[0]?.proposalId ?? ""];
+    for (const [answer, value] of Object.entries({ no: "hunter2", yes: "new" })) {
+      await runInProcess(
+        args,
+        { ...baseEnvironment, ...node.environment },
+        `${answer}\n`,
+        "terminal",
+      );
+      assert.equal(await admin.stored("keys/MAIL"), value);
+    }
+  });
+
+  it("warns that it does not check more than one batch", async () => {
+    const variables = Array.from({ length: 501 }, (_, at) => `V${at}=1`).join(" ");
+    assert.match(await ok(`set -e APP/prod/ ${variables} --dry-run`), /exceed one batch/);
+  });
+
+  it("masks a proposed value unless it is asked to show it", async () => {
+    await ok("set -e APP/keys/ MAIL=hunter2-new --propose --reason Why");
+    const id = (await proposals())[0]?.proposalId;
+    assert.doesNotMatch(await ok(`proposal show ${id}`), /hunter2/);
+    assert.match(await ok(`proposal show ${id} --show-values`), /hunter2-new/);
+    await fails(`proposal approve ${id} --show-values`, /without a prompt/);
+  });
+
+  it("leaves an audit record for each value that is read, proposed or reviewed", async () => {
+    const name = randomUUID();
+    const [client, principal, folder] = [
+      await node.user(name),
+      `user/${name}`,
+      `${admin.app}/base/`,
+    ];
+    await node.client.putGrant({ holder: principal, level: "read", prefix: `${admin.app}/` });
+    const changes = [
+      { name: `${folder}HOST`, action: "update", versions: [{ secretString: "new" }] },
+    ];
+
+    await client.getSecretValue({ secretId: `${admin.app}/dev/` });
+    const { proposal } = await client.createProposal({ folder, changes, reason: "Why" });
+    await client.getProposal({ proposalId: proposal?.proposalId ?? "", withValues: true });
+
+    for (const [action, count] of Object.entries({
+      GetEnvironment: 1,
+      GetSecretValue: 4,
+      CreateProposal: 2,
+    })) {
+      assert.equal(
+        (await node.client.searchAudit({ principal, action })).records.length,
+        count,
+        action,
+      );
+    }
+  });
+});

@@ -1,0 +1,17 @@
+import assert from "node:assert/strict";
+import { describe, it } from "mocha";
+import { firstDefinitions } from "../../../src/contract/environment/define.ts";
+import { emptyDefinition } from "../../../src/contract/environment/defined.ts";
+import { startDevNode } from "../dev-node.ts";
+
+describe("a region that is being upgraded", () => {
+  it("takes a variable, but gets no definition that its leader would not check", async () => {
+    await using node = await startDevNode({ settings: { maxFeatureLevel: 15 } });
+    await node.holdfast("set -e dev/ A=1");
+    await assert.rejects(node.holdfast("env create dev/"), /cannot define environments yet/);
+
+    const wanted = new Map([["new/", emptyDefinition]]);
+    assert.equal(await firstDefinitions(node.client, wanted), "The region is being upgraded.");
+    assert.equal(await firstDefinitions(await node.user("ann"), wanted), "You may not write new/.");
+  });
+});
