@@ -1,10 +1,11 @@
-// The test commands. Mocha schedules the test files; this file starts it, runs the static checks
-// and adds up the counts.
-import { execFile, spawn, spawnSync } from "node:child_process";
+// The test commands. Mocha schedules the test files; this file starts it, and adds up the counts.
+import { spawn, spawnSync } from "node:child_process";
 import {
   chmodSync,
+  closeSync,
   existsSync,
   mkdirSync,
+  openSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -14,12 +15,16 @@ import {
 import { availableParallelism } from "node:os";
 import { install, runNode, setUp } from "./setup.mjs";
 import { belongingTo, budgetSeconds, secondsOf, select } from "./slow-selection.mjs";
+import { runStaticChecks } from "./static-checks.mjs";
+import { checkBudget, preparation } from "./test-budget.mjs";
 import {
   headCommit,
   isUnit,
+  landingFiles,
   recordTimes,
   slowFiles,
   tiers,
+  times,
   uncommittedChanges,
 } from "./test-files.mjs";
 
@@ -30,20 +35,11 @@ import {
 
 const mocha = "node_modules/mocha/bin/mocha.js";
 
-const staticChecks = {
-  types: ["node_modules/typescript-native/bin/tsc"],
-  "console types": ["node_modules/typescript-native/bin/tsc", "-p", "src/console"],
-  format: ["node_modules/oxfmt/bin/oxfmt", "--check"],
-  lint: ["node_modules/oxlint/bin/oxlint"],
-  unused: ["node_modules/knip/bin/knip.js", "--no-progress"],
-  protos: ["scripts/check-protos.mjs"],
-};
-
 const compiled = (/** @type {string} */ arg) =>
   arg.replace(/^(?:.*\/)?(test\/.+)\.ts$/, "dist/$1.js");
-const inParallel = (/** @type {number} */ jobs) => ["--parallel", "--jobs", String(jobs)];
-/** One more than the cores, because tests with real processes also wait. */
-const allWorkers = inParallel(availableParallelism() + 1);
+/** The limit on concurrent static checks and workers. With one job, Mocha would use no worker. */
+const jobs = Math.max(2, availableParallelism());
+const inParallel = ["--parallel", "--jobs", String(jobs)];
 
 /**
  * `npm test`: the static checks and the first tier. `--coverage` runs both tiers, and arguments for
@@ -53,15 +49,25 @@ const allWorkers = inParallel(availableParallelism() + 1);
  */
 export async function testFirstTier(args) {
   if (args.includes("--record") && args.length > 1) return rejectRecording();
-  if (prepare() !== 0) return conclude([{ name: "build", failures: 1 }]);
+  const isFreshClone = !existsSync("node_modules");
+  if (setUp() !== 0) return conclude([{ name: "build", failures: 1 }]);
   if (args.join() === "--coverage") return measureCoverage();
   if (args.some((arg) => arg !== "--record")) {
-    const files = args.some((arg) => arg.endsWith(".js")) ? [] : tiers().all;
+    const files = args.some((arg) => /\.[jt]s$/.test(arg)) ? [] : tiers().all;
     return conclude([runMocha("tests", [...args, ...files])]);
   }
-  const checks = Object.entries(staticChecks).map(([name, program]) => startCheck(name, program));
-  const tests = runMocha("tests", [...allWorkers, ...args, ...tiers().first]);
-  return conclude([...(await Promise.all(checks)), tests]);
+  // The checks end before the tests begin, because most of them use every core.
+  const checks = await runStaticChecks(jobs);
+  if (isFreshClone && args.includes("--record")) recordTimes({ [preparation]: process.uptime() });
+  const rules = ["--forbid-pending", "--require", "./scripts/only-node.cjs"];
+  const tests = runMocha("tests", [...inParallel, ...rules, ...args, ...tiers().first], "progress");
+  return conclude([...checks, tests, budget()]);
+}
+
+function budget() {
+  const result = checkBudget(tiers(), times);
+  console.log(`${result.failures ? "✗" : "✓"} ${result.name}`);
+  return result;
 }
 
 /**
@@ -73,14 +79,12 @@ export function testSecondTier(args) {
   const parts = { "--ci": filesOfCi, "--changed": changedFiles };
   const options = args.filter((arg) => !Object.hasOwn(parts, arg));
   if (options.includes("--record") && options.length > 1) return rejectRecording();
-  if (prepare() !== 0) return conclude([{ name: "build", failures: 1 }]);
+  if (setUp() !== 0) return conclude([{ name: "build", failures: 1 }]);
   const named = Object.entries(parts).filter(([flag]) => args.includes(flag));
   const chosen = named.flatMap(([, choose]) => choose()).map(({ path }) => path);
   const files = tiers().second.filter((path) => named.length === 0 || chosen.includes(path));
   if (files.length === 0) return conclude([]);
-  // Nearly every file here runs a cluster, which uses CPU time also while it waits for its turn.
-  const workers = inParallel(Math.max(2, availableParallelism()));
-  return conclude([runMocha("slow tests", [...workers, ...options, ...files])]);
+  return conclude([runMocha("slow tests", [...inParallel, ...options, ...files])]);
 }
 
 function rejectRecording() {
@@ -92,6 +96,8 @@ function filesOfCi() {
   const [files, commit] = [slowFiles(), headCommit()];
   const { always, changed, rotation, leftOut } = select(files, commit);
   const missed = belongingTo(commit.changes, leftOut);
+  const landing = landingFiles();
+  printFiles("Run before every landing, beside the selection", landing);
   console.log(`The selection has a budget of ${budgetSeconds} s of recorded time.`);
   printFiles("Always run", always);
   printFiles("Run for recent changes", changed);
@@ -101,18 +107,19 @@ function filesOfCi() {
     "Left out",
     leftOut.filter((file) => !missed.includes(file)),
   );
-  return [...always, ...changed, ...rotation];
+  return [...landing, ...always, ...changed, ...rotation];
 }
 
 function changedFiles() {
-  const files = belongingTo([...headCommit().changes, ...uncommittedChanges()], slowFiles());
+  const changes = [...headCommit().changes, ...uncommittedChanges()];
+  const files = belongingTo(changes, [...landingFiles(), ...slowFiles()]);
   printFiles("Run for recent and uncommitted changes", files);
   return files;
 }
 
 /** @param {string} heading @param {import("./slow-selection.mjs").SlowFile[]} files */
 function printFiles(heading, files) {
-  console.log(`${heading}: ${files.length} files, ${secondsOf(files)} s`);
+  console.log(`${heading}: ${files.length} files, ${Math.round(secondsOf(files))} s`);
   for (const { path, seconds } of files) console.log(`  ${String(seconds).padStart(5)} s  ${path}`);
 }
 
@@ -122,7 +129,7 @@ function measureCoverage() {
   mkdirSync("coverage/tmp", { recursive: true });
   chmodSync("coverage/tmp", 0o777);
   process.env["NODE_V8_COVERAGE"] = `${process.cwd()}/coverage/tmp`;
-  const tests = runMocha("tests", [...allWorkers, ...tiers().all]);
+  const tests = runMocha("tests", [...inParallel, ...tiers().all]);
   runNode(["node_modules/c8/bin/c8.js", "report", "--merge-async"]);
   return conclude([tests]);
 }
@@ -135,12 +142,12 @@ function measureCoverage() {
 export function testFast(args) {
   if (setUp() !== 0) return 1;
   const files = tiers().fast.map(compiled);
-  const options = [...inParallel(availableParallelism()), "--reporter", "dot"];
+  const options = [...inParallel, "--reporter", "dot"];
   return runNode([mocha, "--enable-source-maps", ...options, ...files, ...args]);
 }
 
 /**
- * `npm run test:file PATH… [-- --watch] [mocha's flags]`, by source path. No type check.
+ * `npm run test:file PATH… [-- --watch | --record] [mocha's flags]`, by source path. No type check.
  *
  * @param {string[]} args
  */
@@ -149,14 +156,18 @@ export function testFiles(args) {
     console.error("Name a test file, such as: npm run test:file test/core/raft/election.test.ts");
     return 2;
   }
+  if (args.includes("--record")) {
+    if (args.some((arg) => arg.startsWith("-") && arg !== "--record")) return rejectRecording();
+    return setUp() || conclude([runMocha("tests", args)]);
+  }
   const mochaArgs = args.filter((arg) => arg !== "--watch").map(compiled);
   if (args.includes("--watch")) return watchFiles(mochaArgs);
   return buildFor(mochaArgs) || runNode([mocha, "--enable-source-maps", ...mochaArgs]);
 }
 
 /** `npm run lint`. It builds first, because the source imports generated types. */
-export function lint() {
-  return setUp() || Math.max(...Object.values(staticChecks).map((check) => runNode(check)));
+export async function lint() {
+  return setUp() || conclude([...(await runStaticChecks(jobs)), budget()]);
 }
 
 /**
@@ -205,53 +216,38 @@ function watchFiles(mochaArgs) {
   return 0;
 }
 
-/** Installs programs only as root on Debian. A test reports any program that is still missing. */
-function prepare() {
-  if (process.getuid?.() === 0 && existsSync("/etc/debian_version")) {
-    spawnSync("bash", ["scripts/install-programs.sh"], { stdio: "inherit" });
-  }
-  return setUp();
-}
-
-/**
- * @param {string} name
- * @param {string[]} program
- * @returns {Promise<Result>}
- */
-function startCheck(name, program) {
-  return new Promise((resolve) => {
-    const options = { maxBuffer: 1 << 26 };
-    execFile(process.execPath, program, options, (error, stdout, stderr) => {
-      console.log(`${stdout}${stderr}${error === null ? "✓" : "✗"} ${name}`);
-      const failed = [`${stdout}${stderr}`.slice(0, 3000)];
-      resolve(error === null ? { name, passes: 1 } : { name, failures: 1, failed });
-    });
-  });
-}
-
 /**
  * `--record` among the arguments keeps the files' times in test/times.json, if all tests pass.
  *
  * @param {string} name
  * @param {string[]} args
+ * @param {"everything" | "progress"} shown With `progress`, the rest is shown only after a failure.
  * @returns {Result}
  */
-function runMocha(name, args) {
-  const file = `.setup/counts-${process.pid}.json`;
+function runMocha(name, args, shown = "everything") {
+  const folder = `${process.cwd()}/.setup/run-${process.pid}`;
+  mkdirSync(folder, { recursive: true });
+  const [file, log] = [`.setup/run-${process.pid}/counts.json`, `${folder}/output`];
   const reporter = ["--reporter", "./scripts/counting-reporter.mjs", "-O", `counts=${file}`];
+  const fileCount = args.filter((arg) => arg.endsWith(".test.ts")).length;
+  if (shown === "progress") reporter.push("-O", `progress=${fileCount}`);
   const isRecorded = args.includes("--record");
   // CI runs every test that may be skipped on a developer's machine, and times must include them.
   const strict = process.env["CI"] === "true" || isRecorded ? ["--forbid-pending"] : [];
   const begun = performance.now();
-  const times = `${process.cwd()}/.setup/times-${process.pid}.jsonl`;
-  mkdirSync(".setup", { recursive: true });
-  const env = { ...process.env, TEST_TIMES_FILE: times };
+  const env = { ...process.env, TEST_TIMES_FILE: `${folder}/times.jsonl` };
   const mochaArgs = args.filter((arg) => arg !== "--record").map(compiled);
-  const status = runNode([mocha, ...reporter, ...strict, ...mochaArgs], env);
+  const output = openSync(log, "a");
+  const { status } = spawnSync(process.execPath, [mocha, ...reporter, ...strict, ...mochaArgs], {
+    stdio: shown === "progress" ? ["ignore", output, output, 1] : "inherit",
+    env,
+  });
+  closeSync(output);
   const counts = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { passes: 0 };
-  for (const each of [file, times]) rmSync(each, { force: true });
   // A run that crashed, or ran no test, has failed.
   const isSound = status === 0 && counts.passes > 0;
+  if (!isSound) process.stdout.write(readFileSync(log));
+  rmSync(folder, { recursive: true });
   if (isSound && isRecorded) recordTimes(counts.seconds);
   const seconds = ((performance.now() - begun) / 1000).toFixed(1);
   console.log(`${isSound ? "✓" : "✗"} ${name}, ${seconds} s`);

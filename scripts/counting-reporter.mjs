@@ -1,37 +1,45 @@
-// Mocha's usual report, plus the counts in a file: `--reporter-option counts=FILE`. A process that
+// A line for each test, plus the counts in a file: `--reporter-option counts=FILE`. A process that
 // does not exit after its last test has leaked a handle, and is terminated as a failure.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+// With `progress=FILES` it lists only failures, and writes its progress to file descriptor 3.
+import { existsSync, mkdirSync, readFileSync, writeFileSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout } from "node:timers";
 import Mocha from "mocha";
 import { withSourcePositions } from "./source-positions.mjs";
 
 const patienceMs = 30_000;
+const progressDescriptor = 3;
 
-export default class CountingReporter extends Mocha.reporters.Spec {
+export default class CountingReporter extends Mocha.reporters.Base {
   /**
    * @param {Mocha.Runner & { isParallelMode(): boolean }} runner
    * @param {Mocha.MochaOptions} options
    */
   constructor(runner, options) {
     super(runner, options);
+    const { counts, progress, patience = patienceMs } = options.reporterOptions;
+    if (progress === undefined) listTests(runner);
+    else showProgress(runner, Number(progress));
     /** @type {string[]} */
     const failed = [];
     runner.on("fail", (test, error) => {
       if (typeof error.stack === "string") error.stack = withSourcePositions(error.stack);
-      const failure = `${test.fullTitle().trim()}\n${String(error.stack ?? error.message).slice(0, 1500)}`;
+      const failure = `${test.fullTitle().trim()}\n${String(error.stack ?? error.message)}`;
       failed.push(failure);
       // At once, because a run that is stopped never reaches its summary.
-      console.log(failure.replaceAll(/^/gm, "  ! "));
+      const marked = failure.replaceAll(/^/gm, "  ! ");
+      if (progress === undefined) console.log(marked);
+      else writeSync(progressDescriptor, `${marked}\n`);
     });
     if (runner.isParallelMode() && !options.bail) {
       // The worker has ended a suite that bails. Mocha would also cancel all other files.
       for (const event of ["suite", "suite end"]) runner.on(event, (suite) => delete suite._bail);
     }
     runner.once("end", () => {
-      const seconds = printTimes(process.env["TEST_TIMES_FILE"] ?? "");
+      this.epilogue();
+      const seconds = readTimes(process.env["TEST_TIMES_FILE"] ?? "");
+      if (progress === undefined && seconds !== undefined) printTimes(seconds);
       const { passes, failures, pending } = this.stats;
-      const { counts, patience = patienceMs } = options.reporterOptions;
       mkdirSync(dirname(counts), { recursive: true });
       writeFileSync(counts, JSON.stringify({ passes, failures, pending, failed, seconds }));
       setTimeout(() => {
@@ -52,20 +60,49 @@ export default class CountingReporter extends Mocha.reporters.Spec {
  *
  * @param {string} path what hooks-by-file.cjs has recorded
  */
-function printTimes(path) {
+function readTimes(path) {
   if (!existsSync(path)) return undefined;
   /** @type {{ file: string, ms: number }[]} */
   const times = readFileSync(path, "utf8")
     .trim()
     .split("\n")
     .map((line) => JSON.parse(line));
+  times.sort((one, other) => one.ms - other.ms);
+  return Object.fromEntries(
+    times.map(({ file, ms }) => [file.replace(/^.*dist\/(.*)\.js$/, "$1.ts"), ms / 1_000]),
+  );
+}
+
+function printTimes(/** @type {Record<string, number>} */ seconds) {
   console.log("  The time of each file, with its hooks:");
-  /** @type {Record<string, number>} */
-  const seconds = {};
-  for (const { file, ms } of times.sort((one, other) => one.ms - other.ms)) {
-    const source = file.replace(/^.*dist\/(.*)\.js$/, "$1.ts");
-    seconds[source] = ms / 1_000;
-    console.log(`  ${seconds[source].toFixed(1).padStart(7)} s  ${source}`);
+  for (const [file, each] of Object.entries(seconds)) {
+    console.log(`  ${each.toFixed(1).padStart(7)} s  ${file}`);
   }
-  return seconds;
+}
+
+function listTests(/** @type {Mocha.Runner} */ runner) {
+  for (const [event, mark] of Object.entries({ pass: "✔", pending: "- skipped:" })) {
+    runner.on(event, (/** @type {Mocha.Test} */ test) => {
+      console.log(`  ${mark} ${test.fullTitle().trim()}`);
+    });
+  }
+}
+
+/**
+ * The longest files run first, so lines are printed after 1, 4, 9 and so on files.
+ *
+ * @param {Mocha.Runner} runner
+ * @param {number} total How many files run.
+ */
+function showProgress(runner, total) {
+  let done = 0;
+  runner.on("suite end", ({ root }) => {
+    if (!root) return;
+    done += 1;
+    if (done < total && !Number.isInteger(Math.sqrt(done))) return;
+    writeSync(
+      progressDescriptor,
+      `  ${done} of ${total} files, ${runner.stats?.passes} tests passed\n`,
+    );
+  });
 }

@@ -52,7 +52,7 @@ ${recordHelp}`,
     "npm run test:slow -- [--ci | --changed] [--record] [mocha's options]",
     `Runs the second tier: every test that npm test leaves out.
 
-  --ci       only the files that CI selects for this commit
+  --ci       only the files that CI runs for this commit
   --changed  only the files that belong to recent commits and to uncommitted changes
 ${recordHelp}`,
   ),
@@ -63,13 +63,16 @@ ${recordHelp}`,
   ),
   file: withHelp(
     async () => (await checks()).testFiles(args),
-    "npm run test:file -- FILE... [--watch] [mocha's options]",
-    "Runs test files, such as test/core/raft/election.test.ts. --watch repeats them after every edit.",
+    "npm run test:file -- FILE... [--watch | --record] [mocha's options]",
+    `Runs test files, such as test/core/raft/election.test.ts.
+
+  --watch    repeat them after every edit
+${recordHelp}`,
   ),
   lint: withHelp(
     async () => (await checks()).lint(),
     "npm run lint",
-    "Runs the static checks of npm test: types, format, lint rules, unused code and protos.",
+    "Runs the static checks of npm test: types, format, lint rules, unused code, protos and the budget.",
   ),
   campaign: runCampaign,
 };

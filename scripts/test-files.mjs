@@ -3,23 +3,21 @@
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { posix } from "node:path";
+import { preparation } from "./test-budget.mjs";
 
 /** About as many as one submitted change has. */
 const recentCommits = 20;
-/** What a file of the second tier counts for until its time is recorded. */
-const assumedSeconds = 60;
-/** A shorter file of the first tier is not recorded, because it can start at any time. */
-const notableSeconds = 10;
 
 /** @type {typeof import("../test/suites.json")} */
 const suites = JSON.parse(readFileSync("test/suites.json", "utf8"));
 /** @type {Record<string, number>} */
-const times = JSON.parse(readFileSync("test/times.json", "utf8"));
+export const times = JSON.parse(readFileSync("test/times.json", "utf8"));
 
 /** @type {(prefixes: string[], path: string) => boolean} */
 const isIn = (prefixes, path) => prefixes.some((prefix) => path.startsWith(`test/${prefix}`));
+const isOfEveryLanding = (/** @type {string} */ path) => isIn(suites.everyLanding, path);
 const isSlow = (/** @type {string} */ path) =>
-  isIn(Object.keys(suites.slow), path) && !isIn(suites.notSlow, path);
+  isOfEveryLanding(path) || isIn(Object.keys(suites.slow), path);
 
 /** Whether it is in a folder of unit tests, which start none of the bundled programs. */
 export const isUnit = (/** @type {string} */ path) => isIn(suites.fast, path);
@@ -35,11 +33,21 @@ export function tiers() {
   return { all, first, second: all.filter(isSlow), fast };
 }
 
-/** @returns {import("./slow-selection.mjs").SlowFile[]} */
+/** The files of the second tier from which CI selects. */
 export function slowFiles() {
-  return tiers().second.map((path) => ({
+  return described(tiers().second.filter((path) => !isOfEveryLanding(path)));
+}
+
+/** The files of the second tier that CI runs beside its selection. */
+export function landingFiles() {
+  return described(tiers().second.filter(isOfEveryLanding));
+}
+
+/** @returns {import("./slow-selection.mjs").SlowFile[]} */
+function described(/** @type {string[]} */ files) {
+  return files.map((path) => ({
     path,
-    seconds: times[path] ?? assumedSeconds,
+    seconds: times[path] ?? 0,
     isAlwaysRun: isIn(suites.always, path),
     covers: [
       ...Object.entries(suites.slow).flatMap(([prefix, paths]) =>
@@ -95,12 +103,7 @@ function git(...args) {
  * @param {Record<string, number>} measured Seconds by file.
  */
 export function recordTimes(measured) {
-  const known = { ...times, ...measured };
-  const entries = tiers()
-    .all.sort()
-    .flatMap((path) => {
-      const seconds = known[path] ?? 0;
-      return seconds > (isSlow(path) ? 0 : notableSeconds) ? [[path, Math.ceil(seconds)]] : [];
-    });
+  for (const [name, seconds] of Object.entries(measured)) times[name] = Number(seconds.toFixed(2));
+  const entries = [preparation, ...tiers().all.sort()].map((name) => [name, times[name]]);
   writeFileSync("test/times.json", `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
 }

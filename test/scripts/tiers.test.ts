@@ -44,7 +44,7 @@ describe("the tiers of tests", () => {
     assert.deepEqual(prefixes.filter(isUnused), []);
   });
 
-  it("name sources that exist for each file of the second tier", () => {
+  it("name sources that exist for each file from which CI selects", () => {
     const isUnused = (prefix: string) => {
       const [, parent = "", start = ""] = /^(.*\/)?(.*)$/.exec(prefix) ?? [];
       return !readdirSync(join(packageFolder(), parent)).some((name) => name.startsWith(start));
@@ -55,12 +55,18 @@ describe("the tiers of tests", () => {
       );
 
     assert.deepEqual(Object.values(slow).flat().filter(isUnused), []);
-    assert.deepEqual(script.tiers().second.filter(hasNone), []);
+    assert.deepEqual(
+      script
+        .slowFiles()
+        .map(({ path }) => path)
+        .filter(hasNone),
+      [],
+    );
   });
 
   it("record no times from a part of a file's tests", () => {
-    for (const tier of ["test", "slow"]) {
-      const args = ["scripts/run.mjs", tier, "--record", "--grep", "no such test"];
+    for (const tier of [["test"], ["slow"], ["file", "test/scripts/tiers.test.ts"]]) {
+      const args = ["scripts/run.mjs", ...tier, "--record", "--grep", "no such test"];
 
       const { status, stderr } = spawnSync(process.execPath, args, { cwd: packageFolder() });
 

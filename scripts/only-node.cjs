@@ -1,0 +1,31 @@
+// Loaded into the workers of the first tier, which must pass on a machine that has only Node.js. A
+// test that starts another installed program fails here too, where that program may be present.
+"use strict";
+const childProcess = require("node:child_process");
+const { syncBuiltinESMExports } = require("node:module");
+const { tmpdir } = require("node:os");
+
+/** npm needs `sh` too. A program in the temporary folder is one that the test wrote. */
+function requireAvailable(/** @type {string} */ program) {
+  if ([process.execPath, "sh", "/bin/sh"].includes(program) || program.startsWith(tmpdir())) return;
+  throw new Error(
+    `The first tier needs only Node.js, but this test starts ${program}. ` +
+      'Add its file to "everyLanding" in test/suites.json.',
+  );
+}
+
+/** @param {object} owner @param {string} method */
+function guard(owner, method) {
+  const checked = new Proxy(Reflect.get(owner, method), {
+    apply(original, self, args) {
+      requireAvailable(args[0].file ?? args[0]);
+      return Reflect.apply(original, self, args);
+    },
+  });
+  Reflect.set(owner, method, checked);
+}
+
+guard(childProcess.ChildProcess.prototype, "spawn");
+guard(childProcess, "spawnSync");
+guard(childProcess, "execFileSync");
+syncBuiltinESMExports();

@@ -1,0 +1,129 @@
+// `npm test` with the real scripts and Mocha, in a small project whose build and checks are stubs.
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { packageFolder } from "../../src/base/package-folder.ts";
+import { temporaryFolder } from "../support/temporary-folder.ts";
+
+const preparation = "installation, build and static checks";
+const tools = [
+  "oxlint/bin/oxlint",
+  "typescript-native/bin/tsc",
+  "knip/bin/knip.js",
+  "oxfmt/bin/oxfmt",
+];
+
+/** A job notes its start and its end, and lasts long enough to overlap with others. */
+const job = `import("node:fs").then(async (fs) => {
+  fs.appendFileSync("jobs", "(");
+  await new Promise((resolve) => setTimeout(resolve, 50));
+  fs.appendFileSync("jobs", ")");
+})`;
+
+describe("npm test", () => {
+  let project: string;
+  let times: Record<string, number>;
+
+  function write(path: string, content: string): void {
+    mkdirSync(dirname(join(project, path)), { recursive: true });
+    writeFileSync(join(project, path), content);
+  }
+
+  function add(name: string, test: string, seconds?: number): void {
+    write(`test/${name}.test.ts`, "");
+    write(`dist/test/${name}.test.js`, test);
+    if (seconds !== undefined) times[`test/${name}.test.ts`] = seconds;
+    write("test/times.json", JSON.stringify(times));
+  }
+
+  function run(exitCode: number, line = "test"): string {
+    const args = ["scripts/run.mjs", ...line.split(" ")];
+    const options = { cwd: project, encoding: "utf8", env: { PATH: process.env["PATH"] } } as const;
+    const { status, stdout, stderr } = spawnSync(process.execPath, args, options);
+    assert.equal(status, exitCode, stdout + stderr);
+    return stdout + stderr;
+  }
+
+  beforeEach(async () => {
+    project = (await temporaryFolder()).path;
+    for (const path of ["scripts", ".mocharc.json"]) {
+      cpSync(join(packageFolder(), path), join(project, path), { recursive: true });
+    }
+    for (const path of tools) write(`node_modules/${path}`, job);
+    write("scripts/check-protos.mjs", job);
+    write("node_modules/wireit/bin/wireit.js", "");
+    symlinkSync(join(packageFolder(), "node_modules/mocha"), join(project, "node_modules/mocha"));
+    for (const path of ["", "node_modules/."]) write(`${path}package-lock.json`, '{"packages":{}}');
+    const suites = { slow: { slow: [] }, everyLanding: ["landing"], always: [], fast: [] };
+    write("test/suites.json", JSON.stringify(suites));
+    times = { [preparation]: 100 };
+    for (const name of ["a", "b", "c"]) {
+      add(name, `it("passes", () => { console.log("chatter"); return ${job}; });`, 90);
+    }
+    add("slow", 'it("is selected", () => {});', 1_680);
+    add("landing", 'it("precedes a landing", () => {});', 500);
+  });
+
+  afterEach(() => {
+    rmSync(project, { recursive: true });
+  });
+
+  it("prints only progress and a summary, and runs one job for each core", () => {
+    const printed = run(0);
+
+    assert.match(
+      printed,
+      /3 of 3 files, 3 tests passed\n[^]*235 of 240 s[^]*\n10 passed, 0 failed\n$/,
+    );
+    assert.doesNotMatch(printed, /chatter|passes/);
+    let running = 0;
+    const marks = readFileSync(join(project, "jobs"), "utf8");
+    const counts = Array.from(marks, (mark) => (running += mark === "(" ? 1 : -1));
+    assert.equal(counts.length, 18);
+    assert.ok(Math.max(...counts) <= Math.max(2, availableParallelism()), marks);
+  });
+
+  it("prints a failure whole, with its cause and the test's own output", () => {
+    const long = '"x".repeat(5000)';
+    write("scripts/check-protos.mjs", `console.log(${long} + "check's end"); process.exit(1);`);
+    const error = `new Error(${long} + "test's end", { cause: new Error("the cause") })`;
+    add("d", `it("fails", () => { console.log("seed 7"); throw ${error}; });`, 1);
+
+    const printed = run(1);
+
+    for (const part of ["check's end", "test's end", "the cause", "seed 7", "9 passed, 2 failed"]) {
+      assert.ok(printed.includes(part), part);
+    }
+  });
+
+  it("fails a test that is skipped, or that starts an installed program", () => {
+    add("d", 'it("skips", function () { this.skip(); });', 1);
+    for (const method of ["execFile", "spawnSync", "execFileSync"]) {
+      add(method, `it("starts", () => { require("child_process").${method}("true"); });`, 1);
+    }
+
+    assert.match(run(1), /this test starts true\. Add its file[^]*10 passed, 4 failed\n$/);
+  });
+
+  it("names the command that records a new file, which then counts toward the budget", () => {
+    add("d", 'it("is new", () => {});');
+
+    const [, args] = /npm run test:file -- (.*)/.exec(run(1, "lint")) ?? [];
+    run(0, `file ${args}`);
+    run(0, "lint");
+
+    add("d", "", 12);
+    assert.match(run(1, "lint"), /The first tier is 1 s over its budget/);
+  });
+
+  it("leaves CI the files of every landing, beside a selection that fills its own budget", () => {
+    const git = (line: string) => spawnSync("git", line.split(" "), { cwd: project });
+    git("init");
+    git("-c user.name=test -c user.email=test@example.com commit --allow-empty --no-gpg-sign -m a");
+
+    assert.match(run(0, "slow --ci"), /✔ precedes a landing[^]*\n2 passed, 0 failed\n$/);
+  });
+});
