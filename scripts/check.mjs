@@ -1,11 +1,10 @@
 // The test commands. Mocha schedules the test files; this file starts it, and adds up the counts.
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import {
   chmodSync,
-  closeSync,
   existsSync,
   mkdirSync,
-  openSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -13,6 +12,7 @@ import {
   watch,
 } from "node:fs";
 import { availableParallelism } from "node:os";
+import { createInterface } from "node:readline";
 import { install, runNode, setUp } from "./setup.mjs";
 import { belongingTo, budgetSeconds, secondsOf, select } from "./slow-selection.mjs";
 import { runStaticChecks } from "./static-checks.mjs";
@@ -53,14 +53,18 @@ export async function testFirstTier(args) {
   if (setUp() !== 0) return conclude([{ name: "build", failures: 1 }]);
   if (args.join() === "--coverage") return measureCoverage();
   if (args.some((arg) => arg !== "--record")) {
-    const files = args.some((arg) => /\.[jt]s$/.test(arg)) ? [] : tiers().all;
-    return conclude([runMocha("tests", [...args, ...files])]);
+    const files = args.some((arg) => arg.endsWith(".js")) ? [] : tiers().all;
+    return conclude([await runMocha("tests", [...args, ...files])]);
   }
   // The checks end before the tests begin, because most of them use every core.
   const checks = await runStaticChecks(jobs);
   if (isFreshClone && args.includes("--record")) recordTimes({ [preparation]: process.uptime() });
   const rules = ["--forbid-pending", "--require", "./scripts/only-node.cjs"];
-  const tests = runMocha("tests", [...inParallel, ...rules, ...args, ...tiers().first], "progress");
+  const tests = await runMocha(
+    "tests",
+    [...inParallel, ...rules, ...args, ...tiers().first],
+    "progress",
+  );
   return conclude([...checks, tests, budget()]);
 }
 
@@ -75,7 +79,7 @@ function budget() {
  *
  * @param {string[]} args
  */
-export function testSecondTier(args) {
+export async function testSecondTier(args) {
   const parts = { "--ci": filesOfCi, "--changed": changedFiles };
   const options = args.filter((arg) => !Object.hasOwn(parts, arg));
   if (options.includes("--record") && options.length > 1) return rejectRecording();
@@ -84,7 +88,7 @@ export function testSecondTier(args) {
   const chosen = named.flatMap(([, choose]) => choose()).map(({ path }) => path);
   const files = tiers().second.filter((path) => named.length === 0 || chosen.includes(path));
   if (files.length === 0) return conclude([]);
-  return conclude([runMocha("slow tests", [...inParallel, ...options, ...files])]);
+  return conclude([await runMocha("slow tests", [...inParallel, ...options, ...files])]);
 }
 
 function rejectRecording() {
@@ -123,13 +127,13 @@ function printFiles(heading, files) {
   for (const { path, seconds } of files) console.log(`  ${String(seconds).padStart(5)} s  ${path}`);
 }
 
-function measureCoverage() {
+async function measureCoverage() {
   rmSync("coverage", { recursive: true, force: true });
   // Some tests start nodes as another user.
   mkdirSync("coverage/tmp", { recursive: true });
   chmodSync("coverage/tmp", 0o777);
   process.env["NODE_V8_COVERAGE"] = `${process.cwd()}/coverage/tmp`;
-  const tests = runMocha("tests", [...inParallel, ...tiers().all]);
+  const tests = await runMocha("tests", [...inParallel, ...tiers().all]);
   runNode(["node_modules/c8/bin/c8.js", "report", "--merge-async"]);
   return conclude([tests]);
 }
@@ -151,14 +155,14 @@ export function testFast(args) {
  *
  * @param {string[]} args
  */
-export function testFiles(args) {
+export async function testFiles(args) {
   if (!args.some((arg) => /\.[jt]s$/.test(arg))) {
     console.error("Name a test file, such as: npm run test:file test/core/raft/election.test.ts");
     return 2;
   }
   if (args.includes("--record")) {
     if (args.some((arg) => arg.startsWith("-") && arg !== "--record")) return rejectRecording();
-    return setUp() || conclude([runMocha("tests", args)]);
+    return setUp() || conclude([await runMocha("tests", args)]);
   }
   const mochaArgs = args.filter((arg) => arg !== "--watch").map(compiled);
   if (args.includes("--watch")) return watchFiles(mochaArgs);
@@ -222,12 +226,12 @@ function watchFiles(mochaArgs) {
  * @param {string} name
  * @param {string[]} args
  * @param {"everything" | "progress"} shown With `progress`, the rest is shown only after a failure.
- * @returns {Result}
+ * @returns {Promise<Result>}
  */
-function runMocha(name, args, shown = "everything") {
-  const folder = `${process.cwd()}/.setup/run-${process.pid}`;
-  mkdirSync(folder, { recursive: true });
-  const [file, log] = [`.setup/run-${process.pid}/counts.json`, `${folder}/output`];
+async function runMocha(name, args, shown = "everything") {
+  mkdirSync(".setup", { recursive: true });
+  const file = `.setup/counts-${process.pid}.json`;
+  const timesFile = `${process.cwd()}/.setup/times-${process.pid}.jsonl`;
   const reporter = ["--reporter", "./scripts/counting-reporter.mjs", "-O", `counts=${file}`];
   const fileCount = args.filter((arg) => arg.endsWith(".test.ts")).length;
   if (shown === "progress") reporter.push("-O", `progress=${fileCount}`);
@@ -235,23 +239,41 @@ function runMocha(name, args, shown = "everything") {
   // CI runs every test that may be skipped on a developer's machine, and times must include them.
   const strict = process.env["CI"] === "true" || isRecorded ? ["--forbid-pending"] : [];
   const begun = performance.now();
-  const env = { ...process.env, TEST_TIMES_FILE: `${folder}/times.jsonl` };
+  const env = { ...process.env, TEST_TIMES_FILE: timesFile };
   const mochaArgs = args.filter((arg) => arg !== "--record").map(compiled);
-  const output = openSync(log, "a");
-  const { status } = spawnSync(process.execPath, [mocha, ...reporter, ...strict, ...mochaArgs], {
-    stdio: shown === "progress" ? ["ignore", output, output, 1] : "inherit",
-    env,
-  });
-  closeSync(output);
+  const run = shown === "progress" ? runShowingProgress : runNode;
+  const status = await run([mocha, ...reporter, ...strict, ...mochaArgs], env);
   const counts = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : { passes: 0 };
   // A run that crashed, or ran no test, has failed.
   const isSound = status === 0 && counts.passes > 0;
-  if (!isSound) process.stdout.write(readFileSync(log));
-  rmSync(folder, { recursive: true });
+  for (const each of [file, timesFile]) rmSync(each, { force: true });
   if (isSound && isRecorded) recordTimes(counts.seconds);
   const seconds = ((performance.now() - begun) / 1000).toFixed(1);
   console.log(`${isSound ? "✓" : "✗"} ${name}, ${seconds} s`);
   return { name, ...counts, failures: isSound ? 0 : counts.failures || 1 };
+}
+
+/**
+ * Prints the lines that the reporter marks as progress or as a failure. The others follow if the
+ * run fails or is interrupted.
+ *
+ * @param {string[]} args
+ * @param {NodeJS.ProcessEnv} env
+ */
+async function runShowingProgress(args, env) {
+  const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"], env });
+  process.once("SIGINT", () => child.kill("SIGINT"));
+  /** @type {string[]} */
+  const withheld = [];
+  for (const input of [child.stdout, child.stderr]) {
+    createInterface({ input }).on("line", (line) => {
+      if (/^ {2}[»!] /.test(line)) console.log(line);
+      else withheld.push(line);
+    });
+  }
+  const [status] = await once(child, "close");
+  if (status !== 0) console.log(withheld.join("\n"));
+  return Number(status ?? 1);
 }
 
 /**

@@ -1,14 +1,13 @@
 // A line for each test, plus the counts in a file: `--reporter-option counts=FILE`. A process that
 // does not exit after its last test has leaked a handle, and is terminated as a failure.
-// With `progress=FILES` it lists only failures, and writes its progress to file descriptor 3.
-import { existsSync, mkdirSync, readFileSync, writeFileSync, writeSync } from "node:fs";
+// With `progress=FILES` it lists only failures, and how many files have ended.
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout } from "node:timers";
 import Mocha from "mocha";
 import { withSourcePositions } from "./source-positions.mjs";
 
 const patienceMs = 30_000;
-const progressDescriptor = 3;
 
 export default class CountingReporter extends Mocha.reporters.Base {
   /**
@@ -24,12 +23,13 @@ export default class CountingReporter extends Mocha.reporters.Base {
     const failed = [];
     runner.on("fail", (test, error) => {
       if (typeof error.stack === "string") error.stack = withSourcePositions(error.stack);
-      const failure = `${test.fullTitle().trim()}\n${String(error.stack ?? error.message)}`;
+      let failure = `${test.fullTitle().trim()}\n${String(error.stack ?? error.message)}`;
+      // The stack of a crashed worker or of a timeout names no test file.
+      const source = sourceOf(test.file ?? "");
+      if (!failure.includes(source)) failure += `\n    in ${source}`;
       failed.push(failure);
       // At once, because a run that is stopped never reaches its summary.
-      const marked = failure.replaceAll(/^/gm, "  ! ");
-      if (progress === undefined) console.log(marked);
-      else writeSync(progressDescriptor, `${marked}\n`);
+      console.log(failure.replaceAll(/^/gm, "  ! "));
     });
     if (runner.isParallelMode() && !options.bail) {
       // The worker has ended a suite that bails. Mocha would also cancel all other files.
@@ -68,9 +68,11 @@ function readTimes(path) {
     .split("\n")
     .map((line) => JSON.parse(line));
   times.sort((one, other) => one.ms - other.ms);
-  return Object.fromEntries(
-    times.map(({ file, ms }) => [file.replace(/^.*dist\/(.*)\.js$/, "$1.ts"), ms / 1_000]),
-  );
+  return Object.fromEntries(times.map(({ file, ms }) => [sourceOf(file), ms / 1_000]));
+}
+
+function sourceOf(/** @type {string} */ file) {
+  return file.replace(/^.*dist\/(.*)\.js$/, "$1.ts");
 }
 
 function printTimes(/** @type {Record<string, number>} */ seconds) {
@@ -100,9 +102,6 @@ function showProgress(runner, total) {
     if (!root) return;
     done += 1;
     if (done < total && !Number.isInteger(Math.sqrt(done))) return;
-    writeSync(
-      progressDescriptor,
-      `  ${done} of ${total} files, ${runner.stats?.passes} tests passed\n`,
-    );
+    console.log(`  » ${done} of ${total} files, ${runner.stats?.passes} tests passed`);
   });
 }

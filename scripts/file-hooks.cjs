@@ -2,13 +2,20 @@
 "use strict";
 const { setTimeout: pause } = require("node:timers/promises");
 const { inspect } = require("node:util");
+const { Runner } = require("mocha");
 
 const listenersAndChildren = () =>
   process.getActiveResourcesInfo().filter((kind) => /^(TCPServer|Process)Wrap$/.test(kind));
 
-/** A worker sends an error's stack to the reporter, but not its cause. */
-function keepCause(/** @type {Mocha.Test} */ { err }) {
-  if (err?.cause !== undefined) err.stack = `${err.stack}\nCaused by: ${inspect(err.cause)}`;
+// A worker sends an error's stack to the reporter, but not its cause.
+if (process.env["MOCHA_WORKER_ID"] !== undefined) {
+  Runner.prototype.emit = new Proxy(Reflect.get(Runner.prototype, "emit"), {
+    apply(emit, runner, args) {
+      const [event, , error] = args;
+      if (event === "fail" && error.cause) error.stack += `\nCaused by: ${inspect(error.cause)}`;
+      return Reflect.apply(emit, runner, args);
+    },
+  });
 }
 
 let before = 0;
@@ -23,7 +30,6 @@ exports.mochaHooks = {
    * @this {Mocha.Context}
    */
   async afterAll() {
-    if (process.env["MOCHA_WORKER_ID"] !== undefined) this.test?.parent?.eachTest(keepCause);
     const deadline = Date.now() + 180_000;
     while (listenersAndChildren().length > before) {
       if (Date.now() > deadline) {

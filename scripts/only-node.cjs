@@ -3,11 +3,10 @@
 "use strict";
 const childProcess = require("node:child_process");
 const { syncBuiltinESMExports } = require("node:module");
-const { tmpdir } = require("node:os");
 
-/** npm needs `sh` too. A program in the temporary folder is one that the test wrote. */
+/** npm needs `sh` too. */
 function requireAvailable(/** @type {string} */ program) {
-  if ([process.execPath, "sh", "/bin/sh"].includes(program) || program.startsWith(tmpdir())) return;
+  if ([process.execPath, "sh", "/bin/sh"].includes(program)) return;
   throw new Error(
     `The first tier needs only Node.js, but this test starts ${program}. ` +
       'Add its file to "everyLanding" in test/suites.json.',
@@ -26,6 +25,8 @@ function guard(owner, method) {
 }
 
 guard(childProcess.ChildProcess.prototype, "spawn");
+guard(childProcess, "exec");
+guard(childProcess, "execSync");
 guard(childProcess, "spawnSync");
 guard(childProcess, "execFileSync");
 syncBuiltinESMExports();

@@ -11,7 +11,7 @@ import { dirname, join, relative, resolve } from "node:path";
  */
 export function withSourcePositions(stack) {
   return stack.replaceAll(
-    /(?:file:\/\/)?([^\s()]+\.js):(\d+):(\d+)/g,
+    /(?<![^\s()])(?:file:\/\/)?([^\s()]+\.js):(\d+):(\d+)/g,
     (frame, file, line, column) => positionOf(resolve(file), Number(line), Number(column)) ?? frame,
   );
 }

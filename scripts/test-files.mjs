@@ -29,7 +29,7 @@ export function tiers() {
     .map((name) => `test/${name}`)
     .sort((one, other) => (times[other] ?? 0) - (times[one] ?? 0) || one.localeCompare(other));
   const first = all.filter((path) => !isSlow(path));
-  const fast = first.filter(isUnit);
+  const fast = all.filter((path) => isUnit(path) && !isIn(Object.keys(suites.slow), path));
   return { all, first, second: all.filter(isSlow), fast };
 }
 

@@ -87,25 +87,36 @@ describe("npm test", () => {
   });
 
   it("prints a failure whole, with its cause and the test's own output", () => {
-    const long = '"x".repeat(5000)';
-    write("scripts/check-protos.mjs", `console.log(${long} + "check's end"); process.exit(1);`);
+    const long = '"x".repeat(100_000)';
+    write(
+      "scripts/check-protos.mjs",
+      `console.log(${long} + "check's end"); process.exitCode = 1;`,
+    );
     const error = `new Error(${long} + "test's end", { cause: new Error("the cause") })`;
-    add("d", `it("fails", () => { console.log("seed 7"); throw ${error}; });`, 1);
+    add("d", `before(() => { console.log("seed 7"); throw ${error}; }); it("a", () => {});`, 1);
+    add("crash", 'it("a", () => process.kill(process.pid, "SIGKILL"));', 1);
 
     const printed = run(1);
 
-    for (const part of ["check's end", "test's end", "the cause", "seed 7", "9 passed, 2 failed"]) {
+    for (const part of [
+      "check's end",
+      "test's end",
+      "the cause",
+      "seed 7",
+      "test/crash.test.ts",
+      "9 passed, 3 failed",
+    ]) {
       assert.ok(printed.includes(part), part);
     }
   });
 
   it("fails a test that is skipped, or that starts an installed program", () => {
     add("d", 'it("skips", function () { this.skip(); });', 1);
-    for (const method of ["execFile", "spawnSync", "execFileSync"]) {
+    for (const method of ["exec", "execSync", "execFile", "spawnSync", "execFileSync"]) {
       add(method, `it("starts", () => { require("child_process").${method}("true"); });`, 1);
     }
 
-    assert.match(run(1), /this test starts true\. Add its file[^]*10 passed, 4 failed\n$/);
+    assert.match(run(1), /this test starts true\. Add its file[^]*10 passed, 6 failed\n$/);
   });
 
   it("names the command that records a new file, which then counts toward the budget", () => {
