@@ -59,7 +59,7 @@ ${recordHelp}`,
   fast: withHelp(
     async () => (await checks()).testFast(args),
     "npm run test:fast -- [mocha's options]",
-    "Runs the unit tests.",
+    "Runs the unit tests of both tiers. A few need the programs that .ci/run installs.",
   ),
   file: withHelp(
     async () => (await checks()).testFiles(args),

@@ -32,5 +32,5 @@ export function checkBudget({ all, first }, times) {
     );
   }
   const name = `budget: ${seconds} of ${budgetSeconds} s recorded for ${cores} cores`;
-  return failed.length === 0 ? { name, passes: 1 } : { name, failures: 1, failed };
+  return failed.length === 0 ? { name, passes: 1 } : { name: "budget", failures: 1, failed };
 }

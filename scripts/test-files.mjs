@@ -106,4 +106,5 @@ export function recordTimes(measured) {
   for (const [name, seconds] of Object.entries(measured)) times[name] = Number(seconds.toFixed(2));
   const entries = [preparation, ...tiers().all.sort()].map((name) => [name, times[name]]);
   writeFileSync("test/times.json", `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
+  console.log("Updated test/times.json.");
 }

@@ -37,7 +37,7 @@ describe("the tiers of tests", () => {
     }
   });
 
-  it("are chosen by prefixes that each match a file", () => {
+  it("are chosen by prefixes in test/suites.json that each match a file", () => {
     const prefixes = [...Object.keys(slow), ...Object.values(lists).flat()];
     const isUnused = (prefix: string) => !testFiles.some((name) => name.startsWith(prefix));
 
