@@ -9,7 +9,9 @@ import { createNamed, RunningRegion, soon } from "../running-region.ts";
 function untilResigned(node: RaftNode): Promise<unknown> {
   return until("it has handed over", async () => {
     await node.resign();
-    return node.leadership().kind !== "leader";
+    // `leadership` already reports a follower while a transfer is pending, and that may still fail.
+    const { role, leader } = node.status();
+    return role === "follower" && leader !== undefined;
   });
 }
 
