@@ -80,8 +80,9 @@ export function hearsLeader(state: RaftState): boolean {
 export function startPreVote(state: RaftState): StepResult {
   const { timer, prng } = randomTimer(state);
   const votes = new Map([[state.self, "granted"]] as const);
+  const past = hasAbandoned(state) && ({ abandoned: "last_round" } as const);
   return settle(
-    nextState(state, { role: { kind: "pre_candidate", votes, ...timer }, prng }),
+    nextState(state, { role: { kind: "pre_candidate", votes, ...timer, ...past }, prng }),
     () => ({
       kind: "pre_vote_request",
       term: term(state.term + 1),
@@ -113,13 +114,29 @@ export function onPreVoteRequest(
 ): StepResult {
   const isComplete = isAtLeastAsComplete(request.lastLog, lastPosition(state.log));
   const isGranted = request.term > state.term && isComplete && !hearsLeader(state);
-  return acknowledge(state, from, {
+  return acknowledge(isGranted ? yieldTo(state, from, request) : state, from, {
     kind: "pre_vote_response",
     // A rejection carries our term, so that a node with a stale term learns it (openraft#1796).
     term: isGranted ? request.term : state.term,
     vote: isGranted ? "granted" : "refused",
     committed: positionAt(state.log, state.commitIndex),
   });
+}
+
+/**
+ * Two pre-candidates that grant each other's request would both campaign, and split the vote. So
+ * the lesser, by log and then by ID, abandons its round. It never does so twice running, because
+ * the rival may be unable to win, as when it receives nothing.
+ */
+function yieldTo(state: RaftState, rival: NodeId, { lastLog }: PreVoteRequest): RaftState {
+  const { role } = state;
+  if (role.kind !== "pre_candidate" || role.abandoned !== undefined) return state;
+  const isLesser = !isAtLeastAsComplete(lastPosition(state.log), lastLog) || state.self < rival;
+  return isLesser ? nextState(state, { role: { ...role, abandoned: "this_round" } }) : state;
+}
+
+function hasAbandoned({ role }: RaftState): boolean {
+  return role.kind === "pre_candidate" && role.abandoned === "this_round";
 }
 
 export function onPreVoteResponse(
@@ -142,7 +159,7 @@ function countPreVote(state: RaftState, from: NodeId, response: PreVoteResponse)
     return { state: becomeFollower(state, response.term, undefined), effects: [] };
   }
   const { role } = state;
-  if (role.kind !== "pre_candidate") return { state, effects: [] };
+  if (role.kind !== "pre_candidate" || hasAbandoned(state)) return { state, effects: [] };
   // A grant carries the term of its request. Ignore grants for any other term.
   if (response.vote === "granted" && response.term !== state.term + 1) {
     return { state, effects: [] };

@@ -54,6 +54,8 @@ export interface Follower extends ElectionTimer {
 export interface PreCandidate extends ElectionTimer {
   readonly kind: "pre_candidate";
   readonly votes: Votes;
+  /** The round that this node abandoned for a rival, if that was this one or the one before. */
+  readonly abandoned?: "this_round" | "last_round";
 }
 
 export interface Candidate extends ElectionTimer {

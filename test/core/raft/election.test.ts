@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { knownLeader } from "../../../src/core/raft/state.ts";
+import type { NodeId } from "../../../src/base/ids.ts";
+import { knownLeader, type RaftState } from "../../../src/core/raft/state.ts";
 import { step } from "../../../src/core/raft/step.ts";
 import {
   abandonedBy,
@@ -24,6 +25,7 @@ import {
   outOfPatience,
   preCandidate,
   preVote,
+  preVoteRequest,
   said,
   settings,
   stepThrough,
@@ -393,5 +395,41 @@ describe("step: new leader", () => {
     const leads = leader();
 
     assert.throws(() => step(leads, from(n2, heartbeat(leads.term))), /a term has one leader/);
+  });
+});
+
+describe("step: two pre-candidates whose requests cross", () => {
+  const start = preCandidate({ log: [1] });
+  const next = start.term + 1;
+  const cross = (state: RaftState, rival: NodeId, lastLog = at(1, 1)) =>
+    stepThrough(
+      state,
+      from(rival, preVoteRequest(next, lastLog)),
+      from(rival, preVote(next, "granted")),
+    );
+  const greaterId = {
+    ...start,
+    self: n3,
+    role: { ...start.role, votes: new Map([[n3, "granted"]] as const) },
+  };
+
+  it("campaigns only as the greater, by log and then by ID", () => {
+    const outcomes = [
+      cross(start, n2),
+      cross(greaterId, n2, at(2, 1)),
+      cross(greaterId, n2),
+      cross(start, n2, at(0, 0)),
+    ];
+
+    assert.deepEqual(
+      outcomes.map(({ state }) => state.role.kind),
+      ["pre_candidate", "pre_candidate", "candidate", "candidate"],
+    );
+  });
+
+  it("does not abandon the following round too", () => {
+    const { state } = stepThrough(outOfPatience(cross(start, n2).state), ...ticks(1));
+
+    assert.equal(cross(state, n2).state.role.kind, "candidate");
   });
 });

@@ -187,12 +187,13 @@ describe("scenario: whom a vote is given to", () => {
     leader: settledLeader({ log: [1], term: 1 }),
   };
   for (const [kind, state] of Object.entries(states)) {
-    it(`is given by a ${kind} to whom its leader wants, and a mere question changes nothing`, () => {
+    it(`is given by a ${kind} to whom its leader wants, and a pre-vote changes no term, vote or timer`, () => {
       const wanted = step(state, from(n2, voteRequest(3, at(9, 2), "transfer"))).state;
       const asked = step(state, from(n2, preVoteRequest(3, at(9, 2))));
 
       assert.deepEqual([wanted.term, wanted.votedFor, wanted.role.kind], [3, n2, "follower"]);
-      assert.equal(asked.state, state);
+      const yielded = kind === "pre-candidate" && { abandoned: "this_round" };
+      assert.deepEqual(asked.state, { ...state, role: { ...state.role, ...yielded } });
       assert.deepEqual(only(asked.effects, "persist"), []);
     });
   }
@@ -255,6 +256,10 @@ describe("scenario: election", () => {
     for (const name of [n2, n3]) {
       if (region.state(name).role.kind === "follower") region.timeOut(name);
     }
+    // n2 abandons the first round, whose responses are lost, and so it insists on the second.
+    region.deliver(n2, n3);
+    region.dropAll();
+    for (const name of [n2, n3]) region.timeOut(name);
     region.settle();
     assert.deepEqual(region.views().slice(1).sort(), ["n2 stands in 2", "n3 stands in 2"]);
 
