@@ -8,6 +8,7 @@ import { backoffMs } from "../base/backoff.ts";
 import { systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy, type Entropy } from "../base/entropy.ts";
 import { fromWire, toWire, type Message } from "../base/message-shape.ts";
+import { responding } from "../base/nearby-addresses.ts";
 import { publicService } from "../contract/public-services.ts";
 import { operations, type CallName, type StreamName } from "../contract/operations.ts";
 import {
@@ -27,6 +28,7 @@ import {
 } from "./call-errors.ts";
 import { LeaderSearch, Routes, type ReadRouting } from "./routes.ts";
 import { NodeConnection, type EncodedCall } from "./node-connection.ts";
+import { NodeSurvey } from "./node-survey.ts";
 import { readRegionCas, storeRegionCas } from "./region-cas.ts";
 import { watchSecrets, type WatchedNode, type WatchOptions } from "./watch.ts";
 
@@ -100,7 +102,7 @@ interface Responded<Reply> {
 
 type Failed =
   | ({ readonly kind: "failure" } & Failure)
-  /** Nothing was sent. */
+  /** Nothing was sent, or only a read. */
   | { readonly kind: "unreachable"; readonly node: NodeConnection };
 
 type Attempt<Reply = object> = Responded<Reply> | Failed;
@@ -131,6 +133,7 @@ export class ClientCalls {
   readonly #token: () => string;
   readonly #world: World;
   readonly #routes: Routes<NodeConnection>;
+  readonly #survey: NodeSurvey<NodeConnection>;
   readonly #leaderSearch: LeaderSearch<NodeConnection>;
   readonly #connections: readonly NodeConnection[];
   readonly #closing = new AbortController();
@@ -156,6 +159,11 @@ export class ClientCalls {
       clock,
       reads: settings.reads,
       first: start,
+      draw: (below) => entropy.below(below),
+    });
+    this.#survey = new NodeSurvey(this.#routes, clock, async (node) => {
+      const status = await this.#statusOf(node).catch(() => undefined);
+      return status === undefined ? undefined : status.leader !== undefined;
     });
     this.#leaderSearch = new LeaderSearch({
       nodes: this.#connections,
@@ -216,12 +224,17 @@ export class ClientCalls {
   /** Reconnects to any node until its signal aborts or the client is closed. */
   async *watch(options: WatchOptions, choice: HoldChoice = {}): AsyncGenerator<WatchResponse> {
     requireSendable(this.#token());
-    const nodes = this.#connections.map((node): WatchedNode => ({
-      endpoint: node.endpoint,
-      isReady: (timeoutMs) => node.isReady(timeoutMs),
-      explain: (timeoutMs) => node.explain(timeoutMs),
-      watch: (request, signal) => watchAt(node, this.#encode("Watch", request, choice), signal),
-    }));
+    await this.#survey.refresh(this.#settings.deadlineMs / 3);
+    const first = this.#connections.indexOf(this.#routes.choose("read"));
+    const nodes = [...this.#connections.slice(first), ...this.#connections.slice(0, first)].map(
+      (node): WatchedNode => ({
+        endpoint: node.endpoint,
+        isReady: (timeoutMs) => node.isReady(timeoutMs),
+        explain: (timeoutMs) => node.explain(timeoutMs),
+        watch: (request, signal) =>
+          this.#unlessSilent(node, watchAt(node, this.#encode("Watch", request, choice), signal)),
+      }),
+    );
     const ends = [this.#closing.signal, options.signal].filter((end) => end !== undefined);
     // Node 20 garbage-collects an `AbortSignal.timeout` that has no listener of its own.
     const hold = (): void => undefined;
@@ -238,7 +251,19 @@ export class ClientCalls {
     for (const connection of this.#connections) connection.close();
   }
 
+  async *#unlessSilent<Item>(
+    node: NodeConnection,
+    stream: AsyncGenerator<Item>,
+  ): AsyncGenerator<Item> {
+    const first = await this.#survey.unlessSilent(node, stream.next());
+    if (first === undefined) throw unreachable(node.endpoint, "no response");
+    if (first.done === true) return;
+    yield first.value;
+    yield* stream;
+  }
+
   async #attempt(call: LogicalCall, end: number): Promise<Attempt> {
+    await this.#survey.refresh(this.#settings.deadlineMs / 3);
     const node = this.#routes.choose(call.repeatability === "read" ? "read" : "write");
     if (!(await node.isReady(Math.min(connectMs, this.#leftMs(end))))) {
       this.#routes.failed(node);
@@ -247,7 +272,14 @@ export class ClientCalls {
     // An unresponsive node may use only part of the deadline if another can be tried.
     const shareMs = call.repeatability === "once" ? Infinity : this.#settings.deadlineMs / 3;
     const timeoutMs = Math.min(this.#leftMs(end), Math.ceil(shareMs));
-    const result = await node.call(this.#encode(call.method, call.request, call), timeoutMs);
+    const sent = node.call(this.#encode(call.method, call.request, call), timeoutMs);
+    let result = await this.#survey.unlessSilent(node, sent);
+    if (result === undefined) {
+      this.#routes.failed(node);
+      if (call.repeatability === "read") return { kind: "unreachable", node };
+      // The node may still apply a write, so only later calls avoid it.
+      result = await sent;
+    }
     if (result.ok) {
       this.#routes.answered(node);
       const file = this.#settings.regionCasFile;
@@ -302,6 +334,8 @@ export class ClientCalls {
 
   /** One node's status, without retries. */
   async #statusOf(node: NodeConnection): Promise<StatusResponse | undefined> {
+    // A connection attempt that gets no response would keep the process alive.
+    if ((await responding([node.endpoint], "all")).length === 0) return undefined;
     if (!(await node.isReady(connectMs))) return undefined;
     const result = await node.call(this.#encode("Status", {}), connectMs);
     return result.ok ? (decode("Status", result.reply) as StatusResponse) : undefined;
@@ -309,6 +343,7 @@ export class ClientCalls {
 
   /** Waits for the stream's first message, or its end. */
   async #beginStream(call: EncodedCall): Promise<Attempt<BegunStream>> {
+    await this.#survey.refresh(this.#settings.deadlineMs / 3);
     const node = this.#routes.choose("read");
     if (!(await node.isReady(connectMs))) {
       this.#routes.failed(node);

@@ -69,8 +69,8 @@ export interface ClientOptions extends RegionAccess {
   /** The time allowed for a call, including retries. Default: 10 seconds. */
   readonly deadlineMs?: number;
   /**
-   * `stick` (default): reads use one randomly chosen node until it fails. `spread`: round robin.
-   * Writes go to the leader once the client has found it.
+   * `stick` (default): reads use one of the nearest nodes until it fails. `spread`: round robin
+   * among those. Writes go to the leader once the client has found it.
    */
   readonly reads?: ReadRouting;
   /** Called for each response before its call resolves, with the log index that it reflects. */

@@ -1,5 +1,6 @@
-// Chooses the node for a call: the leader for writes, if it is known, and no node that has just
-// failed. The leader is looked up in the background; a stale result only costs a forwarding hop.
+// Chooses the node for a call: the leader for writes, if it is known, otherwise a near node, and
+// none that has just failed. The leader is looked up in the background; a stale result only costs a
+// forwarding hop.
 import type { Clock } from "../base/clock.ts";
 import type { StatusResponse } from "../generated/public-contract.ts";
 
@@ -13,6 +14,8 @@ export interface RouteSettings {
   readonly reads: ReadRouting;
   /** The zero-based index of the node to try first. */
   readonly first: number;
+  /** Returns a random integer below its argument. */
+  readonly draw?: (below: number) => number;
 }
 
 /** How long a failed node is skipped. Doubles with each consecutive failure. */
@@ -28,12 +31,17 @@ export class Routes<Node> {
   readonly #settings: RouteSettings;
   readonly #resting = new Map<Node, Rest>();
   #leader: Node | undefined;
+  #near: readonly Node[] = [];
   #at: number;
 
   constructor(nodes: readonly [Node, ...Node[]], settings: RouteSettings) {
     this.#nodes = nodes;
     this.#settings = settings;
     this.#at = settings.first % nodes.length;
+  }
+
+  get nodes(): readonly Node[] {
+    return this.#nodes;
   }
 
   get size(): number {
@@ -47,6 +55,20 @@ export class Routes<Node> {
   /** Only a hint: any node accepts a write, but the leader needs no forwarding hop. */
   set leader(node: Node | undefined) {
     this.#leader = node;
+  }
+
+  /** The nodes that have not just failed. */
+  get candidates(): readonly Node[] {
+    return this.#nodes.filter((node) => !this.#isResting(node));
+  }
+
+  /** Other nodes are chosen only while all of `near` have failed. */
+  prefer(near: readonly Node[]): void {
+    this.#near = near;
+    if (near.includes(this.#current)) return;
+    // The next in the list would get the share of every distant node before it.
+    const chosen = near[this.#settings.draw?.(near.length || 1) ?? 0];
+    if (chosen !== undefined) this.#at = this.#nodes.indexOf(chosen);
   }
 
   choose(kind: CallKind): Node {
@@ -84,12 +106,10 @@ export class Routes<Node> {
   }
 
   #nextRested(): number | undefined {
-    const { size } = this;
-    const round = Array.from({ length: size }, (_, step) => (this.#at + 1 + step) % size);
-    return round.find((at) => {
-      const node = this.#nodes[at];
-      return node !== undefined && !this.#isResting(node);
-    });
+    const round = [...this.#nodes.slice(this.#at + 1), ...this.#nodes.slice(0, this.#at + 1)];
+    const rested = round.filter((node) => !this.#isResting(node));
+    const next = rested.find((node) => this.#near.includes(node)) ?? rested[0];
+    return next === undefined ? undefined : this.#nodes.indexOf(next);
   }
 
   #isResting(node: Node): boolean {

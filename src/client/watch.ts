@@ -77,7 +77,7 @@ export async function* watchSecrets(
     hasBegun: false,
   };
   const isOver = (): boolean => stop.aborted;
-  for (let at = world.entropy.below(nodes.length); !isOver(); at += 1) {
+  for (let at = 0; !isOver(); at += 1) {
     const node = nodes[at % nodes.length];
     if (node === undefined) return;
     try {

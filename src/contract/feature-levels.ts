@@ -50,4 +50,8 @@ export const since = {
   standby: 16,
   /** Definitions of environments, and the check of a batch against them. */
   environments: 16,
+  /** The site of each member. */
+  sites: 17,
+  /** Which regions were rebuilt, and have therefore lost their audit logs. */
+  regionPast: 17,
 } as const;

@@ -155,6 +155,8 @@ export async function startRaft(
     peers,
     listenAddress: listen.peer,
     addresses: advertise ?? listen,
+    site: configuration.site,
+    preferLeader: configuration.preferLeader,
     promotion: configuration.promotion,
     featureLevel: Math.min(configuration.maxFeatureLevel ?? Infinity, ownFeatureLevel),
     certificates,

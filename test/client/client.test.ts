@@ -275,7 +275,7 @@ describe("HoldfastClient", () => {
     await client.deleteSecret({ secretId: "db" });
 
     assert.deepEqual(seen, ["DeleteSecret", "DeleteSecret"]);
-    assert.deepEqual(waits, [0]);
+    assert.deepEqual(waits, []);
   });
 
   it("says that no node can be reached, and why", async () => {

@@ -22,3 +22,27 @@ describe("an archive in place of the audit log of a lost node", () => {
     assert.equal(gapsWith("n1/older", 99).length, 1);
   });
 });
+
+describe("an archive that cannot be shown to be complete", () => {
+  function gapsAfter(gap: object, ...areCutShort: boolean[]) {
+    const coverage = new Coverage();
+    coverage.addPage("us", { missingRecords: [{ ...gap, untilDate: 9_000 }] } as never);
+    const log = { region: "us", nodeId: "n1", from: 1_000, activities: [], gaps: [] };
+    for (const isCutShort of areCutShort) {
+      coverage.addArchived({ ...log, isCutShort, last: { chainId: "n1/old", seq: 1 } });
+    }
+    return coverage.gaps().join();
+  }
+
+  it("leaves the gap of a rebuilt region", () => {
+    assert.match(gapsAfter({ reason: "rebuilt" }, false), /was rebuilt.*every former node/);
+  });
+
+  it("leaves the last records of a lost node open, unless a copy ends with its shutdown", () => {
+    const gone = { nodeId: "n1", reason: "gone" };
+
+    assert.match(gapsAfter(gone, true, true), /n1 of us ended without.*audit directory/);
+    assert.equal(gapsAfter(gone, true, false), "");
+    assert.equal(gapsAfter({ nodeId: "n1", reason: "retention" }, true), "");
+  });
+});

@@ -41,6 +41,12 @@ export const campaigns: readonly Campaign[] = [
     figures: { seeds: /(\d+) seeds, /, "cluster-hours": /([\d.]+) cluster-hours/ },
   },
   {
+    command: "simulate -- --sites --seeds 500",
+    smallest: "--seeds 1 --workers 1",
+    seedOption: "--first-seed",
+    figures: { seeds: /(\d+) seeds, / },
+  },
+  {
     command: "campaign -- nemesis --histories 18 --seconds 10",
     smallest: "--histories 1 --seconds 1 --keep",
     seedOption,

@@ -263,6 +263,7 @@ class SimulatedNodes implements ServiceUnderTest {
           }
         });
       },
+      roundTripMs: () => 0,
       isOpen: (_from, to) => this.#served.has(to),
       offer: (node, to, offer) => openSnapshotStream(ways, node, { to, offer }),
       ask: (node, to, request) => this.#forward(to, { ...request, from: node.id }, delay),

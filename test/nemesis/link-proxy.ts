@@ -1,7 +1,8 @@
 // The way from one node to another, as a TCP proxy that can be slow, narrow, deaf, or cut. Peers
 // know each other by certificate, so they notice nothing of it but what it does to their bytes.
 import { once } from "node:events";
-import { connect, createServer, type Server, type Socket } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
+import type { Address } from "../../src/base/host-and-port.ts";
 
 /** The two ways of a connection: from the one who made it, and back to it. */
 export type Way = "there" | "back";
@@ -27,34 +28,17 @@ export const fairWeather: Weather = {
 /** Gives a number from 0 up to 1. */
 export type Chance = () => number;
 
-export class LinkProxy implements AsyncDisposable {
-  readonly #server: Server;
-  readonly #targetPort: number;
+/** Carries connections under one weather. */
+export class Link {
+  /** The delay of each direction in any weather. */
+  distanceMs = 0;
   readonly #chance: Chance;
   readonly #pipes = new Set<Pipe>();
   readonly #sockets = new Set<Socket>();
   #weather = fairWeather;
 
-  private constructor(server: Server, targetPort: number, chance: Chance) {
-    this.#server = server;
-    this.#targetPort = targetPort;
+  constructor(chance: Chance) {
     this.#chance = chance;
-  }
-
-  static async listen(targetPort: number, chance: Chance): Promise<LinkProxy> {
-    const server = createServer({ allowHalfOpen: true });
-    const proxy = new LinkProxy(server, targetPort, chance);
-    server.on("connection", (socket) => {
-      proxy.#carry(socket);
-    });
-    server.listen(0, "127.0.0.1");
-    await once(server, "listening");
-    return proxy;
-  }
-
-  get port(): number {
-    const address = this.#server.address();
-    return typeof address === "object" && address !== null ? address.port : 0;
   }
 
   set weather(weather: Weather) {
@@ -62,24 +46,21 @@ export class LinkProxy implements AsyncDisposable {
     for (const pipe of this.#pipes) pipe.look();
   }
 
+  get weather(): Weather {
+    return this.#weather;
+  }
+
   /** Ends every connection, as a firewall that forgot them would. */
   reset(): void {
     for (const socket of this.#sockets) breakOff(socket);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    const closed = once(this.#server, "close");
-    this.#server.close();
-    this.reset();
-    await closed;
-  }
-
-  #carry(caller: Socket): void {
-    const target = connect({ port: this.#targetPort, host: "127.0.0.1", allowHalfOpen: true });
+  carry(caller: Socket, address: Address): void {
+    const target = connect({ ...address, allowHalfOpen: true });
     const both = [caller, target];
     const give = (from: Socket, to: Socket, way: Way): void => {
       const pipe = new Pipe(from, to, {
-        weather: () => this.#weather,
+        weather: () => ({ ...this.#weather, delayMs: this.#weather.delayMs + this.distanceMs }),
         isCut: () => this.#weather.cut.has(way),
         chance: this.#chance,
         reset: () => {
@@ -102,6 +83,31 @@ export class LinkProxy implements AsyncDisposable {
     }
     give(caller, target, "there");
     give(target, caller, "back");
+  }
+}
+
+export class LinkProxy extends Link implements AsyncDisposable {
+  readonly #server = createServer({ allowHalfOpen: true });
+
+  static async listen(targetPort: number, chance: Chance): Promise<LinkProxy> {
+    const proxy = new LinkProxy(chance);
+    proxy.#server.on("connection", (socket) => {
+      proxy.carry(socket, { host: "127.0.0.1", port: targetPort });
+    });
+    await once(proxy.#server.listen(0, "127.0.0.1"), "listening");
+    return proxy;
+  }
+
+  get port(): number {
+    const address = this.#server.address();
+    return typeof address === "object" && address !== null ? address.port : 0;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const closed = once(this.#server, "close");
+    this.#server.close();
+    this.reset();
+    await closed;
   }
 }
 
@@ -137,6 +143,8 @@ class Pipe {
       this.#take(bytes);
     });
     from.on("end", () => {
+      // The end travels as long as data does.
+      this.#take(Buffer.alloc(0));
       this.#isEnding = true;
       this.look();
     });

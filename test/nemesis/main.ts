@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { positiveNumber, wholeNumber } from "../support/number-options.ts";
 import { hurtSingleNodes } from "./crashes/crashes.ts";
@@ -12,6 +12,7 @@ import { NemesisRegion } from "./nemesis-region.ts";
 import { faultKinds, isWeather, type FaultKind } from "./plan.ts";
 import { Random } from "./random.ts";
 import { runHistory, type HistoryReport } from "./run-history.ts";
+import { distances } from "../support/site-distances.ts";
 import { buildShim } from "./shim.ts";
 import { SmallDisk } from "./small-disk.ts";
 import { describeVerdict } from "./verdict.ts";
@@ -28,6 +29,9 @@ const values = new Command("npm run campaign -- nemesis")
   .option("--seed <seed>", "the seed of the first", wholeNumber, Date.now() % 1_000_000)
   .option("--kinds <a,b>", `only these faults, of: ${faultKinds.join(", ")}`)
   .option("--namespaces", "partition with network namespaces; needs root")
+  .addOption(
+    new Option("--sites", "put the nodes 80, 160 and 230 ms apart").conflicts("namespaces"),
+  )
   .option("--keep", "also keep the histories that pass, in .holdfast/nemesis")
   .option("--kills <count>", "instead, kill a single node this many times", wholeNumber, 0)
   .option("--power-cuts <count>", "instead, cut its power this many times", wholeNumber, 0)
@@ -39,6 +43,7 @@ const values = new Command("npm run campaign -- nemesis")
     seed: number;
     kinds?: string;
     namespaces?: true;
+    sites?: true;
     keep?: true;
     kills: number;
     powerCuts: number;
@@ -89,7 +94,11 @@ try {
   for (let at = 0; at < count; at += 1) {
     const main = kinds[at % kinds.length] ?? "kill_leader";
     const seed = firstSeed + at;
-    region ??= await NemesisRegion.open({ shim, chance: new Random(seed).next });
+    region ??= await NemesisRegion.open({
+      shim,
+      chance: new Random(seed).next,
+      distances: values.sites && distances.global,
+    });
     used += 1;
     const isReusable = await runOne(region, main, seed);
     if (isReusable && used < historiesOfRegion) continue;

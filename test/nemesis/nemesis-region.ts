@@ -17,6 +17,7 @@ import { NemesisNode } from "./nemesis-node.ts";
 import { NodeCaller, type Access, type NodeStatus } from "./node-caller.ts";
 import type { Shim } from "./shim.ts";
 import { SmallDisk } from "./small-disk.ts";
+import { roundTripMs, type Distances } from "../support/site-distances.ts";
 import { hangMs, until } from "../support/waiting.ts";
 
 const regionName = "us-east-1";
@@ -28,6 +29,8 @@ export const electionMs: number = timing.tickMs * timing.electionTicks;
 export interface RegionChoices {
   readonly shim: Shim;
   readonly chance: Chance;
+  /** Places each node at a site of its own. */
+  readonly distances?: Distances | undefined;
 }
 
 export class NemesisRegion implements AsyncDisposable {
@@ -189,6 +192,8 @@ export class NemesisRegion implements AsyncDisposable {
     for (const [to, port] of ports) {
       if (to === from) continue;
       const proxy = await LinkProxy.listen(port, this.#choices.chance);
+      const [{ distances = [0, 0, 0] as const }, ids] = [this.#choices, [...ports.keys()]];
+      proxy.distanceMs = roundTripMs(distances, ids.indexOf(from), ids.indexOf(to)) / 2;
       this.links.set(`${from} ${to}`, proxy);
       routes.push(`${port}=${proxy.port}`);
     }

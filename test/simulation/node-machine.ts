@@ -273,6 +273,7 @@ export class SimNode {
         driver.give({ kind: "read", readId });
       },
       atEndOfTurn,
+      later,
       lostAfterMs: readLostTicks * this.settings.tickMs,
       firstReadId: this.#random.below(readLives) * readsOfALife,
     });
@@ -390,8 +391,9 @@ export class SimNode {
     const elapsedTicks = Math.max(1, Math.round((nowMs - this.#lastTickMs) / this.settings.tickMs));
     this.#lastTickMs = nowMs;
     running.driver.give({ kind: "tick", elapsedTicks });
-    running.proposals.expire(nowMs);
-    running.reads.onTick(() => knownLeader(running.driver.state) !== undefined);
+    const roundTripMs = this.#around.roundTripMs(this.id);
+    running.proposals.expire(nowMs, roundTripMs);
+    running.reads.onTick(() => knownLeader(running.driver.state) !== undefined, roundTripMs);
   }
 
   #proposeSoon(): void {

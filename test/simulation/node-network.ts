@@ -2,10 +2,18 @@
 // the stream breaks and what was on it arrives up to some point, maybe long after a new one is
 // open. A cut way swallows or holds what is sent, and breaks when nobody has answered for long.
 import type { NodeId } from "../../src/base/ids.ts";
+import { roundTripMs, type Distances } from "../support/site-distances.ts";
 import type { Random } from "./node-random.ts";
 import type { Micros, World } from "./node-world.ts";
 
+/** The nodes are placed at three sites in turn. */
+export function siteOf(node: NodeId): number {
+  return Number(node.slice(1)) % 3;
+}
+
 export interface NetworkFaults {
+  /** The latency between sites, which outlasts the faults. Absent on a local network. */
+  readonly distances?: Distances;
   readonly usualMicros: Micros;
   readonly mostMicros: Micros;
   /** Ways that are slow for as long as the seed lasts, and how slow. */
@@ -89,7 +97,13 @@ export class SimNetwork<Packet> {
     const { random, faults } = this.#parts;
     const tail = Math.min(faults.mostMicros, this.#slowestMicros);
     const slow = Math.min(this.#way(from, to).slowMicros, this.#slowestMicros);
-    return random.heavyTailed(faults.usualMicros, tail) + slow;
+    return random.heavyTailed(faults.usualMicros, tail) + slow + 500 * this.roundTripMs(from, to);
+  }
+
+  /** The round trip without its jitter. */
+  roundTripMs(from: NodeId, to: NodeId): number {
+    const { distances } = this.#parts.faults;
+    return distances ? roundTripMs(distances, siteOf(from), siteOf(to)) : 0;
   }
 
   cut(from: NodeId, to: NodeId): void {

@@ -27,6 +27,8 @@ export interface NodeSettings {
 export interface NodeSurroundings {
   readonly send: (node: SimNode, to: NodeId, message: Message) => void;
   readonly isOpen: (from: NodeId, to: NodeId) => boolean;
+  /** The longest round trip from this node to another. */
+  readonly roundTripMs: (from: NodeId) => number;
   readonly offer: (node: SimNode, to: NodeId, offer: Offer) => SnapshotStream;
   /** Carries a request to the node taken for the leader, and its answer back. */
   readonly ask: (

@@ -275,6 +275,8 @@ export class Region {
         this.network.send(node.id, to, message);
       },
       isOpen: (from, to) => this.network.isOpen(from, to),
+      roundTripMs: (from) =>
+        this.#asked.reduce((most, { id }) => Math.max(most, this.network.roundTripMs(from, id)), 0),
       offer: (node, to, offer) => {
         const ways = {
           world: this.world,

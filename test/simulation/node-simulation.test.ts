@@ -1,19 +1,20 @@
-// One seed. known-seeds.test.ts and long-simulation.test.ts run more in the second tier.
+// A few seeds. known-seeds.test.ts and long-simulation.test.ts run more in the second tier.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { assertSimulated } from "./assert-simulated.ts";
+import { siteSeeds } from "./node-swarm.ts";
 import { verdictOf } from "./simulation-fleet.ts";
 
 describe("a region of nodes", () => {
   it("stays right, and recovers, in a short run", async () => {
     const { seeds } = await assertSimulated({
-      knownSeeds: [178],
+      knownSeeds: [178, siteSeeds + 1, siteSeeds + 2, siteSeeds + 3],
       firstSeed: 0,
       seeds: 0,
       hours: 0,
     });
 
-    assert.equal(seeds, 1);
+    assert.equal(seeds, 4);
   });
 });
 

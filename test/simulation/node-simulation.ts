@@ -7,6 +7,7 @@ import { knownLeader } from "../../src/core/raft/state.ts";
 import type { SimNode } from "./node-machine.ts";
 import { Region } from "./node-region.ts";
 import { outliveRegion } from "./node-last-resorts.ts";
+import { drillSites } from "./site-drill.ts";
 import { heldMicrosMost } from "./node-snapshots.ts";
 import { must, type Micros } from "./node-world.ts";
 
@@ -87,10 +88,12 @@ function playSeed(options: SeedOptions): SeedOutcome {
 class NodeSimulation {
   readonly region: Region;
   readonly faults: Faults;
+  readonly #seed: number;
   readonly #swarm: Swarm;
   readonly #safetyMicros: Micros;
 
   constructor({ seed, safetyShare = 1 }: SeedOptions, swarm: Swarm) {
+    this.#seed = seed;
     this.#swarm = swarm;
     this.#safetyMicros = swarm.safetyMicros * safetyShare;
     this.region = new Region(seed, swarm);
@@ -106,8 +109,10 @@ class NodeSimulation {
     process.on("unhandledRejection", onUnhandled);
     try {
       this.region.begin();
+      if (this.#swarm.network.distances) drillSites(this.region, this.#seed);
       this.faults.begin();
-      while (world.now < this.#safetyMicros) world.step();
+      const end = world.now + this.#safetyMicros;
+      while (world.now < end) world.step();
       this.#recover();
       this.#losePeers();
       return undefined;

@@ -1,6 +1,7 @@
 // Which faults a seed has, and how strong. With everything at once one fault hides behind another,
 // so most seeds have few.
 import { compactionLimits } from "../../src/core/consensus/runtime/compaction.ts";
+import { distances, type Distances } from "../support/site-distances.ts";
 import type { DiskFaults } from "./node-disk.ts";
 import type { NodeSettings } from "./node-parts.ts";
 import type { NetworkFaults } from "./node-network.ts";
@@ -67,7 +68,38 @@ export interface Swarm {
 
 const second = 1_000_000;
 
+/** A seed above this one is a region over three sites. */
+export const siteSeeds = 2_000_000_000;
+
+/** These act from the start, and would blur the times and elections that a site drill counts. */
+const constantFaults = [
+  "slow_way",
+  "disk_stall",
+  "disk_failure",
+  "slow_apply",
+  "tiny_limits",
+] as const;
+
 export function drawSwarm(seed: number, without: ReadonlySet<FaultClass>): Swarm {
+  if (seed <= siteSeeds) return drawLocalSwarm(seed, without);
+  const local = drawLocalSwarm(seed, new Set([...without, ...constantFaults]));
+  const random = Random.of(seed, "sites");
+  const any = (): number => random.between(2, 300);
+  const between = random.pick<Distances>([...Object.values(distances), [any(), any(), any()]]);
+  return {
+    ...local,
+    nodes: random.pick([3, 3, 5]),
+    clients: random.between(3, 5),
+    thinkMicros: second * random.pick([0.1, 0.5, 2]),
+    deadlineMs: 10_000,
+    safetyMicros: 10 * second,
+    settings: { ...local.settings, tickMs: 75, electionTicks: 10 },
+    network: { ...local.network, distances: between, usualMicros: 1_000, mostMicros: 20_000 },
+    disk: { ...local.disk, usualMicros: 1_000, mostMicros: 10_000 },
+  };
+}
+
+function drawLocalSwarm(seed: number, without: ReadonlySet<FaultClass>): Swarm {
   const random = Random.of(seed, "swarm");
   const strength = drawStrengths(random, without);
   /** Between the two, if the fault is there. */

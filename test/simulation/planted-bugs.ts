@@ -115,6 +115,12 @@ export const plantedBugs: readonly PlantedBug[] = [
       "(role.progress.get(node)?.ackedRound ?? 0),",
   },
   {
+    name: "reader joins an earlier round",
+    file: "src/core/consensus/runtime/read-rounds.ts",
+    find: "this.#overlap(newest);",
+    replace: "newest.readers = [...newest.readers, ...this.#next.splice(0)];",
+  },
+  {
     name: "read does not wait until it is applied",
     file: "src/core/consensus/runtime/read-rounds.ts",
     find: "this.#applying.push({ index, readers: round.readers });",

@@ -6,7 +6,12 @@ import { plantedBugs } from "./planted-bugs.ts";
 import { editsOf, hunt, sourceWith } from "./planted-hunt.ts";
 
 /** Found within a second or two, each by another check. */
-const quick = ["reply before persist", "matched from what was sent", "clock read while applying"];
+const quick = [
+  "reader joins an earlier round",
+  "reply before persist",
+  "matched from what was sent",
+  "clock read while applying",
+];
 
 describe("the planted bugs", () => {
   it("have their places in the sources", () => {

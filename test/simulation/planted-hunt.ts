@@ -3,6 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { siteSeeds } from "./node-swarm.ts";
 import { plantedBugs, type PlantedBug, type PlantedEdit } from "./planted-bugs.ts";
 import { findingSeeds } from "./planted-seeds.ts";
 import { runFleet, type FleetSummary } from "./simulation-fleet.ts";
@@ -52,7 +53,8 @@ export async function hunt(bug: PlantedBug, seeds: number): Promise<Hunted> {
   try {
     const known = findingSeeds[bug.name];
     const again = known === undefined ? undefined : await play(known, 1);
-    const found = again?.seed === undefined ? await play(1, seeds) : again;
+    const first = (known ?? 0) > siteSeeds ? siteSeeds + 1 : 1;
+    const found = again?.seed === undefined ? await play(first, seeds) : again;
     if (found.seed !== undefined) await requireSound(found.seed);
     return { bug, ...found };
   } finally {

@@ -2,6 +2,7 @@
 // mix moves them, and a hunt then goes through all seeds from 1 on.
 
 export const findingSeeds: Readonly<Record<string, number>> = {
+  "reader joins an earlier round": 2_000_000_013,
   "answer of a leader without an entry or a round": 23,
   "plan of a leader before an entry of its own is committed": 99,
   "longer log wins, whatever its term": 158,

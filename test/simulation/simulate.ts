@@ -1,6 +1,7 @@
 // The program of `npm run simulate`.
 import { Command } from "commander";
 import { positiveNumber } from "../support/number-options.ts";
+import { siteSeeds } from "./node-swarm.ts";
 import { plantAndHunt } from "./planted-hunt.ts";
 import { runFleet, shrinkInWorker, verdictOf, type FleetSummary } from "./simulation-fleet.ts";
 import type { SeedOutcome } from "./node-simulation.ts";
@@ -8,6 +9,7 @@ import type { SeedOutcome } from "./node-simulation.ts";
 interface Options extends Partial<Record<"seeds" | "hours" | "seed" | "workers", number>> {
   readonly firstSeed: number;
   readonly planted?: string;
+  readonly sites?: true;
   readonly shrink: boolean;
 }
 
@@ -22,6 +24,7 @@ async function main(): Promise<number> {
     .option("--hours <hours>", "stop after this many cluster-hours", positiveNumber)
     .option("--first-seed <seed>", "the seed to start from", positiveNumber, 1)
     .option("--seed <seed>", "run only this seed", positiveNumber)
+    .option("--sites", `regions over three sites: adds ${siteSeeds} to the first seed`)
     .option("--workers <count>", "how many seeds run concurrently", positiveNumber)
     .option("--planted <name>", "search for this mutant instead, or for all")
     .option("--shrink", "reduce a failure to the faults that it needs", true)
@@ -45,7 +48,8 @@ async function main(): Promise<number> {
   return summary.failures.length === 0 ? 0 : 1;
 }
 
-function budgetOf({ seed, seeds, firstSeed, hours = Infinity }: Options) {
+function budgetOf({ seed, seeds, sites, hours = Infinity, ...options }: Options) {
+  const firstSeed = options.firstSeed + (sites ? siteSeeds : 0);
   if (seed !== undefined) return { firstSeed: seed, seeds: 1, hours, seedMs };
   return { firstSeed, seeds: seeds ?? (hours === Infinity ? 100 : Infinity), hours, seedMs };
 }

@@ -196,6 +196,10 @@ export class MemoryState implements QueryView {
     return this.#members.get(node);
   }
 
+  removedNodes(): Promise<RemovedNode[]> {
+    return Promise.resolve([...this.#removedNodes.values()]);
+  }
+
   removedNode(node: NodeId): RemovedNode | undefined {
     return this.#removedNodes.get(node);
   }

@@ -115,7 +115,10 @@ async function searchRegion({ limit, ...filter }: SearchOptions, self: Command):
     const maxResults = Math.max(1, Math.min(1_000, limit - records.length));
     return client.searchAudit({ ...filter, since, until, maxResults, nextToken });
   });
-  let last: Pick<SearchAuditResponse, "missingNodes" | "nextToken"> = { missingNodes: [] };
+  let last: Pick<SearchAuditResponse, "missingNodes" | "lostLogs" | "nextToken"> = {
+    missingNodes: [],
+    lostLogs: [],
+  };
   for await (const page of pages) {
     last = page;
     records.push(...page.records.map(({ json = "" }) => JSON.parse(json) as SearchedEvent));
@@ -123,14 +126,20 @@ async function searchRegion({ limit, ...filter }: SearchOptions, self: Command):
     if (records.length >= limit) break;
   }
 
-  const { missingNodes } = last;
+  const { missingNodes, lostLogs } = last;
+  for (const { message } of lostLogs) {
+    printWarning(
+      `${message}. Search the archive too: ${quotedCommand("audit search", "ARCHIVE")}.`,
+      self,
+    );
+  }
   for (const { message } of missingNodes) printWarning(`Incomplete result. ${message}`, self);
   const latest = records.slice(0, limit).reverse();
   const more = last.nextToken !== undefined;
   const count = latest.length.toLocaleString("en-US");
   const head = `Found  ${count}${more ? " (the limit; older records may match)" : ""}\n`;
   return {
-    json: { found: latest.length, more, missingNodes, records: latest },
+    json: { found: latest.length, more, missingNodes, lostLogs, records: latest },
     text: latest.length === 0 ? head : `${head}\n${latest.map(eventLine).join("\n")}`,
     isFailure: missingNodes.length > 0,
   };

@@ -47,10 +47,22 @@ export const commands = [
   initCommand("cluster init"),
 
   command("cluster members", "list the members and their replication progress", "").call(
-    async (client) =>
-      reply("ListMembersResponse", await client.listMembers(), {
-        columns: ["Members", "NodeId", "Standing", "MatchIndex", "Active", "Mode", "GrpcAddress"],
-      }),
+    async (client) => {
+      const response = await client.listMembers();
+      const sites = response.members.some(({ site }) => site) ? ["Site", "RoundTripMs"] : [];
+      return reply("ListMembersResponse", response, {
+        columns: [
+          "Members",
+          "NodeId",
+          "Standing",
+          "MatchIndex",
+          "Active",
+          "Mode",
+          "GrpcAddress",
+          ...sites,
+        ],
+      });
+    },
   ),
 
   command("cluster wait", "wait until every member is up, unsealed and caught up", "--timeout 5m")
@@ -127,7 +139,7 @@ export const commands = [
     }, changeTimeout),
 
   command("cluster transfer", "transfer leadership to a voter", "eu-west-1-n2")
-    .argument("<node>", "the new leader")
+    .argument("<node>", "the new leader; overrides --prefer-leader until it loses the lead")
     .call(async (client, nodeId: string) => {
       const message = await client.transferLeadership({ nodeId });
       return reply("TransferLeadershipResponse", message, `${nodeId} is the leader.`);

@@ -26,6 +26,7 @@ import { reply, type Output } from "../core/output.ts";
 import { namedProfile } from "../core/profiles.ts";
 import { callNode, NodeUnreachable, requireNode } from "../local/operator-socket.ts";
 import { checkRegionNow, findingLines, findingsJson, surveyRegion } from "./doctor-region.ts";
+import { endpointProblem } from "../../contract/health/sites.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
 interface DoctorOptions {
@@ -140,7 +141,9 @@ async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promi
     const survey = await surveyRegion(options);
     const isOther = clusterId !== undefined && survey.first.clusterId !== clusterId;
     if (isOther) return [skipped("HOLDFAST_ENDPOINT names another cluster")];
-    return await checkRegionNow(options, survey);
+    const problem = endpointProblem(survey.first.members, options.endpoints);
+    const findings = await checkRegionNow(options, survey);
+    return problem === undefined ? findings : [...findings, { check: "connection", ...problem }];
   } catch (error) {
     if (!isCallError(error)) throw error;
     if (!isOutage(error.code)) {

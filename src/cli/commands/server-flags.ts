@@ -2,7 +2,7 @@
 // environment variable, for containers and systemd: `--backup-to` is HOLDFAST_BACKUP_TO.
 import { isIPv6 } from "node:net";
 import { resolve } from "node:path";
-import { InvalidArgumentError, Option } from "commander";
+import { InvalidArgumentError, Option, type Command } from "commander";
 import { shellWord } from "../../base/env-file.ts";
 import {
   defaultBasePort,
@@ -10,6 +10,7 @@ import {
   type NodeFlags,
 } from "../../contract/local/launch-order.ts";
 import { wholeNumber } from "../core/command.ts";
+import { UsageError } from "../core/errors.ts";
 import { fixedTime, seconds } from "../core/time.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
@@ -59,6 +60,9 @@ export function nodeFlags(): Option[] {
     flag("--listen <host[:port]>", "the address to bind, if not the advertised one").argParser(
       hostAndBasePort,
     ),
+    flag("--site <name>", "this node's zone or data centre, which can fail as a whole"),
+    flag("--prefer-leader", "take the lead when healthy, unless an operator chose the leader"),
+    new Option("--no-prefer-leader", "end an earlier --prefer-leader"),
     listFlag(
       "--host-name <name>",
       "another name that clients use, such as a load balancer's",
@@ -99,6 +103,14 @@ export function nodeFlags(): Option[] {
     ),
     only(pathFlag("--passphrase-file <file>", "unseal with the passphrase in this file")),
   ];
+}
+
+/** Commander takes any value of a switch's variable for true, even "false". */
+export function leaderPreference(self: Command): Pick<NodeFlags, "preferLeader"> {
+  if (self.getOptionValueSource("preferLeader") !== "env") return {};
+  const text = process.env["HOLDFAST_PREFER_LEADER"] ?? "";
+  if (/^(true|1|false|0|)$/i.test(text)) return { preferLeader: /^[t1]/i.test(text) };
+  throw new UsageError("HOLDFAST_PREFER_LEADER must be true or false");
 }
 
 export function autoFlags(): Option[] {

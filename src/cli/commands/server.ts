@@ -30,6 +30,7 @@ import {
   autoFlags,
   flag,
   joinCommand,
+  leaderPreference,
   location,
   nodeFlags,
   pathFlag,
@@ -201,7 +202,7 @@ async function launch(order: ManagedOrder, flags: SealFlags, self: Command): Pro
     order.isUnsealedManually &&
     !existsSync(join(dataDir, "config.json"));
   let seal = isNew ? await nextSeal(flags) : undefined;
-  await runServer(order, async (event: LaunchEvent) => {
+  await runServer({ ...order, ...leaderPreference(self) }, async (event: LaunchEvent) => {
     switch (event.kind) {
       case "needs_seal":
         await createSeal(dataDir, seal ?? (await nextSeal(flags)), self);
@@ -320,8 +321,10 @@ function joinInstructions(
   const program = order.keyProgram?.map((word) => (/\s/.test(word) ? shellQuoted(word) : word));
   const flags = program === undefined ? [] : ["--key-program", program.join(" ")];
   const commands = tokens.map((token) => `  ${joinCommand(token, order.dataDir, flags)}`);
+  const sites =
+    order.site === undefined ? "" : "\nAdd --site with the name of that machine's site.";
   return `Run one of these on each of two further machines, within 24 hours. --advertise is the
-address at which the others reach that machine. The tokens are also in ${file}.
+address at which the others reach that machine. The tokens are also in ${file}.${sites}
 
 ${commands.join("\n\n")}`;
 }

@@ -103,7 +103,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   unrecognized_client: `Sign in again with ${quotedCommand("login")}, or provide a valid token in HOLDFAST_TOKEN or --token-file.`,
   credentials_expired: `Sign in again with ${quotedCommand("login")}, or get a new token.`,
   unreachable:
-    "Check HOLDFAST_ENDPOINT or --endpoint, and HOLDFAST_CA_FILE. After a failover, sign in to the region that took over.",
+    "Check HOLDFAST_ENDPOINT or --endpoint, and HOLDFAST_CA_FILE. After a failover, sign in to the region that took over. To outlast the loss of a node, list all nodes, separated by commas.",
 };
 
 /** For a denial: what a command has found to work, which goes before the server's advice. */

@@ -69,9 +69,9 @@ function Records(): ReactNode {
         </>
       }
     >
-      {page !== undefined && page.missingNodes.length > 0 && (
+      {gapsOf(page).length > 0 && (
         <Alert type="warning" header="Some records are missing">
-          {page.missingNodes.map(({ message }) => message).join(". ")}.
+          {gapsOf(page).join(". ")}.
         </Alert>
       )}
       <PagedTable
@@ -226,6 +226,10 @@ const csvColumns = {
   EventId: "eventId",
 } as const;
 
+function gapsOf(page: ResponseOf<"SearchAudit"> | undefined): string[] {
+  return page ? [...page.missingNodes, ...page.lostLogs].map(({ message = "" }) => message) : [];
+}
+
 /** Each page has up to 1,000 records. */
 const maxCsvPages = 20;
 
@@ -241,7 +245,7 @@ async function auditCsv(request: RequestOf<"SearchAudit">): Promise<string> {
     count += 1;
     if (count === maxCsvPages) break;
   }
-  const gaps = (last?.missingNodes ?? []).map(({ message = "" }) => message);
+  const gaps = gapsOf(last);
   if (last?.nextToken !== undefined) {
     gaps.push(
       `It has the newest ${plural(records.length, "record")}: narrow the search for older ones`,

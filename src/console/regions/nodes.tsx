@@ -27,6 +27,7 @@ export function Nodes(): ReactNode {
                 <Secondary>{grpcAddress}</Secondary>
               </>
             ),
+            ...(members.some(({ site }) => site) && { Site: siteCell }),
             State: (member) => <NodeState member={member} leader={leader} />,
             Membership: ({ standing }) => standing,
             Version: ({ version }) => version,
@@ -38,6 +39,15 @@ export function Nodes(): ReactNode {
         />
       )}
     </Loaded>
+  );
+}
+
+function siteCell({ site = "–", roundTripMs }: ClusterMember): ReactNode {
+  return (
+    <>
+      {site}
+      {roundTripMs !== undefined && <Secondary>{`${roundTripMs} ms to the leader`}</Secondary>}
+    </>
   );
 }
 

@@ -114,13 +114,13 @@ export function ReadsTab({ secret: { name } }: SecretProps): ReactNode {
   );
   return (
     <Loaded query={query}>
-      {({ records, missingNodes, scanStoppedAt: since }) => (
+      {({ records, missingNodes, lostLogs, scanStoppedAt: since }) => (
         <SpaceBetween size="m">
-          {missingNodes.map(({ nodeId, message }) => (
+          {[...missingNodes, ...lostLogs].map(({ nodeId, message }) => (
             <Alert
-              key={nodeId}
+              key={message}
               type="warning"
-              header={`Reads served by ${nodeId ?? ""} are missing`}
+              header={`Reads served by ${nodeId ?? "former nodes"} are missing`}
             >
               {message}
             </Alert>

@@ -58,7 +58,7 @@ const client = {
 const status = {
   quorum: {
     title: "Quorum",
-    finds: "No leader, or no tolerance for a failure",
+    finds: "No leader, or no tolerance for the failure of a node or a site",
     stopsApplications: true,
     alert: {
       name: "HoldfastNoLeader",
@@ -196,7 +196,7 @@ const leader = {
   "audit-shipping": {
     title: "Audit shipping",
     finds:
-      "An audit collector or archive that fails, is 10 minutes behind, or missed records in the last day",
+      "An audit collector or archive that fails, is 10 minutes behind, or missed records in the last day; none in a region of several sites",
     alert: {
       name: "HoldfastAuditShippingBehind",
       severity: "warning",

@@ -16,6 +16,7 @@ import {
   type Problem,
   type Verdict,
 } from "./finding.ts";
+import { siteProblem } from "./sites.ts";
 import { durationOf } from "../../base/time-text.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 
@@ -55,7 +56,10 @@ const evaluators: Readonly<
   quorum: ({ first, members }) => {
     const voters = members.filter(({ member }) => member.standing !== "learner");
     const count = `${voters.length} of ${voters.length} voters are up`;
-    return [[quorumProblem(first, voters)], `${first.leader ?? ""} leads, and ${count}.`];
+    return [
+      [quorumProblem(first, voters), siteProblem(first.members)],
+      `${first.leader ?? ""} leads, and ${count}.`,
+    ];
   },
   members: ({ members }) => [ofEach(members, memberProblem), "Every member responds."],
   seal: ({ members }) => [

@@ -52,6 +52,8 @@ export interface ArchivedLog {
   readonly from: number;
   /** The last record that was read. */
   readonly last: { readonly chainId: string; readonly seq: number };
+  /** This copy does not end with its node's shutdown, so later records may exist. */
+  readonly isCutShort?: boolean;
   readonly activities: readonly Activity[];
   readonly gaps: readonly string[];
 }

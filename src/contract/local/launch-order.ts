@@ -14,6 +14,8 @@ export interface NodeFlags {
   readonly dataDir: string;
   readonly advertise?: HostAndBasePort | undefined;
   readonly listen?: HostAndBasePort | undefined;
+  readonly site?: string | undefined;
+  readonly preferLeader?: boolean | undefined;
   readonly hostName?: readonly string[] | undefined;
   readonly peer?: readonly { readonly id: string; readonly address: HostAndBasePort }[] | undefined;
   readonly tlsCert?: string | undefined;

@@ -22,6 +22,7 @@ export interface MemberRecord {
   readonly joinedWith: Uint8Array | undefined;
   /** The feature level that the member announced. Absent means `firstFeatureLevel`. */
   readonly featureLevel?: number;
+  readonly site?: string;
 }
 
 /** Kept permanently, so that the ID of a removed node is never reused. */

@@ -4,6 +4,7 @@
 import { unreachable } from "../../base/assert.ts";
 import { type Refusal, accept, refuse } from "../../contract/errors/errors.ts";
 import { epochMs, type EpochMs, type NodeId } from "../../base/ids.ts";
+import { without } from "../../base/objects.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { members, type Configuration } from "../raft/configuration.ts";
 import {
@@ -58,13 +59,15 @@ export interface ChangeMembershipReply {
   readonly configuration: Configuration;
 }
 
-/** Updates a member's addresses and feature level. Does not change the Raft configuration. */
+/** Updates a member's addresses, feature level and site, but not the Raft configuration. */
 export interface AnnounceMember {
   readonly kind: "announce_member";
   readonly nodeId: NodeId;
   readonly addresses: MemberAddresses;
   /** If absent, the stored level is kept. */
   readonly featureLevel?: number;
+  /** If absent, the stored site is removed. */
+  readonly site?: string | undefined;
 }
 
 export type AnnounceMemberReply = Record<string, never>;
@@ -147,11 +150,8 @@ export function leaveJointChanges(view: StateView): readonly RowChange[] {
 }
 
 /** Rejects with `node_removed` or `unknown_node`. */
-function announceMember(
-  view: StateView,
-  { nodeId, addresses, featureLevel }: AnnounceMember,
-  at: EpochMs,
-): Applied {
+function announceMember(view: StateView, command: AnnounceMember, at: EpochMs): Applied {
+  const { nodeId, addresses, featureLevel, site } = command;
   if (view.removedNode(nodeId) !== undefined) {
     return refused(refuse("node_removed", { node: nodeId }).refusal);
   }
@@ -160,17 +160,23 @@ function announceMember(
   }
   const before = view.member(nodeId);
   const outcome = accept(undefined, {});
-  const isKnownLevel = featureLevel === undefined || featureLevel === before?.featureLevel;
-  if (before !== undefined && isKnownLevel && hasSameAddresses(before.addresses, addresses)) {
-    return { changes: [], outcome };
-  }
+  if (isAnnounced(before, command)) return { changes: [], outcome };
   const founder = { nodeId, joinedAt: at, intendedRole: "voter", joinedWith: undefined } as const;
   const record: MemberRecord = {
-    ...(before ?? founder),
+    ...(before ? without(before, "site") : founder),
     addresses,
     ...(featureLevel !== undefined && { featureLevel }),
+    ...(site !== undefined && { site }),
   };
   return { changes: [{ row: "member", nodeId, record }], outcome };
+}
+
+export function isAnnounced(
+  known: MemberRecord | undefined,
+  { addresses, featureLevel, site }: AnnounceMember,
+): boolean {
+  if (known === undefined || !hasSameAddresses(known.addresses, addresses)) return false;
+  return site === known.site && (featureLevel === undefined || featureLevel === known.featureLevel);
 }
 
 export function hasSameAddresses(one: MemberAddresses, other: MemberAddresses): boolean {

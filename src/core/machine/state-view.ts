@@ -52,6 +52,8 @@ export interface QueryView extends StateView {
   /** The secrets that have a resource policy, in the byte order of their names. */
   namesWithPolicies(range: Omit<RecordRange, "table">): Promise<readonly string[]>;
 
+  removedNodes(): Promise<readonly RemovedNode[]>;
+
   /** The intervals whose writes this state lacks because it was restored from backups. */
   forgottenTimes(): readonly ForgottenTime[];
 

@@ -2,17 +2,25 @@
 import type { Checks } from "../../core/services/extensions.ts";
 import { ofMembers } from "../../core/health/leader-checks.ts";
 import { type ShippingStatus, type Problem, warningOf } from "../../contract/health/finding.ts";
+import { spannedSites } from "../../contract/health/sites.ts";
 import type { Metric } from "../../core/observability/node-metrics.ts";
 import { gauge } from "../../core/observability/metric-kinds.ts";
 
-export const shippingChecks: Checks<"audit-shipping"> = async ({ reports }) => ({
+export const shippingChecks: Checks<"audit-shipping"> = async ({ deps, reports }) => ({
   "audit-shipping": [
     ofMembers(reports, ({ auditShipping = [] }) =>
-      [...auditShipping.map(shippingLag), ...auditShipping.map(shippingLoss)].find(Boolean),
+      auditShipping.length === 0 && spannedSites(deps.membership.members().members).length > 0
+        ? unshipped
+        : [...auditShipping.map(shippingLag), ...auditShipping.map(shippingLoss)].find(Boolean),
     ),
     "No audit collector or archive is behind.",
   ],
 });
+
+const unshipped = warningOf(
+  "The node ships its audit log nowhere, so its records would be lost with its site.",
+  "Start it with --audit-archive and a bucket outside that site, or configure a collector.",
+);
 
 /** Twice the longest interval of an archive. */
 const maxShippingLagSeconds = 600;

@@ -1,11 +1,15 @@
 // SummarizeAudit: each node counts in its own files. The page token holds a cursor for each node.
 import { maxPageBytes, type TrailCursor, type TrailSummary } from "../../core/audit/scan-trail.ts";
 import { epochMs, optionalTime, type NodeId } from "../../base/ids.ts";
-import type { ResponseOf } from "../../contract/operations.ts";
 import type { AuditHead } from "../../generated/record-types.ts";
 import { allOf } from "../../core/services/all-records.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
-import { keyReplacement } from "../../core/services/exposure/key-replacement.ts";
+import {
+  auditHeads,
+  goneLog,
+  lostLogs,
+  type Missing,
+} from "../../core/services/reports/lost-logs.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import {
   memberIds,
@@ -17,7 +21,6 @@ import { activityFilterOf, allRegions, parseWho } from "../../core/services/pred
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 type Position = readonly (readonly [NodeId, TrailCursor?])[];
-type Missing = NonNullable<ResponseOf<"SummarizeAudit">["missingRecords"]>;
 
 export const summarizeAudit: Handler<"SummarizeAudit"> = async (call, request) => {
   const { who, secretName, view = "reads", since = 0, nextToken } = request;
@@ -25,7 +28,6 @@ export const summarizeAudit: Handler<"SummarizeAudit"> = async (call, request) =
     who === undefined ? {} : activityFilterOf(call, parseWho(call, who));
   const filter = { view, secretName, principal, person, since: new Date(since).toISOString() };
   const listing = { operation: "SummarizeAudit", query: filter } as const;
-  const members: readonly string[] = memberIds(call);
   const position: Position =
     (openPosition(call, listing, nextToken) as Position | undefined) ??
     memberIds(call).map((nodeId) => [nodeId]);
@@ -40,11 +42,7 @@ export const summarizeAudit: Handler<"SummarizeAudit"> = async (call, request) =
     typeof result === "string" ? [] : [{ nodeId, ...result }],
   );
   const next = found.flatMap(({ nodeId, rest }) => (rest === undefined ? [] : [[nodeId, rest]]));
-  const heads = (await allOf(call.deps.group.view, recordTables.auditHead)).map(([head]) => head);
-  const removed = [
-    ...heads.filter(({ nodeId }) => !members.includes(nodeId)),
-    ...(keyReplacement(call.deps.group.view)?.formerAuditKeys.flatMap((key) => key.heads) ?? []),
-  ];
+  const heads = await auditHeads(call);
   const times = found.flatMap(({ oldest }) => oldest?.at ?? []);
   return {
     activities: found
@@ -55,12 +53,8 @@ export const summarizeAudit: Handler<"SummarizeAudit"> = async (call, request) =
       typeof result === "string" ? [missingNode(nodeId, result)] : [],
     ),
     missingRecords: [
-      ...call.deps.group.view
-        .forgottenTimes()
-        .slice(-1)
-        .map(({ until }) => ({ reason: "restore", untilDate: until })),
+      ...(await lostLogs(call, heads, since)),
       ...(await unlinkedRegions(call)),
-      ...(next.length === 0 ? removed.map(gone) : []),
       ...found.flatMap((each) => missingIn(each, heads)),
     ].filter(({ untilDate = 0 }) => untilDate > since),
     scanned: found.reduce((sum, { scanned }) => sum + scanned, 0),
@@ -84,7 +78,7 @@ function missingIn(
   const former = heads.filter((head) => head.nodeId === nodeId && head.chainId !== oldest.chainId);
   const last = { chainId: oldest.chainId, seq: oldest.seq - 1 };
   const deleted = { nodeId, reason: "retention", untilDate: epochMs(oldest.at), last };
-  return [...holes, ...former.map(gone), ...(oldest.seq > 1 ? [deleted] : [])];
+  return [...holes, ...former.map((head) => goneLog(head)), ...(oldest.seq > 1 ? [deleted] : [])];
 }
 
 /** A region's cursor outlives its link. */
@@ -93,8 +87,4 @@ async function unlinkedRegions(call: OperationCall): Promise<Missing> {
   return (await allOf(call.deps.group.view, recordTables["region-cursor"]))
     .filter(([, region]) => !linked.includes(region))
     .map(([{ heardAt }, region]) => ({ region, reason: "unlinked", untilDate: epochMs(heardAt) }));
-}
-
-function gone({ nodeId, notedAt, chainId, seq }: AuditHead): Missing[number] {
-  return { nodeId, reason: "gone", untilDate: epochMs(notedAt), last: { chainId, seq } };
 }

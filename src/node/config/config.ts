@@ -85,6 +85,13 @@ export const configurationSchema = z.strictObject({
   nodeId: identifier
     .transform(nodeId)
     .describe("This node's ID: lower-case letters, digits and hyphens. IDs are never reused."),
+  site: identifier
+    .optional()
+    .describe("The place of this node that can fail as a whole, such as a data centre."),
+  preferLeader: z
+    .boolean()
+    .optional()
+    .describe("Take the lead once this node has been healthy for `promotion.stableMs`."),
   dataDir: filePath.describe("The data directory. Created if missing."),
   listen: addresses.describe("The addresses to bind."),
   advertise: addresses

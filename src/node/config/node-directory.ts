@@ -91,6 +91,8 @@ export function withFlags(file: ConfigurationFile, flags: NodeFlags): Configurat
     hostNames: hostNamesOf(file, addresses, flags),
     tls: { ...file.tls, server: { ...file.tls.server, ...server } },
     ...given({
+      site: flags.site,
+      preferLeader: flags.preferLeader,
       unseal: unsealOf(flags),
       backup: backupOf(file, flags),
       audit: auditOf(file, flags),

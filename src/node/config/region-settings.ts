@@ -27,6 +27,8 @@ const scopes = {
   region: "node",
   account: "node",
   nodeId: "node",
+  site: "node",
+  preferLeader: "node",
   dataDir: "node",
   listen: "node",
   advertise: "node",

@@ -2,6 +2,7 @@
 // connection that the CA named in the token has verified.
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import { setTimeout as pause } from "node:timers/promises";
+import { nearestFirst } from "../../base/nearby-addresses.ts";
 import type { JoinToken } from "../../contract/join-token.ts";
 import { namedAuthorities } from "../../core/consensus/membership/join-admission.ts";
 import type { Enrolled, EnrollmentRequest } from "../certificates/enrollment.ts";
@@ -35,7 +36,8 @@ export async function enroll(
   const end = performance.now() + retryForMs;
   for (;;) {
     const failures: Error[] = [];
-    for (const address of addresses) {
+    const ordered = await nearestFirst(addresses);
+    for (const address of ordered) {
       const enrolled = await enrollAt(address, { ...details, credential })
         .catch(rethrowExplained)
         .catch((error: unknown) => {
@@ -52,7 +54,7 @@ export async function enroll(
       );
     }
     if (performance.now() > end) {
-      const causes = failures.map(({ message }, at) => `${addresses[at] ?? ""}: ${message}`);
+      const causes = failures.map(({ message }, at) => `${ordered[at] ?? ""}: ${message}`);
       throw new TemporaryFailure(
         `Cannot join the region (${causes.join("; ")}): check that a member runs there, is ` +
           "unsealed and has a quorum, and that no firewall blocks the port, then run this again",

@@ -20,8 +20,10 @@ export async function summarizeArchive(order: SummarizeArchiveOrder): Promise<un
     const counter = new ActivityCounter(filter);
     let start: Pick<ArchivedLog, "region" | "from"> | undefined;
     let last = { chainId: "", seq: 0 };
+    let newest: Buffer = Buffer.alloc(0);
     for await (const content of counter.superseded.readAhead(trail.files, (file) => file.read())) {
       const bytes = Buffer.from(content.buffer, content.byteOffset, content.length);
+      newest = bytes;
       start ??= startOf(bytes);
       last = count(counter, bytes, order) ?? last;
       if (last.seq + 1 >= (order.counted[last.chainId] ?? Infinity)) break;
@@ -31,6 +33,7 @@ export async function summarizeArchive(order: SummarizeArchiveOrder): Promise<un
       logs.push({
         ...start,
         last,
+        isCutShort: !endsWithShutdown(newest),
         nodeId: trail.nodeId,
         activities: counter.rows,
         gaps: gapsOf(trail),
@@ -38,6 +41,10 @@ export async function summarizeArchive(order: SummarizeArchiveOrder): Promise<un
     }
   }
   await printValue(JSON.stringify(logs));
+}
+
+function endsWithShutdown(bytes: Buffer): boolean {
+  return bytes.lastIndexOf('"eventName":"StopNode"') > bytes.lastIndexOf('"eventName":"StartNode"');
 }
 
 function gapsOf({ gaps = [], folder }: FoundTrail): readonly string[] {

@@ -62,6 +62,7 @@ export class RunningRegion implements AsyncDisposable {
   levelOf: (node: NodeId) => number | undefined = () => undefined;
   /** How nodes that start from now on are configured, and who found whom to be otherwise. */
   settingsOf: (node: NodeId) => Uint8Array | undefined = () => undefined;
+  siteOf: (node: NodeId) => Pick<RaftNodeDeps, "site" | "preferLeader"> = () => ({});
   clockOf: (node: NodeId) => Clock = () => systemClock;
   /** Which node has warned of whose clock. */
   readonly skewed = new Set<string>();
@@ -220,6 +221,7 @@ export class RunningRegion implements AsyncDisposable {
       },
       peers: isFounder ? others : (this.#told.get(self) ?? []),
       addresses: addressesAt(this.addressOf(self)),
+      ...this.siteOf(self),
       ...levelled(this.levelOf(self)),
       promotion: this.promotion,
       listenAddress: this.addressOf(self),

@@ -423,6 +423,7 @@ function viewOf(state: MemoryState, other: Partial<QueryView>): QueryView {
     record: state.record.bind(state),
     records: state.records.bind(state),
     namesByOrder: state.namesByOrder.bind(state),
+    removedNodes: state.removedNodes.bind(state),
     namesWithPolicies: state.namesWithPolicies.bind(state),
     forgottenTimes: state.forgottenTimes.bind(state),
     isIndexComplete: state.isIndexComplete.bind(state),

@@ -1,5 +1,5 @@
-// Joins a new node, which has no data yet, to a region: tries the given members in turn until one
-// admits it or definitely rejects it.
+// Joins a new node, which has no data yet, to a region: tries the given members, the nearest first,
+// until one admits it or definitely rejects it.
 import { Metadata, status, type ServiceError } from "@grpc/grpc-js";
 import { backoffMs } from "../../../base/backoff.ts";
 import {
@@ -9,6 +9,7 @@ import {
   type RefusalCode,
 } from "../../../contract/errors/errors.ts";
 import type { NodeId } from "../../../base/ids.ts";
+import { nearestFirst } from "../../../base/nearby-addresses.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import { addressesFrom, addressesTo, nodeFrom } from "../../storage/codecs/member-fields.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
@@ -62,7 +63,7 @@ const passing: ReadonlySet<RefusalCode> = new Set([
  */
 export async function joinRegion(options: JoinOptions): Promise<KnownPeers> {
   for (let attempt = 1; ; attempt += 1) {
-    for (const address of options.through) {
+    for (const address of await nearestFirst(options.through)) {
       const peers = await tryAt(options, address);
       if (peers !== undefined) return peers;
     }

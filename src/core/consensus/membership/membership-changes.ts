@@ -44,6 +44,10 @@ export interface MembershipDeps {
   readonly electionTimeoutMs: number;
   readonly promotion: PromotionSettings;
   readonly addressesOf: (node: NodeId) => MemberAddresses | undefined;
+  readonly siteOf: (node: NodeId) => string | undefined;
+  readonly roundTripOf: (node: NodeId) => number | undefined;
+  /** Called with the leader that an operator has chosen, before any transfer begins. */
+  readonly onChosen: (node: NodeId) => void;
   readonly readBarrier: (options: WaitOptions) => Promise<unknown>;
   readonly propose: (
     command: CreateJoinToken,
@@ -153,15 +157,18 @@ export class MembershipChanges implements RegionMembership {
     const configuration = await this.#settled(options);
     if (!members(configuration).has(node)) throw refuseCall("unknown_node", { node });
     if (!isVoter(configuration, node)) throw refuseCall("not_a_voter", { node });
+    this.#deps.onChosen(node);
     if (node !== this.#deps.identity.nodeId) await this.#handLeadTo(node, options);
   }
 
   #member(state: RaftState, node: NodeId): Member {
-    const { view, addressesOf, identity } = this.#deps;
+    const { view, addressesOf, siteOf, roundTripOf, identity } = this.#deps;
     return {
       nodeId: node,
       standing: standingOf(view.configuration(), node),
       addresses: addressesOf(node),
+      site: siteOf(node),
+      roundTripMs: roundTripOf(node),
       progress: node === identity.nodeId ? ownProgress(state) : this.#progressOf(state, node),
     };
   }

@@ -28,6 +28,9 @@ import type { WaitOptions } from "../raft-group.ts";
 import type { JoinAttempt } from "../peers/peer-listener.ts";
 import { Dismissals } from "../peers/peer-link.ts";
 import { admit, type AdmissionDeps, mintJoinToken } from "./join-admission.ts";
+import type { PeerReport } from "../peers/peer-codec.ts";
+import { RoundTrips } from "../peers/round-trips.ts";
+import { LeaderPreference } from "./leader-preference.ts";
 import { MembershipChanges } from "./membership-changes.ts";
 import { NodeRemovedError } from "./region-membership.ts";
 import { since } from "../../../contract/feature-levels.ts";
@@ -40,6 +43,12 @@ export interface EngineDeps extends Pick<AdmissionDeps, "requireLiveToken"> {
   readonly ownAddresses: MemberAddresses | undefined;
   /** The feature level that this node's release supports. */
   readonly featureLevel: number;
+  readonly site?: string | undefined;
+  readonly preferLeader?: boolean | undefined;
+  /** The reports of the peers that are reachable. */
+  readonly reports: () => ReadonlyMap<NodeId, PeerReport>;
+  /** Sends this node's report now, ahead of any later Raft message. */
+  readonly reportTo: (peers: Iterable<NodeId>) => void;
   /** Peer addresses from the configuration or the join, as a fallback. */
   readonly given: ReadonlyMap<NodeId, string>;
   readonly store: NodeStore;
@@ -67,6 +76,8 @@ export interface EngineDeps extends Pick<AdmissionDeps, "requireLiveToken"> {
 export class MembershipEngine {
   readonly links: PeerLinks;
   readonly changes: MembershipChanges;
+  readonly preference: LeaderPreference;
+  readonly roundTrips: RoundTrips;
   readonly #deps: EngineDeps;
   readonly #upkeep: MembershipMaintenance;
   readonly #dismissals = new Dismissals();
@@ -80,6 +91,14 @@ export class MembershipEngine {
     const view = store.state;
     const monotonicMs = (): number => clock.monotonicMs();
     const activity = new PeerActivity(2 * deps.electionTimeoutMs);
+    const announcedBy = (node: NodeId): PeerHandshake | undefined =>
+      node === deps.identity.nodeId ? ownHandshake(deps) : this.links.greetingOf(node);
+    this.roundTrips = new RoundTrips(monotonicMs);
+    this.preference = new LeaderPreference({
+      ...deps,
+      monotonicMs,
+      isPreferred: deps.preferLeader === true,
+    });
     this.links = new PeerLinks({
       ...deps,
       view,
@@ -101,6 +120,12 @@ export class MembershipEngine {
       activity,
       mintToken: () => mintJoinToken(entropy, deps.certificates.ca),
       addressesOf: (node) => this.#addressesOf(node),
+      siteOf: (node) => (announcedBy(node) ?? view.member(node))?.site,
+      roundTripOf: (node) => this.#roundTripOf(node),
+      onChosen: (node) => {
+        this.preference.choose(node);
+        deps.reportTo([node]);
+      },
       startTransfer: (to) => {
         deps.give({ kind: "transfer", to });
       },
@@ -111,8 +136,7 @@ export class MembershipEngine {
       view,
       monotonicMs,
       activity,
-      announcedBy: (node) =>
-        node === deps.identity.nodeId ? ownHandshake(deps) : this.links.greetingOf(node),
+      announcedBy,
     });
   }
 
@@ -134,6 +158,23 @@ export class MembershipEngine {
   onTick(): void {
     for (const peer of this.links.gone()) this.#deps.give({ kind: "peer_gone", peer });
     this.#upkeep.onTick();
+    const to = this.preference.successor();
+    if (to !== undefined) this.#deps.give({ kind: "transfer", to });
+  }
+
+  /** The fields of this node's report that concern distance and leadership. */
+  reportFor(peer: NodeId): Partial<PeerReport> {
+    const leaderRoundTripMs = this.#roundTripOf(this.#deps.identity.nodeId);
+    return {
+      leaderRoundTripMs,
+      ...this.roundTrips.stampsFor(peer),
+      ...this.preference.claimFor(peer),
+    };
+  }
+
+  onReport(from: NodeId, report: PeerReport): void {
+    this.roundTrips.take(from, report);
+    this.preference.take(report);
   }
 
   /** Returns the reason if the node is rejected. */
@@ -193,13 +234,24 @@ export class MembershipEngine {
     return own ?? this.links.addressesOf(node);
   }
 
+  #roundTripOf(node: NodeId): number | undefined {
+    const { identity, state, reports } = this.#deps;
+    const leader = knownLeader(state());
+    if (leader === undefined || leader === node) return undefined;
+    if (node === identity.nodeId) return this.roundTrips.to(leader);
+    const report = reports().get(node);
+    return (
+      report && (leader === identity.nodeId ? this.roundTrips.to(node) : report.leaderRoundTripMs)
+    );
+  }
+
   #park(): void {
     this.#deps.onFatal(new NodeRemovedError(this.#deps.identity.nodeId));
   }
 }
 
-function ownHandshake({ ownAddresses, featureLevel }: EngineDeps): PeerHandshake | undefined {
-  return ownAddresses && { addresses: ownAddresses, featureLevel };
+function ownHandshake({ ownAddresses, featureLevel, site }: EngineDeps): PeerHandshake | undefined {
+  return ownAddresses && { addresses: ownAddresses, featureLevel, site };
 }
 
 /** The most up-to-date eligible voter; on a tie, one that was recently active. */

@@ -1,13 +1,13 @@
 // The leader's automatic membership work, on each tick: it promotes learners that have caught up,
-// and announces members whose address or feature level changed. Failures are retried. Peer activity
-// is tracked here because the core clears its own flags at every quorum check.
+// and announces members whose address, feature level or site changed. Failures are retried. Peer
+// activity is tracked here because the core clears its own flags at every quorum check.
 import { RefusedError } from "../../../contract/errors/errors.ts";
+import { since } from "../../../contract/feature-levels.ts";
 import type { NodeId } from "../../../base/ids.ts";
 import type { CommandOutcome } from "../../machine/command.ts";
 import { dataFeatureLevel } from "../../machine/feature-level.ts";
-import type { MemberRecord } from "../../machine/member-record.ts";
 import {
-  hasSameAddresses,
+  isAnnounced,
   type AnnounceMember,
   type ChangeMembership,
 } from "../../machine/membership.ts";
@@ -81,7 +81,8 @@ export class MembershipMaintenance {
       // A member below the data's level stops when it sees that level, so it must not lower it.
       const featureLevel = Math.max(handshake.featureLevel, dataFeatureLevel(view));
       const level = areAllKnown ? { featureLevel } : {};
-      const announcement = { kind: "announce_member", nodeId, addresses, ...level } as const;
+      const site = dataFeatureLevel(view) >= since.sites ? handshake.site : undefined;
+      const announcement = { kind: "announce_member", nodeId, addresses, site, ...level } as const;
       if (!isAnnounced(view.member(nodeId), announcement)) return announcement;
     }
     return undefined;
@@ -106,14 +107,6 @@ export class MembershipMaintenance {
         this.#isBusy = false;
       });
   }
-}
-
-function isAnnounced(
-  known: MemberRecord | undefined,
-  { addresses, featureLevel }: AnnounceMember,
-): boolean {
-  if (known === undefined || !hasSameAddresses(known.addresses, addresses)) return false;
-  return featureLevel === undefined || featureLevel === known.featureLevel;
 }
 
 /** Whether this node leads, is not transferring, and has committed an entry in its own term. */

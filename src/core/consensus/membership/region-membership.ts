@@ -17,6 +17,9 @@ export interface Member {
   readonly standing: MemberStanding;
   /** Absent for an initial member that has not announced itself yet. */
   readonly addresses: MemberAddresses | undefined;
+  readonly site?: string | undefined;
+  /** The round trip to the leader, if the member is a follower that is reachable. */
+  readonly roundTripMs?: number | undefined;
   /** Every node knows its own progress; only the leader knows that of other members. */
   readonly progress:
     | { readonly matchIndex: LogIndex; readonly isActive: boolean; readonly mode: string }
@@ -80,7 +83,10 @@ export interface RegionMembership {
     options: WaitOptions & { readonly safety: "kept" | "forced" },
   ): Promise<void>;
 
-  /** Transfers leadership to a voter. Throws `unknown_node`, `not_a_voter`, `transfer_failed`. */
+  /**
+   * Transfers leadership to a voter, which does not pass it on to a preferred leader. Throws
+   * `unknown_node`, `not_a_voter`, `transfer_failed`.
+   */
   transfer(node: NodeId, options: WaitOptions): Promise<void>;
 }
 
@@ -94,7 +100,7 @@ export class NodeRemovedError extends Error {
   constructor(node: string) {
     super(
       `Node "${node}" was removed from its region and has stopped permanently. To reuse this machine, ` +
-        "delete its data directory and join it as a new node with a new ID",
+        "save its audit directory, delete its data directory and join it as a new node with a new ID",
     );
   }
 }

@@ -204,6 +204,12 @@ export interface PeerReport {
   readonly version?: string;
   /** The earliest expiry of its certificates; absent from 0.1.0. */
   readonly certificateExpiresAt?: number | undefined;
+  /** peer.proto describes the following fields, which 0.6.0 does not send. */
+  readonly sentAtMs?: number | undefined;
+  readonly echoMs?: number | undefined;
+  readonly leaderRoundTripMs?: number | undefined;
+  readonly wantsLead?: boolean;
+  readonly chosenInTerm?: number | undefined;
 }
 
 /** A node reports only a few checkpoints; a report with more than this is malformed. */
@@ -211,13 +217,11 @@ const checkpointsMax = 16;
 const maxVersionLength = 64;
 
 export function encodeReport(report: PeerReport): Fields<"PeerFrame"> {
-  const { space, isLocked, checkpoints, commonSettings, wallClockMs, version } = report;
+  const { space, isLocked, checkpoints, certificateExpiresAt, ...sameNames } = report;
   return {
     report: {
-      commonSettings,
-      wallClockMs,
-      version,
-      certificateExpiresAtMs: report.certificateExpiresAt,
+      ...sameNames,
+      certificateExpiresAtMs: certificateExpiresAt,
       lowSpace: space === "low",
       locked: isLocked,
       checkpoints: checkpoints.map(({ index, digest }) => ({ index, digest: digestBytes(digest) })),
@@ -231,7 +235,11 @@ export function decodeReport(report: Fields<"PeerReport">): PeerReport {
   const wallClockMs = counterOf(report.wallClockMs, "a wall clock");
   const version = report.version?.slice(0, maxVersionLength) ?? "";
   const certificateExpiresAt = counterOf(report.certificateExpiresAtMs, "an expiry");
+  const { sentAtMs, echoMs, leaderRoundTripMs, chosenInTerm } = report;
+  const numbers = Object.entries({ sentAtMs, echoMs, leaderRoundTripMs, chosenInTerm });
   return {
+    ...Object.fromEntries(numbers.filter(([, value]) => Number.isFinite(value))),
+    ...(report.wantsLead === true && { wantsLead: true }),
     ...(certificateExpiresAt > 0 && { certificateExpiresAt }),
     ...(wallClockMs > 0 && { wallClockMs }),
     ...(version !== "" && { version }),

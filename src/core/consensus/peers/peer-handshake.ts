@@ -3,7 +3,7 @@
 import type { NodeId } from "../../../base/ids.ts";
 import type { MemberAddresses } from "../../machine/member-record.ts";
 import { counterOf, type Fields } from "../../storage/codecs/internal-codec.ts";
-import { addressesFrom } from "../../storage/codecs/member-fields.ts";
+import { addressesFrom, siteFrom } from "../../storage/codecs/member-fields.ts";
 import type { NodeIdentity } from "../../storage/recovery.ts";
 import { peerProtocol } from "./peer-service.ts";
 
@@ -35,16 +35,18 @@ export interface PeerHandshake {
   readonly addresses: MemberAddresses;
   /** The feature level that its release supports. */
   readonly featureLevel: number;
+  readonly site?: string | undefined;
 }
 
 /** Undefined if the handshake advertises no addresses. */
 export function handshakeFrom({
   addresses,
   featureLevel,
+  site,
 }: Fields<"Hello">): PeerHandshake | undefined {
   if (!addresses) return undefined;
   const level = counterOf(featureLevel, "a feature level");
-  return { addresses: addressesFrom(addresses), featureLevel: level };
+  return { addresses: addressesFrom(addresses), featureLevel: level, ...siteFrom(site) };
 }
 
 /** Whether all three addresses have the form `host:port`, with a host of at most 255 characters. */

@@ -54,6 +54,7 @@ export interface PeerLinkDeps {
   readonly ownAddresses?: MemberAddresses | undefined;
   /** The feature level that this node's release supports; absent where it is not checked. */
   readonly featureLevel?: number;
+  readonly site?: string | undefined;
   /** The stream broke, so messages in flight may be lost. */
   readonly onBroken: (peer: NodeId) => void;
   /** The peer says that this node was removed from the region. */
@@ -87,6 +88,7 @@ export class PeerLink {
       incarnation: deps.incarnation,
       addresses: deps.ownAddresses && addressesTo(deps.ownAddresses),
       featureLevel: deps.featureLevel,
+      site: deps.site,
     };
     const { address, otherAddress, trust, onHandshakeFailure } = deps;
     const connectionTo = (to: string): PeerConnection =>

@@ -18,6 +18,7 @@ export interface PeerLinksDeps {
   readonly incarnation: string;
   readonly ownAddresses: MemberAddresses | undefined;
   readonly featureLevel: number;
+  readonly site?: string | undefined;
   /** Addresses from the configuration or the join, tried in turn with the stored ones. */
   readonly given: ReadonlyMap<NodeId, string>;
   readonly view: Pick<StateView, "configuration" | "member" | "removedNode">;

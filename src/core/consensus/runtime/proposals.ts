@@ -71,6 +71,7 @@ export class Proposals {
   readonly #waiting = new Map<LogIndex, Waiter[]>();
   /** The index of the oldest waiter when `expire` was last called. */
   #firstWaiting: LogIndex | undefined;
+  #firstSeenMs = 0;
   #isStuck = false;
   #count = 0;
   #sizeBytes = 0;
@@ -81,8 +82,9 @@ export class Proposals {
   }
 
   /**
-   * The oldest proposal has been pending for a whole tick. This node may have lost leadership, so a
-   * caller that confirms leadership before proposing avoids an unknown outcome.
+   * The oldest proposal has been pending for a whole tick, and well over a round trip. This node
+   * may have lost leadership, so a caller that confirms it before proposing avoids an unknown
+   * outcome.
    */
   get isStuck(): boolean {
     return this.#isStuck;
@@ -175,9 +177,11 @@ export class Proposals {
   }
 
   /** Rejects overdue proposals with `outcome_unknown` and updates `isStuck`. Call on each tick. */
-  expire(nowMs: number): void {
+  expire(nowMs: number, roundTripMs = 0): void {
     const [first] = this.#waiting.keys();
-    this.#isStuck = first !== undefined && first === this.#firstWaiting;
+    const isSame = first !== undefined && first === this.#firstWaiting;
+    if (!isSame) this.#firstSeenMs = nowMs;
+    this.#isStuck = isSame && nowMs - this.#firstSeenMs >= 1.5 * roundTripMs;
     this.#firstWaiting = first;
     for (const [index, waiters] of this.#waiting) {
       const isLate = (waiter: Waiter): boolean => !waiter.isAnswered && waiter.deadlineMs <= nowMs;

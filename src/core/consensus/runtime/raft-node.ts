@@ -24,7 +24,7 @@ import { RaftDriver } from "./driver.ts";
 import { endForGood, SelfWatch, walkedAtStart, type WatchedNode } from "./self-watch.ts";
 import { LeaderNews, forwardToLeader, sendToMember, type ForwardDeps } from "../peers/forward.ts";
 import type { CompactionLimits } from "./compaction.ts";
-import { encodeMessage, type PeerReport } from "../peers/peer-codec.ts";
+import { encodeMessage, encodeReport, type PeerReport } from "../peers/peer-codec.ts";
 import {
   furthestFollower,
   MembershipEngine,
@@ -51,7 +51,8 @@ import { type RegionClock, StateClock } from "./region-clock.ts";
 import type { RegionMembership } from "../membership/region-membership.ts";
 import { NodeSnapshots } from "./node-snapshots.ts";
 
-export interface RaftNodeDeps extends Omit<WatchedNode, "storage" | "clock"> {
+export interface RaftNodeDeps
+  extends Omit<WatchedNode, "storage" | "clock">, Pick<EngineDeps, "site" | "preferLeader"> {
   readonly storage: OpenOptions;
   /** Peer addresses (`host:port`) of other nodes, as a fallback for those in the state. */
   readonly peers: readonly { readonly id: NodeId; readonly address: string }[];
@@ -190,7 +191,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       // The log retained for a slow follower must not fill the disk.
       snapshotHeld: (state) =>
         this.#watch.space === "enough" ? this.#snapshots.sender.heldIndex(state) : undefined,
-      onSlowDisk: this.#watch.handOver.bind(this.#watch),
+      onSlowDisk: this.#onSlowDisk.bind(this),
       onReplaced: (index) => {
         this.#proposals.forget(index);
         this.#upkeep.onReplaced();
@@ -239,8 +240,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     const { role, term, commitIndex } = this.#driver.state;
     const leader = knownLeader(this.#driver.state);
     const { applied } = this.#driver;
-    const { space } = this.#watch;
-    return { role: role.kind, term, leader, commitIndex, applied, space };
+    return { role: role.kind, term, leader, commitIndex, applied, space: this.#watch.space };
   }
 
   propose<C extends Command>(
@@ -346,7 +346,10 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       onMessage: (from, message) => {
         this.#driver.give({ kind: "message", from, message });
       },
-      onReport: this.#watch.take.bind(this.#watch),
+      onReport: (from, report) => {
+        engine.onReport(from, report);
+        this.#watch.take(from, report);
+      },
       snapshotReceiver: () => this.#snapshots.receiver(),
       onRefused: this.#deps.onPeerRefused,
       onTooLong: this.#deps.onPeerTooLong,
@@ -386,8 +389,9 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       const elapsedTicks = Math.max(1, Math.round((nowMs - lastMs) / timing.tickMs));
       lastMs = nowMs;
       this.#driver.give({ kind: "tick", elapsedTicks });
-      this.#proposals.expire(nowMs);
-      this.#reads.onTick(() => knownLeader(this.#driver.state) !== undefined);
+      const roundTripMs = this.#engine.roundTrips.longest(this.#driver.state.configuration.voters);
+      this.#proposals.expire(nowMs, roundTripMs);
+      this.#reads.onTick(() => knownLeader(this.#driver.state) !== undefined, roundTripMs);
       this.#engine.onTick();
     };
     // Tick after pending socket reads, so that a heartbeat that arrived during a stall counts.
@@ -408,7 +412,8 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
   #selfWatch(opened: Opened, onFatal: (error: unknown) => void): SelfWatch {
     return SelfWatch.of(this.#deps, {
       ...opened,
-      send: (to, frame, sizeBytes) => {
+      send: (to, report, sizeBytes) => {
+        const frame = encodeReport({ ...report, ...this.#engine.reportFor(to) });
         this.#engine.links.get(to)?.send(frame, sizeBytes);
       },
       onBetterLeader: (isFit) => {
@@ -417,6 +422,11 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       },
       onFatal,
     });
+  }
+
+  #onSlowDisk(): void {
+    this.#engine.preference.onSlowDisk();
+    this.#watch.handOver();
   }
 
   #onEntryApplied(entry: Entry, outcome: CommandOutcome | undefined): void {
@@ -446,6 +456,8 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       electionTimeoutMs: timing.electionTicks * timing.tickMs,
       promotion: promotion ?? promotionSettings,
       state: () => this.#driver.state,
+      reports: () => this.peerReports(),
+      reportTo: this.#watch.reportTo.bind(this.#watch),
       isLeading: () => this.leadership().kind === "leader",
       give: this.#give,
       readBarrier: (options) => this.readBarrier(options),

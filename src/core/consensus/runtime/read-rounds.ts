@@ -1,12 +1,13 @@
-// Linearizable reads. All reads that arrive during a round share the next one, so any number of
-// readers cost one exchange with a quorum at a time (thesis 6.4).
+// Linearizable reads. A reader is confirmed only by a round that began after it arrived (thesis
+// 6.4). On a local network one round is in flight, and all who arrive meanwhile share the next.
+// Between sites that would double the wait, so rounds overlap there.
 import { refuseCall, type RefusedError } from "../../../contract/errors/errors.ts";
 import { logIndex, type LogIndex } from "../../../base/ids.ts";
 import { committedByLeader } from "../../raft/read-index.ts";
 import { knownLeader, type RaftState } from "../../raft/state.ts";
 import type { Proposals } from "./proposals.ts";
 import type { BarrierOptions } from "../raft-group.ts";
-import type { Clock } from "../../../base/clock.ts";
+import { later, type Clock } from "../../../base/clock.ts";
 import type { Entropy } from "../../../base/entropy.ts";
 
 // `Turnstile` releases callers in order and yields to the event loop after a fixed amount of work.
@@ -54,8 +55,12 @@ class Turnstile {
 
 /** The most readers that may be waiting. Further readers are rejected, never queued. */
 const waitingMax = 20_000;
-/** The longest timeout of a round, as a multiple of `lostAfterMs`. */
-const maxTimeout = 8;
+/** The most rounds in flight. The response to an older one is ignored. */
+const maxRounds = 64;
+/** Rounds overlap from this round trip on. */
+const distantMs = 10;
+/** Overlapping rounds begin this share of the round trip apart, and at least `minMs`. */
+const spacing = { share: 1 / 32, minMs: 2 };
 
 /** The Raft state and applied index of the node that serves the reads. */
 interface Progress {
@@ -81,7 +86,7 @@ interface Reader {
 
 interface Round {
   readonly readId: number;
-  readonly readers: readonly Reader[];
+  readers: readonly Reader[];
   readonly startedMs: number;
 }
 
@@ -91,7 +96,8 @@ interface ReadRoundsDeps {
   readonly ask: (readId: number) => void;
   /** Calls back once, at the end of this event loop turn. */
   readonly atEndOfTurn: (callback: () => void) => void;
-  /** A round is considered lost and retried after this long. Consecutive losses double it. */
+  readonly later: (ms: number, callback: () => void) => unknown;
+  /** A round is repeated after this long plus two round trips. Its late response still counts. */
   readonly lostAfterMs: number;
   /**
    * The first read ID of this process. IDs must not overlap those of an earlier incarnation: a
@@ -104,10 +110,12 @@ export class ReadRounds {
   readonly #deps: ReadRoundsDeps;
   readonly #turnstile: Turnstile;
   #next: Reader[] = [];
-  #round: Round | undefined;
+  /** The rounds in flight, oldest first. */
+  #rounds: Round[] = [];
   #nextId: number;
   #isScheduled = false;
-  #timeoutMs: number;
+  #isTimerSet = false;
+  #roundTripMs = 0;
   #isClosed = false;
   /** The index last passed to `applied`. */
   #applied = 0;
@@ -118,7 +126,6 @@ export class ReadRounds {
     this.#deps = deps;
     this.#turnstile = new Turnstile(deps.atEndOfTurn);
     this.#nextId = deps.firstReadId;
-    this.#timeoutMs = deps.lostAfterMs;
   }
 
   /**
@@ -151,27 +158,26 @@ export class ReadRounds {
     });
   }
 
+  /** A round also confirms the readers of all earlier ones, who arrived before it began. */
   ready(readId: number, index: LogIndex, applied: LogIndex): void {
-    const round = this.#round;
-    if (round?.readId !== readId) return;
-    this.#round = undefined;
-    this.#timeoutMs = this.#deps.lostAfterMs;
-    this.#applying.push({ index, readers: round.readers });
+    const count = this.#rounds.findIndex((round) => round.readId === readId) + 1;
+    if (count === 0) return;
+    for (const round of this.#rounds.splice(0, count)) {
+      this.#applying.push({ index, readers: round.readers });
+    }
+    this.#dropIdleRounds();
     this.applied(applied);
     this.#schedule();
   }
 
-  /** The round failed, as after a leader change. Its readers are retried at the next tick. */
+  /** The round failed, as after a leader change. All readers are retried at the next tick. */
   failed(readId: number): void {
-    const round = this.#round;
-    if (round?.readId !== readId) return;
-    this.#round = undefined;
-    this.#next = [...round.readers, ...this.#next];
+    if (this.#rounds.some((round) => round.readId === readId)) this.#abandonRounds();
   }
 
   /** The leader changed: retries now, without waiting for the former leader or for a tick. */
   onLeadership(): void {
-    if (this.#round !== undefined) this.failed(this.#round.readId);
+    this.#abandonRounds();
     this.#schedule();
   }
 
@@ -183,31 +189,27 @@ export class ReadRounds {
     for (const { readers } of done) for (const reader of readers) this.#release(reader, index);
   }
 
-  /** Rejects readers past their deadline, and retries a round that seems lost. */
-  onTick(hasLeader: () => boolean): void {
+  /** Rejects readers past their deadline, and repeats a round that seems lost. */
+  onTick(hasLeader: () => boolean, roundTripMs = 0): void {
     const nowMs = this.#deps.monotonicMs();
-    const round = this.#round;
-    if (round !== undefined && nowMs - round.startedMs > this.#timeoutMs) {
-      // Back off: if latency to the leader is high, a fixed timeout could expire on every round.
-      this.#timeoutMs = Math.min(2 * this.#timeoutMs, maxTimeout * this.#deps.lostAfterMs);
-      this.failed(round.readId);
-    }
+    this.#roundTripMs = roundTripMs;
+    for (const round of this.#rounds) round.readers = this.#expire(round.readers, nowMs, hasLeader);
+    this.#dropIdleRounds();
     this.#next = this.#expire(this.#next, nowMs, hasLeader);
     this.#applying = this.#applying
       .map(({ index, readers }) => ({ index, readers: this.#expire(readers, nowMs, hasLeader) }))
       .filter(({ readers }) => readers.length > 0);
-    this.#schedule();
+    const silentMs = nowMs - (this.#rounds.at(-1)?.startedMs ?? nowMs);
+    if (silentMs > this.#deps.lostAfterMs + 2 * roundTripMs) this.#begin();
+    else this.#schedule();
   }
 
   /** Rejects all pending and future readers, for shutdown. */
   close(): void {
     this.#isClosed = true;
-    const waiting = [
-      ...this.#applying,
-      { readers: [...(this.#round?.readers ?? []), ...this.#next] },
-    ];
+    const waiting = [...this.#applying, ...this.#rounds, { readers: this.#next }];
     this.#applying = [];
-    this.#round = undefined;
+    this.#rounds = [];
     this.#next = [];
     for (const { readers } of waiting) {
       for (const reader of readers) reader.reject(refuseCall("no_leader", {}));
@@ -215,7 +217,18 @@ export class ReadRounds {
   }
 
   get #isFull(): boolean {
-    return this.#next.length + this.#turnstile.waitingCount >= waitingMax;
+    let count = this.#next.length + this.#turnstile.waitingCount;
+    for (const { readers } of this.#rounds) count += readers.length;
+    return count >= waitingMax;
+  }
+
+  #abandonRounds(): void {
+    this.#next = [...this.#rounds.splice(0).flatMap(({ readers }) => readers), ...this.#next];
+  }
+
+  /** A round for which no reader waits must neither delay the next nor be repeated. */
+  #dropIdleRounds(): void {
+    while (this.#rounds[0]?.readers.length === 0) this.#rounds.shift();
   }
 
   #release({ passage, resolve, reject }: Reader, applied: LogIndex): void {
@@ -235,19 +248,35 @@ export class ReadRounds {
   }
 
   #schedule(): void {
-    if (this.#isScheduled || this.#round !== undefined || this.#next.length === 0) return;
+    if (this.#isScheduled || this.#next.length === 0) return;
+    const newest = this.#rounds.at(-1);
+    if (newest !== undefined) {
+      if (this.#roundTripMs >= distantMs) this.#overlap(newest);
+      return;
+    }
     this.#isScheduled = true;
     this.#deps.atEndOfTurn(() => {
       this.#isScheduled = false;
-      this.#begin();
+      if (this.#next.length > 0) this.#begin();
+    });
+  }
+
+  #overlap({ startedMs }: Round): void {
+    if (this.#isTimerSet || this.#rounds.length >= maxRounds) return;
+    this.#isTimerSet = true;
+    const dueMs = startedMs + Math.max(spacing.minMs, spacing.share * this.#roundTripMs);
+    this.#deps.later(Math.max(0, Math.ceil(dueMs - this.#deps.monotonicMs())), () => {
+      this.#isTimerSet = false;
+      if (this.#next.length > 0) this.#begin();
     });
   }
 
   #begin(): void {
-    if (this.#round !== undefined || this.#next.length === 0) return;
     const readId = this.#nextId;
     this.#nextId += 1;
-    this.#round = { readId, readers: this.#next, startedMs: this.#deps.monotonicMs() };
+    const oldest = this.#rounds.length >= maxRounds ? this.#rounds.shift() : undefined;
+    const readers = oldest === undefined ? this.#next : [...oldest.readers, ...this.#next];
+    this.#rounds.push({ readId, readers, startedMs: this.#deps.monotonicMs() });
     this.#next = [];
     this.#deps.ask(readId);
   }
@@ -275,6 +304,7 @@ export function readRoundsOfALife(
     monotonicMs: () => clock.monotonicMs(),
     ask: send,
     atEndOfTurn: setImmediate,
+    later,
     lostAfterMs: readLostTicks * timing.tickMs,
     firstReadId: entropy.below(readLives) * readsOfALife,
   });

@@ -10,7 +10,6 @@ import { type Configuration, members } from "../../raft/configuration.ts";
 import { CorruptionError, LostEntriesError } from "../../storage/codecs/corruption.ts";
 import type { DiskSpace, Space } from "../../storage/disk-space.ts";
 import { distrust } from "../../storage/watermark-file.ts";
-import type { Fields } from "../../storage/codecs/internal-codec.ts";
 import type { NodeStore } from "../../storage/node-store.ts";
 import { Pace, type PaceDeps, scrubFiles } from "../../storage/scrub.ts";
 import type { OpenOptions } from "../../storage/recovery.ts";
@@ -18,7 +17,7 @@ import { hasSameBytes } from "../../../base/bytes.ts";
 import { Checkpoints, describeDivergence, isCheckpoint } from "./checkpoints.ts";
 import { RegionClock, type RegionClockDeps } from "./region-clock.ts";
 import { RegionSpace } from "./region-space.ts";
-import { encodeReport, type PeerReport } from "../peers/peer-codec.ts";
+import type { PeerReport } from "../peers/peer-codec.ts";
 
 export interface WatchSettings {
   /** The interval between reports to peers, and between disk checks. */
@@ -49,7 +48,7 @@ export interface SelfWatchDeps {
   /** Absent if the disk is not monitored. */
   readonly disk: DiskSpace | undefined;
   readonly settings: WatchSettings;
-  readonly send: (to: NodeId, frame: Fields<"PeerFrame">, sizeBytes: number) => void;
+  readonly send: (to: NodeId, report: PeerReport, sizeBytes: number) => void;
   readonly monotonicMs: () => number;
   readonly clock: Clock;
   readonly onClockSkew: RegionClockDeps["onSkew"];
@@ -231,7 +230,7 @@ export class SelfWatch {
 
   reportTo(peers: Iterable<NodeId>): void {
     const { self, send, clock } = this.#deps;
-    const frame = encodeReport({
+    const report = {
       space: this.#space.own,
       isLocked: this.#deps.isLocked(),
       checkpoints: this.#checkpoints.latest(),
@@ -239,9 +238,9 @@ export class SelfWatch {
       wallClockMs: clock.now(),
       version: packageVersion(),
       certificateExpiresAt: this.#deps.certificateExpiresAt?.(),
-    });
+    };
     for (const peer of peers) {
-      if (peer !== self) send(peer, frame, reportBytes);
+      if (peer !== self) send(peer, report, reportBytes);
     }
   }
 

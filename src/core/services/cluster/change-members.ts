@@ -25,6 +25,8 @@ export function memberView({
   standing,
   addresses,
   progress,
+  site,
+  roundTripMs,
 }: Member): Omit<ClusterMember, "certificateExpiresAt"> {
   return {
     nodeId: id,
@@ -36,6 +38,8 @@ export function memberView({
           httpsAddress: `https://${addresses.https}`,
         }),
     standing,
+    ...(site !== undefined && { site }),
+    ...(roundTripMs !== undefined && { roundTripMs }),
     ...(progress === undefined
       ? {}
       : { matchIndex: progress.matchIndex, active: progress.isActive, mode: progress.mode }),

@@ -9,10 +9,12 @@ import {
 } from "../../audit/scan-trail.ts";
 import { epochMs, type NodeId } from "../../../base/ids.ts";
 import { summarizeEvent, type AuditFilter } from "../../../contract/audit-search.ts";
+import { describeGap } from "../../../contract/incidents/coverage.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { tokenIdOr } from "../../../contract/token-text.ts";
 import type { Handler } from "../operation-call.ts";
 import { openPosition, sealPosition } from "../page-token.ts";
+import { auditHeads, lostLogs } from "./lost-logs.ts";
 import {
   memberIds,
   memberWaitMs,
@@ -68,6 +70,13 @@ export const searchAudit: Handler<"SearchAudit"> = async (call, request) => {
     ...page,
     nextToken: next.length === 0 ? undefined : sealPosition(call, listing, [...next, ...missing]),
     missingNodes: missing.map((each) => missingNode(...each)),
+    lostLogs: (await lostLogs(call, await auditHeads(call), request.since ?? 0)).map(
+      ({ nodeId = "", reason = "", untilDate = 0 }) => ({
+        nodeId: nodeId || undefined,
+        reason,
+        message: describeGap({ region: call.deps.identity.region, nodeId, reason, untilDate }),
+      }),
+    ),
   };
 };
 

@@ -169,7 +169,7 @@ export function memberRowKey(node: NodeId): KeyText {
   return rowKey("member", byteText(node));
 }
 
-export function removedRowKey(node: NodeId): KeyText {
+export function removedRowKey(node: NodeId | ""): KeyText {
   return rowKey("removed", byteText(node));
 }
 

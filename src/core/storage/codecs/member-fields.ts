@@ -50,6 +50,13 @@ function featureLevelFrom(field: Maybe<number>): { readonly featureLevel?: numbe
   return { featureLevel: counterOf(field, "a feature level") };
 }
 
+const maxSiteLength = 64;
+
+/** Returns an object to spread, so the property is absent for a node without a site. */
+export function siteFrom(field: Maybe<string>): { readonly site?: string } {
+  return field ? { site: field.slice(0, maxSiteLength) } : {};
+}
+
 type RoleCode = NonNullable<Fields<"MemberRow">["intendedRole"]>;
 
 const roleCodes: Readonly<Record<IntendedRole, RoleCode>> = {
@@ -114,17 +121,18 @@ export function changeFrom(field: Maybe<Fields<"ChangeMembership">>): ChangeMemb
 }
 
 export function announcementTo(command: AnnounceMember): Fields<"AnnounceMember"> {
-  const { nodeId: node, addresses, featureLevel } = command;
-  return { nodeId: node, addresses: addressesTo(addresses), featureLevel };
+  const { nodeId: node, addresses, featureLevel, site } = command;
+  return { nodeId: node, addresses: addressesTo(addresses), featureLevel, site };
 }
 
 export function announcementFrom(field: Maybe<Fields<"AnnounceMember">>): AnnounceMember {
-  const { nodeId: node, addresses, featureLevel } = present(field, "a command");
+  const { nodeId: node, addresses, featureLevel, site } = present(field, "a command");
   return {
     kind: "announce_member",
     nodeId: nodeFrom(node),
     addresses: addressesFrom(addresses),
     ...featureLevelFrom(featureLevel),
+    ...siteFrom(site),
   };
 }
 
@@ -136,6 +144,7 @@ export function encodeMember(member: MemberRecord): Uint8Array {
     intendedRole: roleTo(member.intendedRole),
     joinedWith: member.joinedWith,
     featureLevel: member.featureLevel,
+    site: member.site,
   });
 }
 
@@ -148,6 +157,7 @@ export function decodeMember(bytes: Uint8Array): MemberRecord {
     intendedRole: roleFrom(row.intendedRole),
     joinedWith: row.joinedWith ?? undefined,
     ...featureLevelFrom(row.featureLevel),
+    ...siteFrom(row.site),
   };
 }
 

@@ -95,6 +95,7 @@ export const recordTables = {
       return cursor;
     },
   ),
+  regionPast: recordTable("region-past", "RegionPast", "cluster", "keep"),
   "region-listener": recordTable("region-listener", "RegionListener", "cluster", "drop"),
   "region-ticket": recordTable("region-ticket", "RegionTicket", "cluster", "drop"),
   takeover: recordTable("region-takeover", "Takeover", "cluster", "keep"),

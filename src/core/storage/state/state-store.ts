@@ -215,6 +215,13 @@ export class StateStore implements QueryView {
     return this.#read(removedRowKey(node), decodeRemovedNode);
   }
 
+  async removedNodes(): Promise<readonly RemovedNode[]> {
+    const rows = this.#rows;
+    const range = { gte: removedRowKey(""), lt: removedRowKey("") + afterAllTexts };
+    const page = await rows.page({ range, limit: Infinity, isReverse: false });
+    return page.map(({ payload }) => rows.checked(() => decodeRemovedNode(payload)));
+  }
+
   joinTokens(): readonly JoinTokenRecord[] {
     return this.#read(joinTokensRowKey, decodeJoinTokens) ?? [];
   }

@@ -30,6 +30,7 @@ import { identityHomeId } from "../../../core/services/regions/identity-home.ts"
 import { newSessionKey } from "../sending/session-key.ts";
 import { forgetIdentities } from "./identity-handlers.ts";
 import { forgetProtection } from "./protection-handlers.ts";
+import { putPast } from "../region-past.ts";
 import { isBootstrapToken } from "../../../core/access/principal.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
@@ -50,6 +51,8 @@ export const forgetRegion: Handler<"ForgetRegion"> = async (
   if (secrets === 0) requireEverLinked(call, region);
   if (dryRun) return { secrets, standsIn, disabled };
   await changeRecords(call, (records) => {
+    const last = records.get(regions, region);
+    if (last !== undefined) putPast(records, call.deps.group.view, last);
     if (isKept) distrust(records, region);
     else dropRecords(records, region, call.deps.identity.region);
     // The sessions that are issued from now on must work in the region once it is back.

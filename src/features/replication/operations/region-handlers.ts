@@ -41,6 +41,7 @@ import type { Handler, OperationCall, HandlersFor } from "../../../core/services
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { recordCreator } from "../../../core/services/cluster/join-tokens.ts";
 import { forgottenTrouble, putLinked, rebuiltDetails } from "../peer-gaps.ts";
+import { putPast } from "../region-past.ts";
 import { isOnHold } from "../../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { isMet, own, listing } from "../../../core/services/requirements.ts";
@@ -226,6 +227,7 @@ function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<
       if (region !== ticket.region || clusterId !== ticket.clusterId) {
         throw refuseCall("region_join_impossible", { reason: "not_authentic" });
       }
+      putPast(records, group.view, known);
       putLinked(records, known);
       if (!standby) return { region, clusterId };
       const awaitsFailback = response.hasTakenOver === true;

@@ -30,6 +30,7 @@ import { textOr } from "../../../core/storage/codecs/message-fields.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { hasEndedWithCreator } from "../../../core/services/cluster/join-tokens.ts";
 import { noteRelease, putLinked, isRebuilt } from "../peer-gaps.ts";
+import { putPast, rebuiltAt } from "../region-past.ts";
 import { copyDigest, storeCopy } from "../rules-copy.ts";
 import { cursorOf, prepareLeaderCall, takeBatch, type LeaderCall } from "./take-batch.ts";
 import { serveFetch, serveSurvey } from "../sending/serve-survey.ts";
@@ -81,6 +82,7 @@ export const linkHandlers: {
       hasOrphans: (await view.records({ ...anyOrphan, limit: 1 })).length > 0,
       protectionDigest: copyDigest(view, from.region),
       isRebuilt: isRebuilt(view, from.region),
+      rebuiltAtMs: rebuiltAt(view, from.region),
       featureLevel: featureLevel(view),
     };
   },
@@ -193,6 +195,7 @@ export async function admitRegion(
       throw refuseCall("region_ticket_refused", { reason: "revoked" });
     }
     records.remove(tickets, ticket);
+    putPast(records, call.deps.group.view, joining);
     // The region's cursor is never reset, so that an earlier batch cannot be replayed.
     putLinked(records, joining);
     return setUp();

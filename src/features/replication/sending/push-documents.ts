@@ -25,6 +25,7 @@ import {
 import { withdrawSessionKey } from "./session-key.ts";
 import { identitiesFor } from "./send-identities.ts";
 import { isRebuilt } from "../peer-gaps.ts";
+import { noteOwnRebuild } from "../region-past.ts";
 import { sendCopy } from "../rules-copy.ts";
 import { noteContact } from "../../../core/services/follow-ups.ts";
 import { sendForcedDeletion } from "./forced-deletions.ts";
@@ -165,6 +166,7 @@ async function offerSecrets(
     identityFormat,
     identityEpoch: home?.region === deps.call.deps.identity.region ? home.epoch : 0,
   });
+  await noteOwnRebuild(deps.call, counterOf(offer.rebuiltAtMs, "a time"));
   return {
     secrets,
     wanted: offer.wanted ?? [],

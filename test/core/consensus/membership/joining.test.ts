@@ -106,7 +106,7 @@ describe("a newcomer to a region", () => {
     await region.untilVoters(["n1", "n2", "n3", "n4"]);
   });
 
-  it("asks around until somebody answers", async () => {
+  it("asks a member that responds before one that does not", async () => {
     region = await RunningRegion.found("n1", ["n2", "n3"]);
     const token = await ticket(n2);
     const troubles: string[] = [];
@@ -116,7 +116,7 @@ describe("a newcomer to a region", () => {
       onTrouble: (address) => troubles.push(address),
     });
 
-    assert.deepEqual(troubles, [region.addressOf(n3)]);
+    assert.deepEqual(troubles, []);
   });
 
   it("gives up at its deadline", async () => {

@@ -146,6 +146,19 @@ describe("Proposals", () => {
     );
   });
 
+  it("is not stuck within a round trip", () => {
+    const proposals = new Proposals(limits);
+    add(proposals);
+    place(proposals, 7, 2);
+
+    const stuck = [500, 575, 725, 800].map((nowMs) => {
+      proposals.expire(nowMs, 200);
+      return proposals.isStuck;
+    });
+
+    assert.deepEqual(stuck, [false, false, false, true]);
+  });
+
   it("is stuck while the same place is the first that is waited for at two ticks in a row", () => {
     const proposals = new Proposals(limits);
     const stuckAfterTick = (): boolean => {

@@ -22,6 +22,11 @@ describe("ReadRounds", () => {
       monotonicMs: () => clock.monotonicMs(),
       ask: (readId) => asked.push(readId),
       atEndOfTurn: (callback) => turn.push(callback),
+      later: (ms, callback) =>
+        turn.push(() => {
+          clock.advance(ms);
+          callback();
+        }),
       lostAfterMs: 300,
       firstReadId,
     });
@@ -210,19 +215,51 @@ describe("ReadRounds", () => {
     assert.equal(reader.came, "ready");
   });
 
-  it("waits longer for each round after a lost one, until an answer comes", async () => {
-    const reader = wait();
-    endTurn();
-    clock.advance(301);
-    tick();
-    clock.advance(599);
-    tick();
+  it("overlaps rounds between sites, and releases no reader with an earlier round", async () => {
+    reads.onTick(() => true, 160);
+    const start = clock.monotonicMs();
+    const readers = [1, 2, 3].map(() => {
+      const reader = wait();
+      endTurn();
+      return reader;
+    });
 
     reads.ready(firstReadId + 1, logIndex(7), logIndex(7));
     await settled();
 
-    assert.deepEqual(asked, [firstReadId, firstReadId + 1]);
-    assert.equal(reader.came, "ready");
+    assert.deepEqual([asked.length, clock.monotonicMs() - start], [3, 10]);
+    assert.deepEqual(
+      readers.map(({ came }) => came),
+      ["ready", "ready", "nothing yet"],
+    );
+  });
+
+  it("bounds the rounds in flight, repeats one after two round trips, and loses no reader", async () => {
+    const tickAfter = (ms: number): number => {
+      clock.advance(ms);
+      reads.onTick(() => true, 160);
+      return asked.length;
+    };
+    tickAfter(0);
+    const readers = Array.from({ length: 100 }, () => {
+      const reader = wait();
+      endTurn();
+      return reader;
+    });
+    assert.deepEqual([tickAfter(620), tickAfter(1)], [64, 65]);
+
+    reads.ready(firstReadId, logIndex(6), logIndex(6));
+    reads.ready(firstReadId + 64, logIndex(7), logIndex(7));
+    await settled();
+
+    assert.ok(readers.every(({ index }) => index === 7));
+  });
+
+  it("counts the readers of the rounds in flight toward its limit", async () => {
+    Array.from({ length: 20_000 }, () => wait());
+    endTurn();
+
+    await assert.rejects(reads.wait(10_000), RefusedError);
   });
 
   it("takes a round without an answer for lost, and asks again", async () => {
@@ -239,19 +276,29 @@ describe("ReadRounds", () => {
     assert.equal(reader.came, "nothing yet");
   });
 
-  it("believes no late answer to a round that it gave up", async () => {
-    const reader = wait();
+  it("counts a late response, but only for the readers who preceded its round", async () => {
+    const early = wait();
     endTurn();
+    const late = wait();
     clock.advance(301);
     tick();
 
     reads.ready(firstReadId, logIndex(1), logIndex(1));
     await settled();
-    assert.equal(reader.came, "nothing yet");
+    assert.deepEqual([early.came, late.came], ["ready", "nothing yet"]);
 
     reads.ready(firstReadId + 1, logIndex(1), logIndex(1));
     await settled();
-    assert.equal(reader.came, "ready");
+    assert.equal(late.came, "ready");
+  });
+
+  it("does not repeat a round whose readers have left", () => {
+    wait(100);
+    endTurn();
+    clock.advance(301);
+    tick();
+
+    assert.deepEqual(asked, [firstReadId]);
   });
 
   for (const [isLed, code] of [

@@ -1,0 +1,125 @@
+// A client whose nodes are near, distant or silent. Each endpoint is a proxy to the same server.
+import assert from "node:assert/strict";
+import { setTimeout as pause } from "node:timers/promises";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { nearestFirst } from "../../src/base/nearby-addresses.ts";
+import { realWorld } from "../../src/client/client-calls.ts";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { NodeSurvey } from "../../src/client/node-survey.ts";
+import { Routes } from "../../src/client/routes.ts";
+import { fairWeather, LinkProxy, type Weather } from "../nemesis/link-proxy.ts";
+import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
+import { SetClock } from "../support/set-clock.ts";
+import { hangMs, until } from "../support/waiting.ts";
+
+const silent: Weather = { ...fairWeather, cut: new Set(["there", "back"]) };
+const distant: Weather = { ...fairWeather, delayMs: 100 };
+
+describe("a client of nodes at several sites", () => {
+  let region: GrpcRegion;
+  let links: LinkProxy[];
+  let endpoints: string[];
+  let clock: SetClock;
+  let client: HoldfastClient;
+  let served: string[];
+  let responders: number[];
+
+  function arrange(...weather: Weather[]): void {
+    for (const [at, link] of links.entries()) link.weather = weather[at] ?? fairWeather;
+  }
+
+  /** Returns the number of the node that responded. */
+  async function read(): Promise<number | undefined> {
+    await client.getSecretValue({ secretId: "db" });
+    return responders.at(-1);
+  }
+
+  beforeEach(async () => {
+    [served, responders, clock] = [[], [], new SetClock()];
+    region = await serveRegion(async (operation) => ({ name: String(served.push(operation)) }));
+    links = await Promise.all([0, 1, 2].map(() => LinkProxy.listen(region.port, () => 0)));
+    endpoints = links.map(({ port }) => `127.0.0.1:${port}`);
+    client = new HoldfastClient(
+      {
+        endpoints,
+        ca: region.ca,
+        token,
+        // No attempt times out, so a client that waited for a silent node would hang.
+        deadlineMs: 30 * hangMs,
+        onAnswer: ({ endpoint }) => responders.push(endpoints.indexOf(endpoint)),
+      },
+      { ...realWorld, clock, entropy: { ...realWorld.entropy, below: () => 0 } },
+    );
+  });
+
+  afterEach(async () => {
+    client.close();
+    for (const each of [...links, region]) await each[Symbol.asyncDispose]();
+  });
+
+  it("starts with a near node, and looks again after a minute", async () => {
+    arrange(silent, distant);
+    assert.deepEqual(await nearestFirst(endpoints), [endpoints[2], endpoints[0], endpoints[1]]);
+    assert.equal(await read(), 2);
+
+    arrange(distant, fairWeather, distant);
+    clock.advance(60_000);
+
+    await until("it has moved", async () => (await read()) === 1);
+  });
+
+  it("repeats a read at the nearest other node when its own falls silent, but never a write", async () => {
+    arrange(fairWeather, distant, distant);
+    assert.equal(await read(), 0);
+    arrange(silent, distant);
+
+    const writing = client.putSecretValue({ secretId: "db", secretString: "new" });
+    assert.equal(await read(), 2);
+    arrange();
+    await writing;
+
+    assert.deepEqual(
+      [responders, served.filter((each) => each === "PutSecretValue").length],
+      [[0, 2, 0], 1],
+    );
+  });
+
+  it("leaves a node that responds but has no leader, if another has one", async () => {
+    const [cutOff, other] = [{ endpoint: endpoints[0] ?? "" }, { endpoint: endpoints[1] ?? "" }];
+    const routes = new Routes([cutOff, other], { clock, first: 0, reads: "stick" });
+    const survey = new NodeSurvey(routes, clock, async (node) => node === other);
+    let resolve!: (value: string) => void;
+    const promise = new Promise((settle) => (resolve = settle));
+    const [kept, left] = [other, cutOff].map((node) => survey.unlessSilent(node, promise));
+
+    assert.equal(await left, undefined);
+    resolve("late");
+    assert.equal(await kept, "late");
+  });
+
+  it("keeps waiting for a slow call if no node responds to a probe", async () => {
+    for (const link of links.splice(0)) await link[Symbol.asyncDispose]();
+    const [one, other] = [{ endpoint: endpoints[0] ?? "" }, { endpoint: endpoints[1] ?? "" }];
+    const routes = new Routes([one, other], { clock, first: 0, reads: "stick" });
+    const survey = new NodeSurvey(routes, clock, async () => true);
+
+    assert.equal(await survey.unlessSilent(one, pause(700, "late")), "late");
+  });
+
+  it("spreads over the near nodes only, until those have failed", () => {
+    const settings = { clock, first: 0, draw: (below: number) => below - 1 };
+    const [spread, stick] = (["spread", "stick"] as const).map((reads) => {
+      const routes = new Routes(["far", "a", "b"], { ...settings, reads });
+      routes.prefer(["a", "b"]);
+      return routes;
+    });
+
+    assert.equal(stick?.choose("read"), "b");
+    assert.deepEqual(
+      [1, 2, 3].map(() => spread?.choose("read")),
+      ["a", "b", "a"],
+    );
+    for (const node of ["a", "b"]) spread?.failed(node);
+    assert.equal(spread?.choose("read"), "far");
+  });
+});
