@@ -29,6 +29,7 @@ import {
 import { measureCopies } from "./benchmark/copies.ts";
 import { measureQuestions } from "./benchmark/questions.ts";
 import { measureScan } from "./benchmark/scan.ts";
+import { measureSites } from "./benchmark/sites.ts";
 import { growthOf, measureSoak } from "./benchmark/soak.ts";
 import { measureFill } from "./benchmark/sustained-fill.ts";
 import { measureTeam } from "./benchmark/team.ts";
@@ -49,6 +50,7 @@ const withExitCode = {
   copies: measureCopies,
   scan: measureScan,
   "new-keys": measureNewKeys,
+  sites: measureSites,
   soak: soakFor,
   team: measureTeam,
 };

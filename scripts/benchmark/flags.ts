@@ -40,6 +40,7 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
   --scan N        one node with N secrets instead: holdfast scan of 1 GB, beside grep
   --console N     one node with N secrets instead: the console's first list, and its search
   --team N        one node with N secrets instead: a limited user's list, and many grants
+  --sites N       three sites instead, beside Vault: latency, and N silent losses of the leader's
   --failover N    the leader killed N times instead: how long writes are unavailable`;
 
 /** Flags that replace the standard runs with another measurement. Each takes a count. */
@@ -57,7 +58,7 @@ const others = [
   "scan",
   "console",
   "team",
-
+  "sites",
   "failover",
   "soak",
   "first-reads",
@@ -102,6 +103,7 @@ export function parseFlags(words: readonly string[]): Flags {
       scan: { type: "string" },
       console: { type: "string" },
       team: { type: "string" },
+      sites: { type: "string" },
       failover: { type: "string" },
       soak: { type: "string" },
       "first-reads": { type: "string" },

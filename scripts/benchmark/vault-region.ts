@@ -17,6 +17,9 @@ interface VaultNode {
   process: ChildProcess;
 }
 
+/** Puts a proxy in front of a node's peer port, and returns the port to advertise. */
+export type PeerProxy = (node: number, port: number) => Promise<number>;
+
 type Reply = Readonly<Record<string, unknown>>;
 
 const policy = 'path "secret/data/bench/*" { capabilities = ["create", "read", "update"] }';
@@ -35,12 +38,20 @@ export class VaultRegion implements Subject, AsyncDisposable {
   }
 
   /** Undefined if Vault is not installed. Puts the clients' token into the region's `access`. */
-  static async open(region: BenchRegion): Promise<VaultRegion | undefined> {
+  static async open(region: BenchRegion, proxy?: PeerProxy): Promise<VaultRegion | undefined> {
     if (spawnSync("vault", ["version"]).status !== 0) return undefined;
     const ports = await findFreePorts(6);
-    const nodes = ["v1", "v2", "v3"].map((id, at) =>
-      startNode(region, id, [ports[at] ?? 0, ports[at + 3] ?? 0]),
-    );
+    const nodes: VaultNode[] = [];
+    for (const [at, id] of ["v1", "v2", "v3"].entries()) {
+      const peerPort = ports[at + 3] ?? 0;
+      nodes.push(
+        startNode(region, id, [
+          ports[at] ?? 0,
+          peerPort,
+          (await proxy?.(at, peerPort)) ?? peerPort,
+        ]),
+      );
+    }
     const vault = new VaultRegion(nodes, region.access.ca);
     try {
       await vault.#form();
@@ -147,15 +158,19 @@ export class VaultRegion implements Subject, AsyncDisposable {
   }
 }
 
-function startNode(region: BenchRegion, id: string, ports: readonly [number, number]): VaultNode {
-  const [address, clusterAddress] = ports.map((port) => `127.0.0.1:${port}`);
+function startNode(
+  region: BenchRegion,
+  id: string,
+  ports: readonly [number, number, number],
+): VaultNode {
+  const [address, clusterAddress, advertised] = ports.map((port) => `127.0.0.1:${port}`);
   const folder = join(region.home, "vault", id);
   const { cert, key } = region.certificate();
   const endpoint = `https://${address}`;
   const listener = { address, cluster_address: clusterAddress };
   const configuration = {
     api_addr: endpoint,
-    cluster_addr: `https://${clusterAddress}`,
+    cluster_addr: `https://${advertised}`,
     disable_mlock: true,
     storage: { raft: { path: folder, node_id: id, performance_multiplier: "1" } },
     listener: { tcp: { ...listener, tls_cert_file: cert, tls_key_file: key } },
