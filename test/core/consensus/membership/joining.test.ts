@@ -119,6 +119,22 @@ describe("a newcomer to a region", () => {
     assert.deepEqual(troubles, []);
   });
 
+  it("reports a failed attempt, and tries again until a member responds", async () => {
+    region = await RunningRegion.found("n1", ["n2", "n3"]);
+    const [through, member] = [[region.addressOf(n3)], region.addressOf(n1)];
+    const troubles: string[] = [];
+
+    await region.askToJoin(n2, await ticket(n2), {
+      through,
+      onTrouble: (address) => {
+        troubles.push(address);
+        through.push(member);
+      },
+    });
+
+    assert.deepEqual(troubles, [region.addressOf(n3)]);
+  });
+
   it("gives up at its deadline", async () => {
     region = await RunningRegion.found("n1", ["n2", "n3"]);
 
