@@ -93,3 +93,9 @@ export function notesAt(
     ? notes
     : [...notes, { name: "the file", detail: `it has ${more} more such places` }];
 }
+
+/** Lists the first names, and counts the others. */
+export function someOf(names: readonly string[], max = 5): string {
+  const more = names.length > max ? ` and ${names.length - max} more` : "";
+  return names.slice(0, max).join(", ") + more;
+}

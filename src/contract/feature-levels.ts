@@ -54,4 +54,6 @@ export const since = {
   sites: 17,
   /** Which regions were rebuilt, and have therefore lost their audit logs. */
   regionPast: 17,
+  /** Grants to the readers of a folder. */
+  shares: 17,
 } as const;

@@ -100,6 +100,7 @@ export const limitNames = [
   "bound_identities",
   "sign_on_providers",
   "grants",
+  "shares",
   "approval_rules",
   "pending_requests",
   "daily_requests",

@@ -258,6 +258,7 @@ export const publicRows: {
     orActive: true,
     since: 16,
     newFields: ["checkEnvironments"],
+    laterFields: { sourcesOf: 17 },
   },
   GetSecretHistory: {
     kind: "read",
@@ -679,8 +680,9 @@ export const publicRows: {
   PutGrant: {
     kind: "write",
     on: "arn",
-    audit: ["holder", "level", "prefix", "durationSeconds"],
+    audit: ["holder", "level", "prefix", "durationSeconds", "dryRun"],
     since: 14,
+    laterFields: { dryRun: 17 },
   },
   DeleteGrant: { kind: "write", on: "arn", audit: ["holder", "prefix"], since: 14 },
   ListGrants: { kind: "read", on: "arn", audit: ["holder", "prefix"] },

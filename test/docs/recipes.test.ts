@@ -55,7 +55,7 @@ describe("the recipe", () => {
     env = { PATH, HOME: node.folder, HOLDFAST_ENDPOINT, HOLDFAST_CA_FILE };
     await node.holdfast("set -e shop/prod/ PORT=3000");
     await node.holdfast("set -e shop/shared/ API_KEY=key-of-production");
-    await node.holdfast("env create shop/prod/ --include shop/shared/");
+    await node.holdfast("env create shop/prod/ --include shop/shared/ --share");
     await node.holdfast("set -e shop/dev/ PORT=3001");
   });
 

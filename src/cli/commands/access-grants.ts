@@ -12,19 +12,24 @@ import { warnIfMistyped } from "../guesses/names.ts";
 import { print, printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
-import { isCallError, UsageError } from "../core/errors.ts";
+import { grantAccess, openingText, revokeAccess, until } from "../environment/grant.ts";
+import { shareLines, shareMissing, sharesIn, unsharedText } from "../environment/sharing.ts";
 
 type Level = RequestOf<"PutGrant">["level"];
 
 const levels: readonly Level[] = ["list", "read", "write", "manage"];
 const whoArgument = [
   "<who>",
-  "an address or a name; in full, user/NAME, role/NAME, group/NAME or PROVIDER:group/NAME",
+  "an address or a name; in full, user/NAME, role/NAME, group/NAME, PROVIDER:group/NAME or readers/FOLDER/",
 ] as const;
 const prefixArgument = ["<prefix>", "a folder such as shop/dev/, or '*' for every secret"] as const;
 const targetArgument = [
   "<prefix>",
   "a folder such as shop/dev/, the name of one secret, or '*' for every secret",
+] as const;
+const targetsArgument = [
+  "<prefix...>",
+  "folders such as shop/dev/, names of secrets, or '*' for every secret",
 ] as const;
 const idArgument = ["<id>", 'the request\'s ID, from "access requests"'] as const;
 const pollMs = 1_000;
@@ -43,15 +48,6 @@ function levelOption(): Option {
 function duration(text: string): number {
   if (/^[1-9]\d*[smhd]$/.test(text)) return seconds(text);
   throw new InvalidArgumentError("Expected a duration such as 30m, 12h or 7d.");
-}
-
-function until(date: number | undefined): string {
-  return date === undefined ? "" : ` until ${new Date(date).toISOString().slice(0, 19)}Z`;
-}
-
-interface GrantOptions {
-  readonly for?: number;
-  readonly withSources?: true;
 }
 
 interface RuleOptions {
@@ -73,35 +69,32 @@ interface RequestOptions {
 export const grantCommands = [
   command(
     "access grant",
-    "grant a level of access to a folder",
-    "group/developers write shop/dev/",
+    "grant a level of access to folders",
+    "group/developers write shop/dev/ shop/staging/",
+    "readers/shop/prod/ read shared/prod/",
     "company:group/support read shop/prod/ --for 7d",
   )
     .details(
       "list: names and history. read: values. write: create, change and delete.\n" +
         "manage: rotate, replicate, delete permanently, and grant within the folder.\n" +
         "It replaces the holder's grant on the same folder. With --for, it is added to a permanent\n" +
-        "grant, which applies again afterwards.",
+        "grant, which applies again afterwards.\n" +
+        "A grant to readers/FOLDER/ is a share: everyone with a grant on that folder gets it.",
     )
     .argument(...whoArgument)
     .addArgument(levelArgument())
-    .argument(...targetArgument)
+    .argument(...targetsArgument)
     .option("--for <duration>", "such as 12h or 7d; by default until it is revoked", duration)
     .option("--with-sources", "also grant read, or only list, on the environments' sources")
     .call(grantAccess),
 
-  command("access revoke", "revoke a holder's grants on a folder", "group/developers shop/dev/")
+  command("access revoke", "revoke a holder's grants on folders", "group/developers shop/dev/")
     .details(
       "It then names each other way in which the holder has access, and what it gave to others.",
     )
     .argument(...whoArgument)
-    .argument(...targetArgument)
-    .call(async (client, holder: string, prefix: string, ...[, self]: [object, Command]) => {
-      const message = await client.deleteGrant({ holder, prefix });
-      for (const warning of message.warnings) printWarning(warning, self);
-      const text = `Revoked the grant of ${holder} on ${prefix}.`;
-      return reply("DeleteGrantResponse", message, text);
-    }),
+    .argument(...targetsArgument)
+    .call(revokeAccess),
 
   command(
     "access grants",
@@ -118,6 +111,7 @@ export const grantCommands = [
       );
       if (holder !== undefined && grants.length === 0) await requireHolder(client, holder);
       const columns = ["Prefix", "Holder", "Level", "ExpiresDate", "GrantedBy", "AccessRequestId"];
+      if (grants.some(({ alsoOpens }) => alsoOpens.length > 0)) columns.push("AlsoOpens");
       return reply("ListGrantsResponse", { grants }, { columns: ["Grants", ...columns] });
     }),
 
@@ -149,8 +143,9 @@ export const grantCommands = [
       const message = await client.putApprovalRule(request);
       for (const warning of message.warnings) printWarning(warning, self);
       await warnIfMistyped(client, message.rule?.prefix ?? prefix, self);
-      const text = `Requests to ${level} ${message.rule?.prefix} now go to ${approvers.join(", ")}.`;
-      return reply("PutApprovalRuleResponse", message, text);
+      const text = `Requests to ${level} ${message.rule?.prefix} now go to ${approvers.join(", ")}.${openingText(message.rule?.alsoOpens)}`;
+      const shared = shareLines(await shareMissing(client, message.missingShares, self), "Shared");
+      return reply("PutApprovalRuleResponse", message, [text, ...shared].join("\n"));
     }),
 
   command("access approval list", "list the rules that you manage or approve under", "")
@@ -166,7 +161,9 @@ export const grantCommands = [
         "Requesters",
         "BreakGlass",
       ];
-      return reply("ListApprovalRulesResponse", await allPages("rules", page), {
+      const all = await allPages("rules", page);
+      if (all.rules.some(({ alsoOpens }) => alsoOpens.length > 0)) columns.push("AlsoOpens");
+      return reply("ListApprovalRulesResponse", all, {
         columns: ["Rules", ...columns],
       });
     }),
@@ -243,6 +240,7 @@ export const grantCommands = [
       if (requester !== undefined && all.requests.length === 0) {
         await requireHolder(client, requester);
       }
+      if (all.requests.some(({ alsoOpens }) => alsoOpens.length > 0)) columns.push("AlsoOpens");
       return reply("ListAccessRequestsResponse", all, {
         columns: ["Requests", ...columns],
       });
@@ -292,56 +290,6 @@ export const grantCommands = [
     }),
 ];
 
-async function grantAccess(
-  client: HoldfastClient,
-  ...[holder, level, prefix, options, self]: [string, Level, string, GrantOptions, Command]
-): Promise<Output> {
-  const lines: string[] = [];
-  const put = async (target: { readonly level: Level; readonly prefix: string }) => {
-    const response = await client.putGrant({ holder, durationSeconds: options.for, ...target });
-    const { grant, warnings } = response;
-    for (const warning of warnings) printWarning(warning, self);
-    lines.push(
-      `${grant?.holder} may ${target.level} ${grant?.prefix}${until(grant?.expiresDate)}.`,
-    );
-    return response;
-  };
-  const message = await put({ level, prefix });
-  await warnIfMistyped(client, message.grant?.prefix ?? prefix, self);
-  const needed = level === "list" ? level : "read";
-  const missing = new Set(message.missingSources);
-  for (const source of options.withSources ? message.missingSources : []) {
-    try {
-      await put({ level: needed, prefix: await grantTarget(client, source) });
-      missing.delete(source);
-    } catch (error) {
-      if (!isCallError(error) && !(error instanceof UsageError)) throw error;
-      printWarning(`Cannot grant ${source}: ${error.message}`, self);
-    }
-  }
-  const missingSources = [...missing];
-  if (missing.size > 0 && !options.withSources) {
-    printWarning(
-      `To ${needed} the environments in ${prefix}, ${holder} also needs ${missingSources.join(", ")}. Add --with-sources to grant ${needed} on them.`,
-      self,
-    );
-  }
-  const output = reply("PutGrantResponse", { ...message, missingSources }, lines.join("\n"));
-  return { ...output, isFailure: missing.size > 0 && options.withSources === true };
-}
-
-/** What to grant so that the holder gets the source and no more. Throws `UsageError`. */
-async function grantTarget(client: HoldfastClient, source: string): Promise<string> {
-  // A name could also mean a folder, and an ARN cannot.
-  if (!source.endsWith("/")) return (await client.describeSecret({ secretId: source })).arn ?? "";
-  const { environments } = await client.listEnvironments({ prefix: source });
-  const inner = environments.find(({ prefix }) => prefix !== source);
-  if (inner === undefined) return source;
-  throw new UsageError(
-    `it contains the environment ${inner.prefix}. Grant it separately if the holder may read that too.`,
-  );
-}
-
 type Request = AccessRequestDescription | undefined;
 
 async function decisionOn(
@@ -356,7 +304,9 @@ async function decisionOn(
 }
 
 function requestOutput(request: Request): Output {
-  return reply("DescribeAccessRequestResponse", { request }, request && requestText(request));
+  const unshared = sharesIn(request?.missingShares).map(unsharedText);
+  const text = request && [requestText(request), ...unshared].join("\n");
+  return reply("DescribeAccessRequestResponse", { request }, text);
 }
 
 function requestText(request: AccessRequestDescription): string {
@@ -365,8 +315,9 @@ function requestText(request: AccessRequestDescription): string {
   const note = request.hasExceptions
     ? " It leaves out the folders inside that have rules of their own."
     : "";
-  if (state === "approved") return `${start}${until(request.expiresDate)}.${note}`;
+  const opens = openingText(request.alsoOpens);
+  if (state === "approved") return `${start}${until(request.expiresDate)}.${note}${opens}`;
   if (state !== "pending") return `${start}.`;
   const missing = required - request.approvedBy.length;
-  return `${start}, for ${durationOf(durationSeconds)}. It needs ${missing} more approval(s): ${commandLine("access approve", id)}`;
+  return `${start}, for ${durationOf(durationSeconds)}.${opens} It needs ${missing} more approval(s): ${commandLine("access approve", id)}`;
 }

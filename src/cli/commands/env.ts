@@ -22,6 +22,8 @@ const additions = [
   new Option("--allow <variable>", "serve a guarded variable, such as NODE_OPTIONS; repeatable"),
 ].map((option) => option.argParser(collect));
 
+const shareOption = new Option("--share", "share its sources with everyone who has a grant on it");
+
 const batchOptions = [
   new Option("--force", "continue even if an environment would no longer resolve"),
   ...planOptions,
@@ -42,15 +44,19 @@ export const commands = [
 
   command("env create", "define an environment", "qa", "shop/previews/12/ --include shop/staging/")
     .argument(...environmentArgument)
-    .addOptions([...additions, ...batchOptions])
+    .addOptions([...additions, shareOption, ...batchOptions])
     .details("If the environment exists, it only gets what its definition lacks.")
     .run(async (name: string, options: DefineOptions, self: Command) =>
       (await import("../environment/define.ts")).create(name, options, self),
     ),
 
-  command("env update", "change the definition of an environment", "prod --include shared/")
+  command(
+    "env update",
+    "change the definition of an environment",
+    "prod --include shared/prod/ --share",
+  )
     .argument(...environmentArgument)
-    .addOptions(additions)
+    .addOptions([...additions, shareOption])
     .option("--remove-include <environment>", "stop inheriting from it; repeatable", collect)
     .option("--remove-use <secret>", "undo a --use; repeatable", collect)
     .option("--remove-allow <variable>", "undo an --allow; repeatable", collect)

@@ -10,6 +10,7 @@ import { formerOption } from "./command.ts";
 import { isCallError, UsageError } from "./errors.ts";
 import { fileSettings, type ModeAndOwner, type FileSettings } from "../../base/file-settings.ts";
 import { requirePlainFile } from "../../base/ciphertext.ts";
+import { isStructured } from "./output.ts";
 
 export interface Input {
   /** Its name in error messages, such as `the value`. */
@@ -181,6 +182,17 @@ export async function confirm(
   const question = `${consequence ?? ""} Type ${expected} to continue: `;
   if ((await promptForLine(oneLine(question).trimStart())) === expected) return;
   throw new UsageError(`Nothing was changed: type "${expected}" to confirm, or use --yes`);
+}
+
+/** Whether a person is there to respond, and has not asked to go without prompts. */
+export function mayPrompt(self: Command): boolean {
+  const { yes, dryRun } = self.opts<PlanOptions>();
+  return process.stdin.isTTY && process.stderr.isTTY && !(yes ?? dryRun) && !isStructured(self);
+}
+
+/** Prompts for an offer, which the person can decline without ending the command. */
+export async function agrees(question: string): Promise<boolean> {
+  return /^y(?:es)?$/i.test(await promptForLine(`${oneLine(question)} [y/N] `));
 }
 
 /** Without the white space around it. */

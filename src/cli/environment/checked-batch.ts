@@ -9,6 +9,8 @@ import { findProject } from "../run/project.ts";
 import { lockedOutBy } from "../../contract/environment/locked-out.ts";
 import type { Session } from "./session.ts";
 import { missingDefinition, unusedSources } from "./side-effects.ts";
+import { sharesNeededBy, withShares } from "../../contract/environment/shares.ts";
+import { offerShares } from "./sharing.ts";
 
 /** Returns a function that applies the plan. `isEarly`: report the server's rejection now. */
 export async function prepared(
@@ -43,10 +45,16 @@ export async function prepared(
   const isForced = force ?? unguarded.length < changes.length;
   if (isForced && !force) await send(unguarded, "dry run", rejectBreak);
   if (isForced || isEarly) await send(changes, "dry run", isForced ? warn : rejectBreak);
-  if (plan.definition) (await lockedOutBy(session, plan.definition)).notes.forEach(warn);
+  const { missing = [] } =
+    plan.definition && check ? await sharesNeededBy(client, home, changes) : {};
+  const shares = await offerShares(client, missing, self);
+  const shared = shares.map(({ source }) => source);
+  if (plan.definition) (await lockedOutBy(session, plan.definition, shared)).notes.forEach(warn);
   (await missingDefinition(session)).forEach(warn);
   return async () => {
-    await (isForced ? applyChanges(client, changes) : send(changes, "apply", rejectBreak));
+    await withShares(client, shares, () =>
+      isForced ? applyChanges(client, changes) : send(changes, "apply", rejectBreak),
+    );
     (await unusedSources(session, plan)).forEach(warn);
   };
 }

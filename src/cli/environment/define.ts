@@ -10,11 +10,16 @@ import {
   parseDefinition,
   type Definition,
 } from "../../contract/environment/definition.ts";
-import { extended, planDefinition, planDeletion } from "../../contract/environment/define.ts";
+import {
+  extended,
+  planDefinition,
+  planDeletion,
+  definitionChange,
+} from "../../contract/environment/define.ts";
 import { planLines } from "../changes/plan.ts";
 import type { Change } from "../core/batches.ts";
 import { CommandFailure, unlessDenied, UsageError } from "../core/errors.ts";
-import { confirmPlan, type ProposeOptions } from "../core/input.ts";
+import { confirmPlan, type ProposeOptions, mayPrompt } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
 import { emptyDefinition } from "../../contract/environment/defined.ts";
@@ -23,11 +28,19 @@ import { definable, viewOf } from "./definitions.ts";
 import { offerProposal, propose } from "./propose.ts";
 import { deleteOfflineCopies, openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
+import {
+  sharesAround,
+  sharesNeededBy,
+  withShares,
+  type PossibleShare,
+} from "../../contract/environment/shares.ts";
+import { offerShares, offerToUnshare, requireShares, shareLines } from "./sharing.ts";
 
 type Flag = "include" | "use" | "allow";
 
 export type DefineOptions = ProposeOptions & {
   readonly force?: true;
+  readonly share?: true;
   readonly offline?: string;
 } & Readonly<Partial<Record<Flag | `remove${Capitalize<Flag>}`, readonly string[]>>>;
 
@@ -48,7 +61,7 @@ export async function update(name: string, options: DefineOptions, self: Command
   const removed = await named(options.removeInclude, options.removeUse, options.removeAllow);
   const { offline } = options;
   const entries = fields.flatMap((field) => [...added[field], ...removed[field]]);
-  if (entries.length === 0 && offline === undefined) {
+  if (entries.length === 0 && offline === undefined && !options.share) {
     throw new UsageError("Expected a change, such as --include FOLDER or --use SECRET");
   }
   using session = await openEnvironment(await definable(name, "required"), "write", self);
@@ -88,17 +101,27 @@ async function define(
   const secretString = definitionText(wanted);
   const problem = parseDefinition(home, secretString);
   if (typeof problem === "string") throw new UsageError(`Cannot define ${home}: ${problem}`);
-  const json = { ...viewOf(home, wanted), DryRun: options.dryRun === true };
-  if (before !== undefined && definitionText(before) === secretString) {
-    const text = `Nothing to change in ${labelOf(session.environment)}.`;
-    return { json: { ...json, Changed: false, LockedOut: [] }, text };
-  }
-  if (!session.isUpgraded) {
+  const isSame = before !== undefined && definitionText(before) === secretString;
+  if (!isSame && !session.isUpgraded) {
     const message = "Nothing was changed: the region cannot define environments yet";
     throw new CommandFailure("upgrade_under_way", message, "Upgrade all of its nodes first.");
   }
-  const { changes, readers, remarks, needsConsent } = await planDefinition(session, wanted);
-  const warnings = before ? [] : await olderRegionWarnings(session.client);
+  const shares = await sharesFor(session, wanted, options, self);
+  const Shared = shares.map(({ source }) => source);
+  const json = {
+    ...viewOf(home, wanted),
+    DryRun: options.dryRun === true,
+    ...(options.share && { Shared }),
+  };
+  if (isSame) {
+    const text = await shareOnly(session, shares, options, self);
+    return { json: { ...json, Changed: false, LockedOut: [] }, text };
+  }
+  const { changes, readers, remarks, needsConsent } = await planDefinition(session, wanted, Shared);
+  const { client } = session;
+  const warnings = before
+    ? []
+    : [...(await olderRegionWarnings(client)), ...(await sharesAround(client, home))];
   const plan: Plan = {
     changes,
     lines: [
@@ -107,7 +130,8 @@ async function define(
       ...warnings,
     ],
     verbs: before ? ["Would update", "Updated"] : ["Would create", "Created"],
-    needsConsent,
+    needsConsent: needsConsent || (options.share === true && shares.length > 0 && mayPrompt(self)),
+    shares,
   };
   const proposed = { ...plan, json: { ...json, Changed: false, LockedOut: readers } };
   const consent = needsConsent ? options : ({ ...options, yes: true } as const);
@@ -122,7 +146,55 @@ async function define(
   if (offlineMs(wanted) < offlineMs(before) && options.dryRun !== true) {
     await deleteOfflineCopies(session.environment, self);
   }
+  if (hasMoreSources(before, wanted) && !options.dryRun) {
+    await offerToUnshare(session, wanted, self);
+  }
   return { json: { ...json, Changed: true, LockedOut: readers }, text };
+}
+
+function hasMoreSources(
+  one: Definition = emptyDefinition,
+  { include, uses }: Definition = emptyDefinition,
+): boolean {
+  return [...one.include, ...one.uses].some((each) => ![...include, ...uses].includes(each));
+}
+
+/** The shares to make before the change: those of `--share`, or those that a person accepts. */
+async function sharesFor(
+  session: Session,
+  wanted: Definition,
+  options: DefineOptions,
+  self: Command,
+): Promise<readonly PossibleShare[]> {
+  const { client, home, definition } = session;
+  if (options.propose && options.share) {
+    printWarning("A proposal shares nothing. Its approver is offered the share.", self);
+  }
+  if (options.propose ?? !(options.share ?? hasMoreSources(wanted, definition))) return [];
+  const finding = sharesNeededBy(client, home, [await definitionChange(session, wanted)]);
+  if (!options.share) {
+    return offerShares(client, (await unlessDenied(finding))?.missing ?? [], self);
+  }
+  const { missing, unused, isSupported } = await finding;
+  if (!isSupported) {
+    const message = "Nothing was changed: the region cannot share sources yet";
+    throw new CommandFailure("upgrade_under_way", message, "Upgrade all of its nodes first.");
+  }
+  for (const each of unused) printWarning(`No value needs ${each}, so it is not shared.`, self);
+  return requireShares(client, missing, self);
+}
+
+async function shareOnly(
+  { client, environment }: Session,
+  shares: readonly PossibleShare[],
+  options: DefineOptions,
+  self: Command,
+): Promise<string> {
+  if (shares.length === 0) return `Nothing to change in ${labelOf(environment)}.`;
+  const plan = shareLines(shares, "Would share").join("\n");
+  if (options.dryRun) return plan;
+  if (mayPrompt(self)) await confirmPlan(plan, options);
+  return withShares(client, shares, () => Promise.resolve(shareLines(shares, "Shared").join("\n")));
 }
 
 function offlineMs(definition: Definition | undefined): number {
@@ -160,7 +232,10 @@ export async function remove(name: string, options: DefineOptions, self: Command
   const plan: Plan = { changes, lines, verbs: ["Would delete", "Deleted"], needsConsent: true };
   const text = await apply(session, plan, options, self);
   const DryRun = options.dryRun === true;
-  if (!DryRun) await deleteOfflineCopies(session.environment, self);
+  if (!DryRun) {
+    await deleteOfflineCopies(session.environment, self);
+    await offerToUnshare(session, undefined, self);
+  }
   return {
     json: { Folder: home, Deleted: changes.map((each) => each.name), DryRun },
     text: DryRun ? text : `${text} ${await undoAdvice(session)}`,
@@ -179,26 +254,31 @@ interface Plan {
   readonly lines: readonly string[];
   readonly verbs: readonly [planned: string, done: string];
   readonly needsConsent: boolean;
+  readonly shares?: readonly PossibleShare[];
 }
 
 /** Returns what to print. Throws before the prompt if the server would reject the batch. */
 async function apply(
   { client, environment }: Session,
-  { changes, lines, verbs: [planned, done], needsConsent }: Plan,
+  { changes, lines, verbs: [planned, done], needsConsent, shares = [] }: Plan,
   options: DefineOptions,
   self: Command,
 ): Promise<string> {
   const { dryRun = false, yes = false, force = false } = options;
-  const summary = (verb: string): string => `${verb} the environment ${labelOf(environment)}.`;
+  const summary = (verb: string): string =>
+    [
+      ...shareLines(shares, verb === done ? "Shared" : "Would share"),
+      `${verb} the environment ${labelOf(environment)}.`,
+    ].join("\n");
   const prompts = needsConsent && !dryRun && !yes;
   const request = { changes, checkEnvironments: !force };
-  const first = await client.changeSecrets({ ...request, dryRun: dryRun || prompts });
+  const isTried = dryRun || prompts || shares.length > 0;
+  const first = await client.changeSecrets({ ...request, dryRun: isTried });
   const { hiddenEnvironments: hidden = 0 } = first;
   if (hidden > 0) {
     printWarning(`Environments that this affects, and that you may not see: ${hidden}.`, self);
   }
-  if (!prompts) return [...lines, summary(dryRun ? planned : done)].join("\n");
-  await confirmPlan([...lines, summary(planned)].join("\n"), options);
-  await client.changeSecrets(request);
-  return summary(done);
+  if (prompts) await confirmPlan([...lines, summary(planned)].join("\n"), options);
+  if (isTried && !dryRun) await withShares(client, shares, () => client.changeSecrets(request));
+  return [...(prompts ? [] : lines), summary(dryRun ? planned : done)].join("\n");
 }

@@ -12,10 +12,10 @@ import type {
 } from "../../generated/public-contract.ts";
 import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, UsageError } from "../core/errors.ts";
-import { confirmPlan } from "../core/input.ts";
+import { confirmPlan, mayPrompt } from "../core/input.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
-import { mayPrompt, rethrowExplained } from "./propose.ts";
+import { rethrowExplained } from "./propose.ts";
 import { openEnvironment } from "./regions.ts";
 import { reviewOf } from "./review.ts";
 import type { EnvironmentOptions } from "./session.ts";

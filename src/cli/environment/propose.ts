@@ -6,8 +6,8 @@ import { plainTag } from "../../contract/sensitive.ts";
 import type { Proposal } from "../../generated/public-contract.ts";
 import { splitIntoBatches, type Change } from "../core/batches.ts";
 import { CommandFailure, firstRemedies, isCallError } from "../core/errors.ts";
-import { confirmPlan, maxReasonLength, promptForLine } from "../core/input.ts";
-import { isStructured, type Output } from "../core/output.ts";
+import { confirmPlan, maxReasonLength, promptForLine, mayPrompt } from "../core/input.ts";
+import type { Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
 import { listsAround } from "./checked-batch.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
@@ -84,12 +84,6 @@ export function rethrowExplained(error: unknown): never {
     throw new CommandFailure(error.code, error.message, "Correct that first.");
   }
   throw error;
-}
-
-/** Whether a person is there to respond, and has not asked to go without prompts. */
-export function mayPrompt(self: Command): boolean {
-  const { yes, dryRun } = self.opts<EnvironmentOptions>();
-  return process.stdin.isTTY && process.stderr.isTTY && !(yes ?? dryRun) && !isStructured(self);
 }
 
 /** Rethrows `error`, unless it is a denial after which a person can be offered a proposal. */

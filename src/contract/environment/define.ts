@@ -1,20 +1,15 @@
 // Plans a change to the definition of an environment, for the command line and the console.
-import type { OperationMethods } from "../../generated/public-contract.ts";
 import { batchLimits } from "../batch-limits.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 import { folderOf } from "../references.ts";
 import { labelsOf } from "../undo/values.ts";
-import { foldersWith, unless, type Reader, type Subject } from "./defined.ts";
+import { foldersWith, unless, type Reader, type Subject, type Change } from "./defined.ts";
 import { definitionName, definitionTag, definitionText, type Definition } from "./definition.ts";
 import { lockedOutBy } from "./locked-out.ts";
 import { hasVariables } from "./variables.ts";
-
-type Change = NonNullable<
-  NonNullable<Parameters<OperationMethods["changeSecrets"]>[0]>["changes"]
->[number];
+import { someOf } from "../../base/text.ts";
 
 const missing = ["secret_not_found", "unknown_operation"];
-const maxNamed = 5;
 
 export interface DefinitionPlan {
   readonly changes: readonly Change[];
@@ -25,15 +20,21 @@ export interface DefinitionPlan {
   readonly needsConsent: boolean;
 }
 
+export async function definitionChange(subject: Subject, wanted: Definition): Promise<Change> {
+  const versions = [{ secretString: definitionText(wanted) }];
+  return subject.definition
+    ? { ...storedDefinition(subject), action: "update", versions }
+    : firstDefinition(subject.client, subject.home, wanted);
+}
+
+/** `shared` has the sources that are about to be shared. */
 export async function planDefinition(
   subject: Subject,
   wanted: Definition,
+  shared: readonly string[] = [],
 ): Promise<DefinitionPlan> {
-  const versions = [{ secretString: definitionText(wanted) }];
-  const change = subject.definition
-    ? { ...storedDefinition(subject), action: "update", versions }
-    : await firstDefinition(subject.client, subject.home, wanted);
-  const { readers, notes } = await lockedOutBy(subject, wanted);
+  const change = await definitionChange(subject, wanted);
+  const { readers, notes } = await lockedOutBy(subject, wanted, shared);
   const losses = await lossesAround(subject);
   const remarks = [...notes, ...losses, ...(await copiedIncludes(subject, wanted))];
   return { changes: [change], readers, remarks, needsConsent: readers.length + losses.length > 0 };
@@ -133,11 +134,6 @@ function storedDefinition({ home, folders }: Subject): Pick<Change, "name" | "ex
 async function includesOf(client: Reader, name: string): Promise<readonly string[]> {
   const source = await unless(missing, client.getEnvironment({ name, view: "secrets" }));
   return source?.folders.at(-1)?.definition?.include ?? [];
-}
-
-function someOf(names: readonly string[]): string {
-  const more = names.length > maxNamed ? ` and ${names.length - maxNamed} more` : "";
-  return names.slice(0, maxNamed).join(", ") + more;
 }
 
 /** A first definition takes the folder's secrets out of the environments around it. */

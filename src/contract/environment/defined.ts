@@ -10,6 +10,10 @@ export type Reader = Pick<
   "checkPermissions" | "describeSecret" | "getEnvironment" | "listEnvironments" | "listSecretAccess"
 >;
 
+export type Change = NonNullable<
+  NonNullable<Parameters<OperationMethods["changeSecrets"]>[0]>["changes"]
+>[number];
+
 /** A folder whose definition is to change, as it was loaded. */
 export interface Subject {
   readonly client: Reader;

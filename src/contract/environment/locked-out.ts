@@ -16,9 +16,11 @@ interface Readers {
   readonly isPartial: boolean;
 }
 
+/** `shared` has the sources that are about to be shared. */
 export async function lockedOutBy(
   subject: Subject,
   wanted: Definition,
+  shared: readonly string[] = [],
 ): Promise<Record<"readers" | "notes", readonly string[]>> {
   const { client, home, definition, folders } = subject;
   const had = definition ? [...definition.include, ...definition.uses] : [];
@@ -29,6 +31,10 @@ export async function lockedOutBy(
   const present = await readersOf(client, own);
   const [readers, notes] = [new Set<string>(), [] as string[]];
   for (const source of added) {
+    if (shared.includes(source)) {
+      notes.push(`A reader by policy also needs ${source}. Those were not checked.`);
+      continue;
+    }
     const { names, isPartial } = await lacking(subject, present, source);
     for (const name of names) {
       readers.add(name);

@@ -16,6 +16,7 @@ export const accessLimitWords = {
   bound_identities: "identities of one provider",
   sign_on_providers: "providers for single sign-on",
   grants: "grants of one holder",
+  shares: "shares with the readers in one top-level folder",
   approval_rules: "folders with approval rules",
   pending_requests: "pending access requests of one person",
   daily_requests: "access requests of one person in 24 hours",

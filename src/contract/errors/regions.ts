@@ -88,6 +88,11 @@ export const regionErrors = {
     ({ region }) =>
       `Cannot move environments to ${region}, because its release cannot serve them. Upgrade every node there, and run the command again.`,
   ),
+  region_lacks_shares: error<{ region: string }>(
+    invalidState,
+    ({ region }) =>
+      `The release in ${region} does not support shares, which every region with these identities must. Upgrade every node there first.`,
+  ),
   region_ambiguous: error<{ regions: readonly string[] }>(invalidParameter, ({ regions }) =>
     regions.length === 0
       ? "This region is not peered with any other region."

@@ -43,8 +43,18 @@ export function prefixText(prefix: string): string {
 }
 
 export function includesSecret(prefix: string, name: string): boolean {
-  const isIn = (scope: string): boolean => secretPrefix(name).startsWith(scope);
+  return contains(prefix, secretPrefix(name));
+}
+
+/** Whether a folder or a secret's prefix is inside `prefix`, and outside its exceptions. */
+export function contains(prefix: string, inner: string): boolean {
+  const isIn = (scope: string): boolean => inner.startsWith(scope);
   return isIn(withoutExceptions(prefix)) && !exceptionsOf(prefix).some(isIn);
+}
+
+/** The prefix of an environment's source, which is a folder or a secret's name. */
+export function sourcePrefix(source: string): string {
+  return source.endsWith("/") ? source : secretPrefix(source);
 }
 
 /** Whether one prefix contains the other. */

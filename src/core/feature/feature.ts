@@ -55,6 +55,7 @@ export interface Running {
   readonly secretKinds?: Readonly<Record<string, SecretKind>>;
   readonly holdings?: Holdings;
   readonly isPrimaryIn?: Extensions["primaries"][number];
+  readonly shareCheck?: Extensions["shareChecks"][number];
   /** Further fields of `Status`, of `/healthz`, and of the report that the health checks read. */
   readonly status?: () => Partial<StatusResponse>;
   readonly health?: () => Partial<NodeHealth>;
@@ -174,16 +175,18 @@ export function extensionsOf(features: readonly Feature[]): Extensions {
     secretKinds: new Map(),
     holdings: [],
     primaries: [],
+    shareChecks: [],
     checks: [],
   };
 }
 
 export function extend(
   extensions: Extensions,
-  { secretKinds = {}, holdings, isPrimaryIn, checks }: Running,
+  { secretKinds = {}, holdings, isPrimaryIn, shareCheck, checks }: Running,
 ): void {
   for (const [owner, kind] of Object.entries(secretKinds)) extensions.secretKinds.set(owner, kind);
   if (holdings !== undefined) extensions.holdings.push(holdings);
   if (isPrimaryIn !== undefined) extensions.primaries.push(isPrimaryIn);
+  if (shareCheck !== undefined) extensions.shareChecks.push(shareCheck);
   if (checks !== undefined) extensions.checks.push(checks);
 }

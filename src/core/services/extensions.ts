@@ -1,7 +1,12 @@
 // What the features of a node add to the core, as the services see it. The core reads it at the
 // time of a call, and names no feature. core/feature/feature.ts is the features' side.
 import type { CallName, OperationName, ResponseOf } from "../../contract/operations.ts";
-import type { RequirementTable, PendingRequirements } from "./requirements.ts";
+import type {
+  RequirementTable,
+  PendingRequirements,
+  CallerInState,
+  Permission,
+} from "./requirements.ts";
 import type { FindConditions } from "./conditions.ts";
 import type { OperationCall } from "./operation-call.ts";
 import type { SecretCommand, Step } from "../machine/change-secrets.ts";
@@ -24,6 +29,8 @@ export interface Extensions {
   readonly secretKinds: Map<string, SecretKind>;
   readonly holdings: Holdings[];
   readonly primaries: IsPrimaryIn[];
+  /** Each throws `RefusedError` if some region that has these identities cannot keep a share. */
+  readonly shareChecks: ((call: OperationCall) => Promise<void>)[];
   readonly watchAccess: readonly WatchAccess[];
   readonly checks: Checks[];
   readonly environments: Environments | undefined;
@@ -34,6 +41,16 @@ export interface PlannedSecret {
   readonly before: SecretRecord | undefined;
   readonly after: SecretRecord | undefined;
   readonly steps: readonly Step[];
+}
+
+/** What a read of an environment needs. The caller may be unable to see these names. */
+export interface Needs {
+  readonly secrets: ReadonlySet<string>;
+  /** The included folders, and the secrets outside them to which a value refers. */
+  readonly sources: readonly string[];
+  /** The secrets in `uses` to which no value refers. */
+  readonly unused: readonly string[];
+  readonly permissions: (reader: CallerInState) => readonly Permission[];
 }
 
 /** Where the operations on secrets meet environments. Each function throws `RefusedError`. */
@@ -51,6 +68,13 @@ export interface Environments {
     planned: ReadonlyMap<string, PlannedSecret>,
     folderLists: readonly (readonly string[])[],
   ) => Promise<number>;
+  /** Returns undefined if the folder is no environment, or exceeds a limit. */
+  readonly needsOf: (call: OperationCall, folder: string) => Promise<Needs | undefined>;
+  readonly plannedSources: (
+    call: OperationCall,
+    planned: ReadonlyMap<string, PlannedSecret>,
+    folder: string,
+  ) => Promise<ResponseOf<"ChangeSecrets">["sources"]>;
   readonly readAsSecret: (
     call: OperationCall,
     environment: SecretTarget,

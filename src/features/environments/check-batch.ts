@@ -6,7 +6,7 @@ import type { Variable } from "../../contract/environment/variables.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { folderOf, ResolveError } from "../../contract/references.ts";
 import { sourceTerm } from "../../core/secrets/queries/index-entries.ts";
-import type { PlannedSecret } from "../../core/services/extensions.ts";
+import type { PlannedSecret, Environments } from "../../core/services/extensions.ts";
 import { partialNotice } from "../../core/services/listing/visible-secrets.ts";
 import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
 import { overriding } from "../../core/services/secrets/batch-steps.ts";
@@ -15,6 +15,10 @@ import { findDefinition, indexedDefinitions, maySeeDefinition } from "./definiti
 import { missingFolders, Resolution } from "./resolution.ts";
 import { takeSnapshot, type Target } from "./snapshot.ts";
 import { isDescribable, ReadLimitError, Sources } from "./sources.ts";
+import { needsOf } from "./needs.ts";
+import { definitionName } from "../../contract/environment/definition.ts";
+import { sharedFolderOf } from "../../contract/share-holders.ts";
+import { sourcePrefix } from "../../core/access/grant-scope.ts";
 
 const maxNamed = 5;
 
@@ -53,6 +57,26 @@ export async function checkBatch(
   if (problems.length === 0) return hidden;
   throw refuseCall("environments_broken", { problems: problems.slice(0, maxNamed) });
 }
+
+/** Only the writer of a definition learns which of its `uses` the values need. */
+export const plannedSources: Environments["plannedSources"] = async (call, planned, folder) => {
+  if (!planned.has(definitionName(folder))) return undefined;
+  const afterwards = withPlanned(call, planned);
+  const { sources = [], unused = [] } =
+    (await needsOf(afterwards, folder, [...planned.keys()])) ?? {};
+  const visible = [
+    folder,
+    ...sources.filter((each) => each.endsWith("/") && maySeeDefinition(call, each)),
+  ].flatMap((each) => findDefinition(afterwards, each)?.definition?.sources ?? []);
+  const readers = [folder, sharedFolderOf(folder)];
+  const shared = call.deps.access.known
+    .sharesNear(folder)
+    .filter((each) => readers.includes(each.readersOf) && each.level === "read" && !each.expiresAt);
+  const open = [...readers, ...shared.map(({ prefix }) => prefix)];
+  const isUnshared = (source: string): boolean =>
+    visible.includes(source) && !open.some((each) => sourcePrefix(source).startsWith(each));
+  return { unshared: sources.filter(isUnshared), unused: unused.filter(isUnshared) };
+};
 
 async function isReadable(
   call: OperationCall,

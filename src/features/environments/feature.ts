@@ -4,15 +4,24 @@ import { handlersIn } from "../../core/services/handlers-in.ts";
 import { onListing } from "../../core/services/requirements.ts";
 import { acceptanceOf, proposeChecked } from "./accept-definitions.ts";
 import { describeAsSecret, readAsSecret } from "./as-secret.ts";
-import { checkBatch } from "./check-batch.ts";
+import { checkBatch, plannedSources } from "./check-batch.ts";
 import { getEnvironment, toGetEnvironment } from "./get-environment.ts";
 import { listEnvironments } from "./list-environments.ts";
+import { needsOf } from "./needs.ts";
 
 export const environmentHandlers = handlersIn({ getEnvironment, listEnvironments });
 
 export const environments = defineFeature({
   name: "environments",
   requirements: { GetEnvironment: toGetEnvironment, ListEnvironments: onListing },
-  environments: { acceptanceOf, proposeChecked, checkBatch, readAsSecret, describeAsSecret },
+  environments: {
+    acceptanceOf,
+    proposeChecked,
+    checkBatch,
+    needsOf,
+    plannedSources,
+    readAsSecret,
+    describeAsSecret,
+  },
   start: () => ({ handlers: environmentHandlers }),
 });

@@ -42,8 +42,9 @@ export interface Rules {
   /**
    * What becomes of a secret that the caller may not read. `peek` reads it for its own variable,
    * but follows no reference into it, so that a written value cannot probe its keys or its size.
+   * `inspect` reads it in any case.
    */
-  readonly unreadable: "deny" | "skip" | "peek";
+  readonly unreadable: "deny" | "skip" | "peek" | "inspect";
   /** `skip` leaves references to outside and leased secrets to the client. */
   readonly outside: "reject" | "skip";
 }
@@ -51,6 +52,8 @@ export interface Rules {
 export class Resolution {
   readonly sources: Sources;
   readonly evaluator = new Evaluator("environment");
+  /** Each version that the variables have needed so far, whether or not it could be read. */
+  readonly needed = new Map<string, { readonly secret: SecretRecord; readonly version: Version }>();
   readonly #call: OperationCall;
   readonly #snapshot: Snapshot;
   readonly #rules: Rules;
@@ -166,6 +169,10 @@ export class Resolution {
 
   #read(secret: SecretRecord, version: Version, chain: readonly string[]): Stored {
     const [{ unreadable, outside }, { name }] = [this.#rules, secret];
+    this.needed.set(`${name} ${version.versionId ?? version.versionStage ?? ""}`, {
+      secret,
+      version,
+    });
     if (unreadable === "deny") {
       const folder = this.#snapshot.folders.find(({ prefix }) => name.startsWith(prefix));
       this.sources.requireReadable(secret, version, folder?.prefix);
@@ -180,7 +187,9 @@ export class Resolution {
       );
     }
     const isOpen =
-      (unreadable === "peek" && chain.length === 1) || this.sources.mayRead(secret, version);
+      unreadable === "inspect" ||
+      (unreadable === "peek" && chain.length === 1) ||
+      this.sources.mayRead(secret, version);
     return isOpen ? this.sources.open(secret, versionId) : { name };
   }
 }

@@ -9,7 +9,13 @@ import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { toDecrypt } from "../../core/services/keys/key-use.ts";
 import { mayDescribe } from "../../core/services/listing/visible-secrets.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { enforce, isMet, own, type Permission } from "../../core/services/requirements.ts";
+import {
+  enforce,
+  isMet,
+  own,
+  type Permission,
+  type CallerInState,
+} from "../../core/services/requirements.ts";
 import { decrypted } from "./definitions.ts";
 
 /** Of stored values. Listed in docs/reference/limits.md. */
@@ -53,7 +59,8 @@ export class Sources {
   mayRead(secret: SecretRecord, version: Version = {}): boolean {
     const key = `${secret.name} ${version.versionId ?? ""} ${version.versionStage ?? ""}`;
     const isAllowed =
-      this.#decisions.get(key) ?? isMet(this.#call, this.#toRead(secret, version, secret.name));
+      this.#decisions.get(key) ??
+      isMet(this.#call, toRead(this.#call, secret, version, secret.name));
     this.#decisions.set(key, isAllowed);
     return isAllowed;
   }
@@ -66,7 +73,7 @@ export class Sources {
   ): void {
     if (this.mayRead(secret, version)) return;
     const named = isDescribable(this.#call, secret) ? secret.name : `${folder}*`;
-    enforce(this.#call, this.#toRead(secret, version, named));
+    enforce(this.#call, toRead(this.#call, secret, version, named));
   }
 
   /** Does not authorize. Throws `ReadLimitError`, and `records_changed` if the version is gone. */
@@ -105,21 +112,26 @@ export class Sources {
     });
     if (caller.subject) caller.subject.reads = [...(caller.subject.reads ?? []), ...reads];
   }
+}
 
-  #toRead(captured: SecretRecord, version: Version, named: string): readonly Permission[] {
-    const { name, arn } = captured;
-    // The resource policy is read from the present state, so the record must be of that state too.
-    const secret = this.#call.deps.group.view.secret(name);
-    if (secret?.arn !== arn) throw refuseCall("records_changed", {});
-    const versionId = versionIdOf(captured, version);
-    const context = {
-      secretId: name,
-      versionId: version.versionId,
-      versionStage: version.versionStage,
-    };
-    return [
-      own({ operation: "GetSecretValue", context }, { named, arn, secret }),
-      ...toDecrypt(this.#call, secret.versions.get(versionId ?? "")?.keyRef, { arn, versionId }),
-    ];
-  }
+export function toRead(
+  call: CallerInState,
+  captured: SecretRecord,
+  version: Version,
+  named: string,
+): readonly Permission[] {
+  const { name, arn } = captured;
+  // The resource policy is read from the present state, so the record must be of that state too.
+  const secret = call.deps.group.view.secret(name);
+  if (secret?.arn !== arn) throw refuseCall("records_changed", {});
+  const versionId = versionIdOf(captured, version);
+  const context = {
+    secretId: name,
+    versionId: version.versionId,
+    versionStage: version.versionStage,
+  };
+  return [
+    own({ operation: "GetSecretValue", context }, { named, arn, secret }),
+    ...toDecrypt(call, secret.versions.get(versionId ?? "")?.keyRef, { arn, versionId }),
+  ];
 }

@@ -5,7 +5,7 @@ import { hex } from "../../base/bytes.ts";
 import { optionalTime } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
-import type { AccessRequest, AccessRequestStep } from "../../generated/record-types.ts";
+import type { AccessRequest, AccessRequestStep, Grant } from "../../generated/record-types.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
@@ -29,8 +29,10 @@ import {
 } from "../../core/services/access/request-records.ts";
 import { partyOf, ruleFor } from "./requirements.ts";
 import { lapsedApprovals } from "./standing-approvals.ts";
-import { innerFolders, targetOf } from "./targets.ts";
+import { innerFolders, targetOf, requestedTerms } from "./targets.ts";
 import { holderName, needHolder } from "../../core/services/access/holder-names.ts";
+import { missingFor } from "./missing-sources.ts";
+import { alsoOpens } from "./shares.ts";
 
 const maxBreakGlassSeconds = 3_600;
 const maxPending = 10;
@@ -123,7 +125,7 @@ export const endAccessRequest: Handler<"EndAccessRequest"> = async (call, { id }
 };
 
 export const describeAccessRequest: Handler<"DescribeAccessRequest"> = async (call, { id }) => ({
-  request: requestView(call, needRequest(call, id)),
+  request: await requestView(call, needRequest(call, id)),
 });
 
 export const listAccessRequests: Handler<"ListAccessRequests"> = async (call, request) => {
@@ -145,7 +147,7 @@ export const listAccessRequests: Handler<"ListAccessRequests"> = async (call, re
       (state === undefined || state === stateOf(records, each, deps.clock.now())),
   });
   return {
-    requests: page.records.map((each) => requestView(call, each)),
+    requests: await Promise.all(page.records.map((each) => requestView(call, each))),
     nextToken: page.nextToken,
   };
 };
@@ -183,7 +185,7 @@ async function change(
   plan: (records: PlannedRecords) => AccessRequest,
 ): Promise<Response> {
   const request = await (isBreakGlass ? changeRecords : changeShared)(call, plan);
-  return { request: requestView(call, request) };
+  return { request: await requestView(call, request) };
 }
 
 /** Throws `access_request_closed` unless the request is in one of `states`. */
@@ -233,33 +235,44 @@ function isRepeatOf(one: AccessRequest, other: AccessRequest): boolean {
   return one.holder?.id === other.holder?.id && fields.every((key) => one[key] === other[key]);
 }
 
-function hasExceptions(records: RecordReader, request: AccessRequest): boolean {
+function grantOf(records: RecordReader, request: AccessRequest): Grant | undefined {
   const { grants = [] } = records.get(tablesOf(request).grants, request.holder?.id ?? "") ?? {};
-  return grants.some(({ id, prefix }) => id === request.id && exceptionsOf(prefix).length > 0);
+  return grants.find(({ id }) => id === request.id);
 }
 
-function requestView(
+async function sourcesView(call: OperationCall, request: AccessRequest, grant: Grant | undefined) {
+  const { level, prefix, seconds, holder } = request;
+  const expiresAt = call.deps.clock.now() + seconds * 1_000;
+  const terms = grant ?? (await requestedTerms(call, { level, prefix, expiresAt }));
+  const { missingShares } = await missingFor(call, terms, holder?.name);
+  return { alsoOpens: alsoOpens(call.deps, terms), missingShares };
+}
+
+async function requestView(
   call: OperationCall,
   request: AccessRequest,
-): NonNullable<Response["request"]> {
+): Promise<NonNullable<Response["request"]>> {
   const { id, level, reason, required, requested, approvals, closed } = request;
   const records = recordsIn(call.deps.group.view);
   // Until the requester has access, whether the name is a secret's is not theirs to know.
   const isHidden = request.expiresAt === undefined && isByCaller(call, requested);
+  const state = stateOf(records, request, call.deps.clock.now());
+  const grant = grantOf(records, request);
   return {
     id,
     level,
     reason,
     required,
-    state: stateOf(records, request, call.deps.clock.now()),
+    state,
     requester: requested?.name,
     prefix: (isHidden ? request.named : undefined) ?? prefixText(request.prefix),
-    hasExceptions: hasExceptions(records, request) || undefined,
+    hasExceptions: exceptionsOf(grant?.prefix ?? "").length > 0 || undefined,
     durationSeconds: request.seconds,
     breakGlass: request.isBreakGlass,
     createdDate: optionalTime(requested?.at),
     expiresDate: optionalTime(request.expiresAt),
     approvedBy: approvals.map(({ name }) => name),
     closedBy: closed?.name,
+    ...(["pending", "approved"].includes(state) && (await sourcesView(call, request, grant))),
   };
 }

@@ -6,7 +6,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import type { ApprovalRule, GrantHolder } from "../../generated/record-types.ts";
 import { supports } from "../../core/machine/feature-level.ts";
-import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
+import { recordsIn } from "../../core/storage/codecs/record-table.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
 import { unmatchedHolders } from "../../core/services/access/unmatched-names.ts";
 import { allOf, contentsOf, readPage } from "../../core/services/all-records.ts";
@@ -32,6 +32,9 @@ import {
 import { invalid } from "../../core/services/access/provider-check.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { displayName, needHolder } from "../../core/services/access/holder-names.ts";
+import { missingFor } from "./missing-sources.ts";
+import { alsoOpens } from "./shares.ts";
+import { requestedTerms } from "./targets.ts";
 
 const { approvalRules: table, accessRequest: requests } = recordTables;
 const maxFolders = 1_000;
@@ -74,11 +77,11 @@ export const putApprovalRule: Handler<"PutApprovalRule"> = async (call, request)
     closeCancelled(call, records, pending);
     return added;
   });
-  const { records } = call.deps.access.known;
   const { approvers = [], breakGlass = [] } = request;
   const unmatched = await unmatchedHolders(call, [...approvers, ...requesters, ...breakGlass]);
   const warnings = [...unmatched, ...lostBreakGlass(call, prefix), ...missedSecret(call, prefix)];
-  return { rule: ruleView(records, prefix, rule), warnings };
+  const { missingShares } = await missingFor(call, await requestedTerms(call, { prefix, level }));
+  return { rule: await ruleView(call, prefix, rule), warnings, missingShares };
 };
 
 function missedSecret(call: OperationCall, prefix: string): readonly string[] {
@@ -176,16 +179,17 @@ export const listApprovalRules: Handler<"ListApprovalRules"> = async (call, requ
         mayOnFolder(call, "ListApprovalRules", prefix.length > wanted.length ? prefix : wanted)),
   });
   const rules = records.flatMap((each) =>
-    each.rules.map((rule) => ruleView(stored, each.prefix, rule)),
+    each.rules.map((rule) => ruleView(call, each.prefix, rule)),
   );
-  return { rules, nextToken };
+  return { rules: await Promise.all(rules), nextToken };
 };
 
-function ruleView(
-  records: RecordReader,
+async function ruleView(
+  call: OperationCall,
   prefix: string,
   rule: ApprovalRule,
-): NonNullable<ResponseOf<"PutApprovalRule">["rule"]> {
+): Promise<NonNullable<ResponseOf<"PutApprovalRule">["rule"]>> {
+  const { records } = call.deps.access.known;
   const names = (holders: readonly GrantHolder[]): string[] =>
     holders.map((each) => holderText(records, each));
   return {
@@ -196,5 +200,6 @@ function ruleView(
     maxSeconds: rule.maxSeconds,
     requesters: names(rule.requesters),
     breakGlass: names(rule.breakGlass),
+    alsoOpens: alsoOpens(call.deps, await requestedTerms(call, { prefix, level: rule.level })),
   };
 }

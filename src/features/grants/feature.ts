@@ -8,8 +8,11 @@ import { grantRequirements } from "./requirements.ts";
 import { accessEvents } from "./access-events.ts";
 import { watchAccess } from "./watch-access.ts";
 import { startGrantSweep } from "./sweep.ts";
+import { listGrants } from "./list-grants.ts";
 
-export const grantHandlers = handlersIn(accessRequests, approvalRules, manageGrants);
+export const grantHandlers = handlersIn(accessRequests, approvalRules, manageGrants, {
+  listGrants,
+});
 
 export const grants = defineFeature({
   name: "grants",

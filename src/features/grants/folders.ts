@@ -53,7 +53,8 @@ export function isInForce({ expiresAt = Infinity }: Grant, now: number): boolean
   return expiresAt > now;
 }
 
-const maxGrants = 200;
+/** Shares are counted for each first segment of their readers' folders. */
+const limits = { grants: 200, shares: 1_000 };
 
 /** Throws `access_limit`. */
 export function addGrant(
@@ -64,8 +65,9 @@ export function addGrant(
 ): void {
   const before = records.get(table, holder.id)?.grants ?? [];
   const inForce = before.filter((each) => isInForce(each, grant.createdAt));
-  if (inForce.length >= maxGrants) {
-    throw refuseCall("access_limit", { what: "grants", limit: maxGrants });
+  const what = grant.readersOf === undefined ? "grants" : "shares";
+  if (inForce.length >= limits[what]) {
+    throw refuseCall("access_limit", { what, limit: limits[what] });
   }
   records.put(table, holder.id, { holder: holder.name, grants: [...inForce, grant] });
 }

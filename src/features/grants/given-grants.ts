@@ -14,6 +14,7 @@ import type { CallerInState } from "../../core/services/requirements.ts";
 import { isDeniedSecret, isInForce, mayOnFolder } from "./folders.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
+import { holderOfGrant, isShare } from "../../core/services/authorization/shares.ts";
 
 /** Tests `displayName`, under which a grant or an approval records its maker. */
 export function makerTest(records: RecordReader, holder: string): (name: string) => boolean {
@@ -26,11 +27,15 @@ export function makerTest(records: RecordReader, holder: string): (name: string)
   return (name) => forms.has(foldedAddress(name));
 }
 
-/** A caller who may list a folder's grants also sees those that it inherits from above. */
+/**
+ * A caller who may list a folder's grants also sees those that it inherits from above. A share is
+ * also visible from the folder of its readers.
+ */
 export function maySeeGrant(call: CallerInState, grant: Grant, folder: string): boolean {
   const own = withoutExceptions(grant.prefix);
   const inner = own.length > folder.length ? own : folder;
-  return mayOnFolder(call, "ListGrants", inner) && !isDeniedSecret(call, own);
+  const isReader = isShare(grant) && mayOnFolder(call, "DescribeSecret", grant.readersOf);
+  return (isReader || mayOnFolder(call, "ListGrants", inner)) && !isDeniedSecret(call, own);
 }
 
 export function closingCommand(holder: string, { id, prefix, isRequested }: Grant): string {
@@ -77,7 +82,7 @@ export async function givenBy(
   for await (const [{ holder, grants }, id] of contentsOf(group.view, recordTables.grants)) {
     for (const grant of own.has(id) ? [] : grants.filter(isMeant)) {
       if (holderNamed(records, holder)?.id !== id) continue;
-      const to = byAddress(records, holder);
+      const to = byAddress(records, holderOfGrant(holder, grant));
       const name = `${grant.level} ${prefixText(grant.prefix)} to ${to}`;
       const isVisible = maySeeGrant(call, grant, folder);
       given.push(isVisible ? { name, command: closingCommand(to, grant) } : hidden);

@@ -1,5 +1,6 @@
 // Nobody gains by giving. Whoever makes a grant or a rule, or approves a request, must not get
-// anyone round a Deny or a boundary that limits themselves, anywhere in the folder.
+// anyone round a Deny or a boundary that limits themselves, anywhere in the folder or in what is
+// shared with it.
 import type { CompiledStatement } from "../../core/access/compiled-policy.ts";
 import {
   decide,
@@ -20,7 +21,7 @@ import {
   type Folder,
 } from "../../core/access/folder-limits.ts";
 import { actionsOfLevel, coreActionsOf } from "../../core/access/grant-policy.ts";
-import { secretOf } from "../../core/access/grant-scope.ts";
+import { secretOf, withExceptions, withoutExceptions } from "../../core/access/grant-scope.ts";
 import { hasSessionPolicy, type Principal } from "../../core/access/principal.ts";
 import type { Key } from "../../generated/record-types.ts";
 import type { IndexPlace } from "../../core/machine/state-view.ts";
@@ -40,6 +41,8 @@ export interface Gift {
   readonly except?: readonly string[];
   /** The one caller who gets it. Absent: it may reach anyone. */
   readonly to?: Principal | undefined;
+  /** A share opens nothing through further shares. */
+  readonly isShare?: boolean | undefined;
 }
 
 interface Party {
@@ -113,13 +116,24 @@ export async function isCircumvention(call: CallerInState, gift: Gift): Promise<
   const giver = partyOf(call);
   if (giver === undefined || hasSessionPolicy(call.caller.principal)) return true;
   const receiver = gift.to && partyOf({ deps: call.deps, caller: { principal: gift.to } });
-  const limits = new Limits(call, gift, giver, receiver);
-  return (
-    limits.ofOwnPolicies() ||
-    limits.ofBoundary() ||
-    (await limits.ofResourcePolicies()) ||
-    limits.ofKeys()
-  );
+  for (const part of withSources(call, gift)) {
+    const limits = new Limits(call, part, giver, receiver);
+    if (limits.ofOwnPolicies() || limits.ofBoundary()) return true;
+    if ((await limits.ofResourcePolicies()) || (await limits.ofKeys())) return true;
+  }
+  return false;
+}
+
+/** The gift, and a gift on each source that it would open through a share. */
+export function withSources({ deps }: CallerInState, gift: Gift): Iterable<Gift> {
+  const terms = { level: gift.level, prefix: withExceptions(gift.prefix, gift.except ?? []) };
+  const derived = gift.isShare ? [] : deps.access.known.derivedBy(terms, deps.clock.now());
+  const parts = [terms, ...derived].map(({ level, prefix }) => ({
+    ...gift,
+    level,
+    prefix: withoutExceptions(prefix),
+  }));
+  return new Map(parts.map((each) => [`${each.level} ${each.prefix}`, each])).values();
 }
 
 /** Each method finds a limit of the giver that the receiver may not have. */

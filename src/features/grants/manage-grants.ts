@@ -1,33 +1,27 @@
-// PutGrant, DeleteGrant and ListGrants.
+// PutGrant and DeleteGrant.
 import { rankOf } from "../../core/access/grant-policy.ts";
 import {
-  exceptionsOf,
-  overlaps,
   prefixText,
   secretPrefix,
   withoutExceptions,
   secretOf,
 } from "../../core/access/grant-scope.ts";
 import { hex } from "../../base/bytes.ts";
-import { epochMs, optionalTime } from "../../base/ids.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { ResponseOf } from "../../contract/operations.ts";
-import type { Grant, GrantHolder, HolderGrants } from "../../generated/record-types.ts";
+import type { RequestOf } from "../../contract/operations.ts";
+import type { Grant, GrantHolder } from "../../generated/record-types.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { changeShared } from "../../core/services/access/change-access.ts";
 import { removeGrants } from "../../core/services/access/plan-entities.ts";
 import { unmatchedHolders } from "../../core/services/access/unmatched-names.ts";
-import { readPage } from "../../core/services/all-records.ts";
 import {
   byAddress,
-  holderIdsOf,
   holderNamed,
   holdersNamed,
-  holderText,
 } from "../../core/services/authorization/grant-holders.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
-import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
-import { addGrant, isInForce, parsePrefix } from "./folders.ts";
+import type { Handler, OperationCall, AuthorizedCall } from "../../core/services/operation-call.ts";
+import { addGrant, isInForce } from "./folders.ts";
 import { closingCommand, makerTest, maySeeGrant } from "./given-grants.ts";
 import { warningsFor } from "./grant-warnings.ts";
 import { remainingAccess } from "./remaining-access.ts";
@@ -36,15 +30,78 @@ import { manageGrantOf } from "./requirements.ts";
 import { revokedPrefix, targetOf } from "./targets.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { displayName, holderName, needHolder } from "../../core/services/access/holder-names.ts";
-import { missingSources } from "./missing-sources.ts";
+import { missingFor } from "./missing-sources.ts";
+import { grantView } from "./list-grants.ts";
+import {
+  grantHolderName,
+  readersIn,
+  requireShareable,
+  shareWarnings,
+  unshareWarnings,
+} from "./shares.ts";
+import { storedHolderOf } from "../../core/services/authorization/shares.ts";
+import { invalid } from "../../core/services/access/provider-check.ts";
+import { requireDecidesHere } from "../../core/services/regions/identity-home.ts";
 
 export const putGrant: Handler<"PutGrant"> = async (call, request) => {
-  const { level, durationSeconds } = request;
+  const { level, dryRun } = request;
   const { prefix } = await targetOf(call, request);
-  const { view, grant, earlier, outer } = await changeShared(call, (records, { now, entropy }) => {
-    const named = needHolder(call, records, request.holder);
-    const terms = { level, prefix, expiresAt: durationSeconds && now + durationSeconds * 1_000 };
-    const isHere = (each: Grant): boolean => !each.isRequested && each.prefix === prefix;
+  const readersOf = readersIn(request.holder);
+  const share = readersOf === undefined ? undefined : { readersOf, prefix, level };
+  if (share !== undefined) await requireShareable(call, share);
+  else if (dryRun === true) throw invalid("dryRun", "be set only for a share");
+  const opening = share ? await shareWarnings(call, share) : [];
+  if (dryRun === true) {
+    requireDecidesHere(call.deps.access.known.records, call.deps.identity.region);
+    return { warnings: opening };
+  }
+  const { to, grant, earlier, outer } = await storeGrant(call, request, { prefix, readersOf });
+  const view = grantView(call.deps, to.name, grant);
+  const { holder = "" } = view;
+  const notes = earlier
+    .filter((each) => !covers(grant, each))
+    .map((each) =>
+      isReplacedBy(each, grant)
+        ? `This replaces a wider or longer grant of ${each.level} to ${holder}.`
+        : `${holder} also keeps a grant of ${each.level} that does not expire.`,
+    );
+  const isHigher = (each: Grant): boolean => rankOf(each.level) > rankOf(level);
+  const lowered = earlier.filter((each) => isReplacedBy(each, grant) && isHigher(each));
+  const warnings = await warningsFor(call, holder, grant);
+  if (share !== undefined) {
+    const lost = lowered.length > 0 ? await unshareWarnings(call, share) : [];
+    return { grant: view, warnings: [...opening, ...notes, ...lost, ...warnings] };
+  }
+  const name = holderName(call, request.holder);
+  const revoked = { holder: name, prefix, grants: lowered, keeps: level };
+  return {
+    grant: view,
+    ...(await missingFor(call, grant, holder)),
+    warnings: [
+      ...(await unmatchedHolders(call, [name])),
+      ...notes,
+      ...(lowered.length > 0 || outer.some(isHigher) ? await remainingAccess(call, revoked) : []),
+      ...namesakeGrants(call, holder, prefix),
+      ...warnings,
+    ],
+  };
+};
+
+function storeGrant(
+  call: AuthorizedCall,
+  { holder, level, durationSeconds }: RequestOf<"PutGrant">,
+  { prefix, readersOf }: Pick<Grant, "prefix" | "readersOf">,
+) {
+  return changeShared(call, (records, { now, entropy }) => {
+    const named = readersOf ? storedHolderOf(readersOf) : needHolder(call, records, holder);
+    const terms = {
+      level,
+      prefix,
+      readersOf,
+      expiresAt: durationSeconds && now + durationSeconds * 1_000,
+    };
+    const isHere = (each: Grant): boolean =>
+      !each.isRequested && each.prefix === prefix && each.readersOf === readersOf;
     const aliases = aliasesOf(records, named);
     const grantsOf = ({ id }: GrantHolder) => records.get(recordTables.grants, id)?.grants ?? [];
     const before = aliases.flatMap(grantsOf);
@@ -74,36 +131,13 @@ export const putGrant: Handler<"PutGrant"> = async (call, request) => {
     );
     addGrant(records, recordTables.grants, to, added);
     return {
-      view: grantView(records, to.name, added),
+      to,
       grant: added,
       earlier: before.filter((each) => isHere(each) && isInForce(each, now)),
       outer: before.filter((each) => !isHere(each) && prefix.startsWith(each.prefix)),
     };
   });
-  const { holder = "" } = view;
-  const notes = earlier
-    .filter((each) => !covers(grant, each))
-    .map((each) =>
-      isReplacedBy(each, grant)
-        ? `This replaces a wider or longer grant of ${each.level} to ${holder}.`
-        : `${holder} also keeps a grant of ${each.level} that does not expire.`,
-    );
-  const isHigher = (each: Grant): boolean => rankOf(each.level) > rankOf(level);
-  const lowered = earlier.filter((each) => isReplacedBy(each, grant) && isHigher(each));
-  const name = holderName(call, request.holder);
-  const revoked = { holder: name, prefix, grants: lowered, keeps: level };
-  return {
-    grant: view,
-    missingSources: await missingSources(call, holder, grant),
-    warnings: [
-      ...(await unmatchedHolders(call, [name])),
-      ...notes,
-      ...(lowered.length > 0 || outer.some(isHigher) ? await remainingAccess(call, revoked) : []),
-      ...namesakeGrants(call, holder, prefix),
-      ...(await warningsFor(call, holder, grant)),
-    ],
-  };
-};
+}
 
 /** A person may also hold grants under an address, made before their first sign-in. */
 function aliasesOf(records: RecordReader, holder: GrantHolder): readonly GrantHolder[] {
@@ -140,12 +174,15 @@ function covers(one: Terms, other: Terms): boolean {
 export const deleteGrant: Handler<"DeleteGrant"> = async (call, request) => {
   const { group, clock } = call.deps;
   const stored = recordsIn(group.view);
-  needHolder(call, stored, request.holder);
-  const holder = holderName(call, request.holder);
+  const readersOf = readersIn(request.holder);
+  if (readersOf === undefined) needHolder(call, stored, request.holder);
+  const holder = grantHolderName(call, request.holder);
   const prefix = revokedPrefix(call, stored, request);
   const ids = holdersNamed(stored, holder).map(({ id }) => id);
   const isMeant = (grant: Grant): boolean =>
-    withoutExceptions(grant.prefix) === prefix && isInForce(grant, clock.now());
+    withoutExceptions(grant.prefix) === prefix &&
+    grant.readersOf === readersOf &&
+    isInForce(grant, clock.now());
   const revokeIn = (tables: (typeof allTables)[number]) => (records: PlannedRecords) => {
     const removed = ids.flatMap((id) => removeGrants(records, tables.grants, id, isMeant));
     for (const each of removed.flatMap(({ id }) => records.get(tables.requests, id) ?? [])) {
@@ -160,13 +197,16 @@ export const deleteGrant: Handler<"DeleteGrant"> = async (call, request) => {
   const grants = ended.length > 0 && !hasShared ? [] : await changeShared(call, revokeIn(shared));
   if (ended.length + grants.length === 0) {
     const [unmatched] = await unmatchedHolders(call, [holder]);
-    const hint = unmatched ?? (await remainingAccess(call, { holder, prefix }))[0];
+    const hint = readersOf
+      ? undefined
+      : (unmatched ?? (await remainingAccess(call, { holder, prefix }))[0]);
     throw refuseCall("grant_not_found", {
       holder,
       prefix: prefixText(prefix),
       ...(hint && { hint }),
     });
   }
+  if (readersOf) return { warnings: await unshareWarnings(call, { readersOf, prefix }) };
   const remaining = await remainingAccess(call, { holder, prefix, grants });
   const levels = [...ended, ...grants].map(({ level }) => level);
   const several =
@@ -181,62 +221,11 @@ function namesakeGrants(call: OperationCall, holder: string, prefix: string): re
   const [other, kind] =
     secret === undefined ? [secretPrefix(prefix.slice(0, -1)), "secret"] : [`${secret}/`, "folder"];
   return holdersNamed(known.records, holder)
-    .flatMap(({ name }) => known.grantsOf(name))
-    .map(({ grant }) => grant)
+    .flatMap(({ name }) => known.storedGrantsOf(name))
     .filter((grant) => grant.prefix === other && isInForce(grant, call.deps.clock.now()))
     .filter((grant) => maySeeGrant(call, grant, other))
     .map(
       (grant) =>
         `The grant of ${grant.level} on the ${kind} ${prefixText(other)} stays. To end it: ${closingCommand(holder, grant)}`,
     );
-}
-
-export const listGrants: Handler<"ListGrants"> = async (call, request) => {
-  const { group, clock } = call.deps;
-  const records = recordsIn(group.view);
-  const name = request.holder && holderName(call, request.holder);
-  const wanted = name && new Set(holdersNamed(records, name).map(({ id }) => id));
-  const prefix = parsePrefix(request.prefix ?? "*");
-  const secret = secretPrefix(request.prefix ?? "");
-  const ownIds = holderIdsOf(records, call.caller.principal);
-  const visibleIn = ({ holder, grants }: HolderGrants, id: string): readonly Grant[] => {
-    // The record of a deleted holder stays until the next sweep.
-    if ((wanted && !wanted.has(id)) || holderNamed(records, holder)?.id !== id) return [];
-    return grants.filter((grant) => {
-      const isOnSecret = grant.prefix === secret;
-      return (
-        isInForce(grant, clock.now()) &&
-        (isOnSecret || overlaps(withoutExceptions(grant.prefix), prefix)) &&
-        (ownIds.has(id) || maySeeGrant(call, grant, isOnSecret ? secret : prefix))
-      );
-    });
-  };
-  const grants: GrantView[] = [];
-  const tables = allTables.map((each) => each.grants);
-  const { nextToken } = await readPage(call, "ListGrants", tables, {
-    nextToken: request.nextToken,
-    maxResults: 50,
-    filter: { name, prefix },
-    matches: (record, id) => {
-      const visible = visibleIn(record, id);
-      grants.push(...visible.map((grant) => grantView(records, record.holder, grant)));
-      return visible.length > 0;
-    },
-  });
-  return { grants, nextToken };
-};
-
-type GrantView = NonNullable<ResponseOf<"PutGrant">["grant"]>;
-
-export function grantView(records: RecordReader, name: string, grant: Grant): GrantView {
-  return {
-    holder: holderText(records, { name, isByAddress: grant.isByAddress ?? grant.isRequested }),
-    level: grant.level,
-    prefix: prefixText(grant.prefix),
-    hasExceptions: exceptionsOf(grant.prefix).length > 0 || undefined,
-    expiresDate: optionalTime(grant.expiresAt),
-    grantedBy: grant.grantedBy,
-    createdDate: epochMs(grant.createdAt),
-    accessRequestId: grant.isRequested ? grant.id : undefined,
-  };
 }

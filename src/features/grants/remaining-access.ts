@@ -34,9 +34,10 @@ import { closingCommand, givenBy, maySeeGrant } from "./given-grants.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { isInForce } from "./folders.ts";
-import { outsideSources } from "./missing-sources.ts";
+import { environmentsIn } from "./missing-sources.ts";
 import { remainingRules } from "./remaining-rules.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import { shareHolder } from "../../contract/share-holders.ts";
 
 export interface Revoked {
   readonly holder: string;
@@ -187,9 +188,12 @@ class Search {
     const { holder, prefix, keeps = "" } = this.#revoked;
     const { access, clock } = this.#call.deps;
     if (rankOf(keeps) >= rankOf("read")) return;
-    const sources = await outsideSources(this.#call, prefix, this.#slices);
+    const environments = await environmentsIn(this.#call, prefix, this.#slices);
+    const sources = new Set(
+      [...environments.values()].flat().filter((each) => !each.startsWith(prefix)),
+    );
     const names = holdersNamed(access.known.records, holder).map(({ name }) => name);
-    for (const { grant } of names.flatMap((name) => access.known.grantsOf(name))) {
+    for (const grant of names.flatMap((name) => access.known.storedGrantsOf(name))) {
       const source = prefixText(grant.prefix);
       if (!sources.has(source) || grant.level === keeps || !isInForce(grant, clock.now())) continue;
       this.messages.add(
@@ -309,10 +313,14 @@ class Search {
       const isOwn = holdersNamed(records, holder).some(({ id }) =>
         holderIdsOf(records, this.#call.caller.principal).has(id),
       );
-      if (!isOwn && !maySeeGrant(this.#call, from.grant, this.#revoked.prefix)) {
-        return this.#hidden("a grant");
+      const { parent = from.grant, share } = from.through ?? {};
+      const { prefix } = this.#revoked;
+      if (isOwn || maySeeGrant(this.#call, parent, share?.readersOf ?? prefix)) {
+        return `the ${name}. To close it${whole}: ${closingCommand(holder, parent)}`;
       }
-      return `the ${name}. To close it${whole}: ${closingCommand(holder, from.grant)}`;
+      if (!share || !maySeeGrant(this.#call, share, prefix)) return this.#hidden("a grant");
+      const readers = shareHolder(share.readersOf);
+      return `a share. To close it for all of ${readers}: ${closingCommand(readers, share)}`;
     }
     if (!this.#maySee(holder)) return this.#hidden("a policy");
     return `the ${name}. To close it${whole}${policyRemedy(holder, from)}`;

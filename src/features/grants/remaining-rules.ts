@@ -55,14 +55,15 @@ export async function remainingRules(
 }
 
 async function rulesAround(call: CallerInState, revoked: string) {
-  const { group, access } = call.deps;
+  const { group, access, clock } = call.deps;
   const own = holderIdsOf(access.known.records, call.caller.principal);
   const found: { folder: string; rule: ApprovalRule; isVisible: boolean }[] = [];
   for await (const [{ prefix, rules }] of contentsOf(group.view, recordTables.approvalRules)) {
-    if (!overlaps(prefix, revoked)) continue;
+    const opened = [{ prefix }, ...access.known.derivedBy({ prefix, level: "read" }, clock.now())];
+    if (!opened.some((each) => overlaps(each.prefix, revoked))) continue;
     const isVisible =
       rules.some(({ approvers }) => isAmong(approvers, own)) ||
-      mayOnFolder(call, "ListApprovalRules", prefix.length > revoked.length ? prefix : revoked);
+      mayOnFolder(call, "ListApprovalRules", revoked.startsWith(prefix) ? revoked : prefix);
     found.push(...rules.map((rule) => ({ folder: prefixText(prefix), rule, isVisible })));
   }
   return found;

@@ -36,11 +36,12 @@ import {
   type Scope,
 } from "../../core/services/requirements.ts";
 import { folderResource, mayOnFolder, parsePrefix } from "./folders.ts";
-import { isCircumvention, isDeniedInside } from "./giver-limits.ts";
+import { isCircumvention, isDeniedInside, withSources, type Gift } from "./giver-limits.ts";
 import { findRequest, isByCaller } from "../../core/services/access/request-records.ts";
 import { innerFolders, revokedPrefix, targetOf } from "./targets.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { entityOfHolder, holderName } from "../../core/services/access/holder-names.ts";
+import { readersIn } from "./shares.ts";
 
 /** `prefix` is in its stored form. */
 function onFolder(scope: Scope, prefix: string | undefined): Permission {
@@ -56,37 +57,41 @@ async function targetIn(scope: Scope, request: { readonly prefix?: string | unde
 }
 
 /** A folder stands for every secret in it, so a Deny of the action on a part of it applies. */
-function requireAllOf(scope: Scope, folder: Parameters<typeof isDeniedInside>[2]): void {
-  const permission = onFolder(scope, folder.prefix);
-  if (!isDeniedInside(scope, permission, folder)) return;
-  throw refuseCall("denied_inside_folder", { action: permission.action });
+function requireAllOf(scope: Scope, gift: Omit<Gift, "level"> & Partial<Gift>): void {
+  for (const { prefix } of withSources(scope, { level: "read", ...gift })) {
+    const permission = onFolder(scope, prefix);
+    if (isDeniedInside(scope, permission, { ...gift, prefix })) {
+      throw refuseCall("denied_inside_folder", { action: permission.action });
+    }
+  }
 }
 
 interface Delegation {
   readonly prefix: string | undefined;
-  /** Absent: an approval rule, which can grant to any holder. */
+  /** Absent for an approval rule or a share, which can reach any holder. */
   readonly holder?: string | undefined;
+  readonly isShare?: boolean;
   readonly level?: string | undefined;
   /** When the access that the caller gives ends. */
   readonly until: number;
 }
 
 async function toDelegate(scope: Scope, delegation: Delegation): Promise<Iterable<Requirement>> {
-  const { prefix, holder, level = "list", until } = delegation;
+  const { prefix, holder, level = "list", until, isShare } = delegation;
   const isManager =
     prefix !== undefined &&
     manageGrantOf(scope, prefix, until) !== undefined &&
-    !(await isCircumvention(scope, { prefix, level, to: soleCaller(scope, holder) }));
+    !(await isCircumvention(scope, { prefix, level, isShare, to: soleCaller(scope, holder) }));
   return delegating(scope, delegation, isManager ? "manager" : "administrator");
 }
 
 function* delegating(
   scope: Scope,
-  { prefix, holder }: Delegation,
+  { prefix, holder, isShare }: Delegation,
   part: "manager" | "administrator",
 ): Generator<Requirement> {
   yield onFolder(scope, prefix);
-  if (prefix !== undefined) requireAllOf(scope, { prefix });
+  if (prefix !== undefined) requireAllOf(scope, { prefix, isShare });
   const isOwn = holder !== undefined && isCaller(scope, holderName(scope, holder));
   if (part === "manager" && !isOwn) {
     yield { grantsAccessTo: holder ?? "*" };
@@ -287,7 +292,8 @@ export const grantRequirements: RequirementTable<OperationOf<"Grants">, PendingR
   PutGrant: async (scope, request) => {
     const { holder, level, durationSeconds = Infinity } = request;
     const until = scope.deps.clock.now() + durationSeconds * 1_000;
-    return toDelegate(scope, { prefix: await targetIn(scope, request), holder, level, until });
+    const to = readersIn(holder) ? { isShare: true, until: Infinity } : { holder, until };
+    return toDelegate(scope, { prefix: await targetIn(scope, request), level, ...to });
   },
   // A grant only allows, so revoking one gives nobody anything.
   DeleteGrant: (scope, { holder, prefix }) => [

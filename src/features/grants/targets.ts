@@ -1,7 +1,7 @@
 // Whether a name without a final slash means a folder or one secret.
 import { exactNameIn, secretNameIn } from "../../base/arn.ts";
 import { invalid } from "../../core/services/access/provider-check.ts";
-import { prefixText, secretPrefix } from "../../core/access/grant-scope.ts";
+import { prefixText, secretPrefix, withExceptions } from "../../core/access/grant-scope.ts";
 import { requireSupport, supports } from "../../core/machine/feature-level.ts";
 import type { RecordReader } from "../../core/storage/codecs/record-table.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
@@ -10,7 +10,8 @@ import type { CallerInState } from "../../core/services/requirements.ts";
 import { isDeniedSecret, parsePrefix } from "./folders.ts";
 import { allTables } from "../../core/services/access/request-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { holderName } from "../../core/services/access/holder-names.ts";
+import { grantHolderName, readersIn } from "./shares.ts";
+import type { GrantTerms } from "../../core/access/grant-policy.ts";
 
 type Deps = Pick<CallerInState, "deps">;
 
@@ -80,6 +81,11 @@ export async function innerFolders({ deps }: Deps, prefix: string): Promise<read
   return inner;
 }
 
+/** The terms of the grant that a request would get now. */
+export async function requestedTerms(call: Deps, terms: GrantTerms): Promise<GrantTerms> {
+  return { ...terms, prefix: withExceptions(terms.prefix, await innerFolders(call, terms.prefix)) };
+}
+
 /** For a revocation, the secret may be gone: the holder's own grants say what the name means. */
 export function revokedPrefix(
   call: Deps,
@@ -91,12 +97,13 @@ export function revokedPrefix(
   const folder = parsePrefix(name);
   if (name !== text) return secretPrefix(name);
   if (holder === undefined || prefixText(folder) === name) return folder;
-  const grants = holdersNamed(records, holderName(call, holder)).flatMap(({ id }) =>
+  const grants = holdersNamed(records, grantHolderName(call, holder)).flatMap(({ id }) =>
     allTables.flatMap((tables) => records.get(tables.grants, id)?.grants ?? []),
   );
   const now = call.deps.clock.now();
   const isHeld = grants.some(
-    ({ prefix, expiresAt = Infinity }) => prefix === secretPrefix(name) && expiresAt > now,
+    ({ prefix, readersOf, expiresAt = Infinity }) =>
+      readersOf === readersIn(holder) && prefix === secretPrefix(name) && expiresAt > now,
   );
   return isHeld ? secretPrefix(name) : folder;
 }

@@ -22,7 +22,7 @@ import {
 import { notFound } from "../../core/services/entity-names.ts";
 import { isInForce } from "../grants/folders.ts";
 import { maySeeGrant } from "../grants/given-grants.ts";
-import { grantView } from "../grants/manage-grants.ts";
+import { grantView } from "../grants/list-grants.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { callersOfPerson } from "../../core/services/prediction/callers.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
@@ -85,9 +85,9 @@ function personViews(call: OperationCall): (provider: IdentityProvider, of: Pers
       formerSubject: predecessorOf(known, provider, person)?.subject,
       grants: [...holders].flatMap((holder) =>
         known
-          .grantsOf(holder)
-          .filter(({ grant }) => isShown(grant))
-          .map(({ grant }) => grantView(records, holder, grant)),
+          .storedGrantsOf(holder)
+          .filter(isShown)
+          .map((grant) => grantView(call.deps, holder, grant)),
       ),
     };
   };

@@ -27,6 +27,7 @@ import type { RegionServiceDeps } from "./known-regions.ts";
 import { healthSource } from "./protection/health-source.ts";
 import { proposals } from "../proposals/feature.ts";
 import { ActiveRegion } from "./active-region.ts";
+import { shareCheck } from "./share-support.ts";
 
 interface Settings {
   readonly raft: { readonly tickMs: number; readonly electionTicks: number };
@@ -81,6 +82,7 @@ export const replication = defineFeature({
       }),
       metrics: regionMetrics({ services, links, protection, clock }),
       isPrimaryIn: (region, name) => primaries.isPrimaryIn(services.group.view, region, name),
+      shareCheck: shareCheck(wire, links.featureLevelOf.bind(links)),
       activity,
       servePeer: activity.serve.bind(activity),
       provides: { wire, routes },

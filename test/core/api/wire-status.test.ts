@@ -167,6 +167,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   region_unknown: "ResourceNotFoundException",
   identities_elsewhere: "InvalidRequestException",
   selection_empty: "ResourceNotFoundException",
+  region_lacks_shares: "InvalidRequestException",
   region_too_old: "InvalidRequestException",
   region_ambiguous: "InvalidParameterException",
   secret_leased: "InvalidRequestException",

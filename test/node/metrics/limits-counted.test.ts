@@ -380,6 +380,7 @@ const causes: Readonly<Record<Exclude<LimitName, OfPeers>, Cause>> = {
   bound_identities: refused("access_limit", { what: "bound_identities", limit: 2 }),
   sign_on_providers: refused("access_limit", { what: "sign_on_providers", limit: 2 }),
   grants: refused("access_limit", { what: "grants", limit: 2 }),
+  shares: refused("access_limit", { what: "shares", limit: 2 }),
   approval_rules: refused("access_limit", { what: "approval_rules", limit: 2 }),
   pending_requests: refused("access_limit", { what: "pending_requests", limit: 2 }),
   daily_requests: refused("access_limit", { what: "daily_requests", limit: 2 }),

@@ -65,6 +65,7 @@ const access: CountersOf<typeof accessLimitWords> = {
   bound_identities: "bound_identities",
   sign_on_providers: "sign_on_providers",
   grants: "grants",
+  shares: "shares",
   approval_rules: "approval_rules",
   pending_requests: "pending_requests",
   daily_requests: "daily_requests",

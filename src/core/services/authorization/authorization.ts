@@ -284,5 +284,7 @@ function nameOf({ source, policy, statement }: DecidingStatement): string {
 
 /** The access request whose grant a statement, as `nameOf` names it, comes from. */
 export function accessRequestIn(allowedBy: string | undefined): string | undefined {
-  return allowedBy && /^identity request (\S+) \d+$/.exec(allowedBy)?.[1];
+  return (
+    allowedBy && /^identity (?:share of \S+ with \S+ and )?request (\S+) \d+$/.exec(allowedBy)?.[1]
+  );
 }

@@ -20,6 +20,8 @@ import {
   shownPerson,
 } from "./persons.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { folderOfReaders } from "../../../contract/share-holders.ts";
+import { storedHolderOf } from "./shares.ts";
 
 /** In a rule's list of requesters: every person. */
 export const everyPerson: GrantHolder = { name: "*", id: "*" };
@@ -38,6 +40,8 @@ export function holderId(name: string, mark: string | number): string {
 
 /** Undefined if its principal, group or provider does not exist. */
 export function holderNamed(records: RecordReader, name: string): GrantHolder | undefined {
+  const folder = folderOfReaders(name);
+  if (folder !== undefined) return storedHolderOf(folder);
   const mark = markOf(records, name);
   return mark === undefined ? undefined : { name, id: holderId(name, mark) };
 }

@@ -36,10 +36,19 @@ import {
   type PersonIdentity,
   type PersonNames,
 } from "./persons.ts";
-import { compileGrant } from "../../access/grant-policy.ts";
+import { compileGrant, type GrantTerms } from "../../access/grant-policy.ts";
 import { prefixText, secretOf, withoutExceptions } from "../../access/grant-scope.ts";
 import { readyMadePolicy } from "../../access/ready-made-policies.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
+import {
+  derivedFrom,
+  firstSegment,
+  isShare,
+  qualifies,
+  storedHolderOf,
+  type Share,
+} from "./shares.ts";
+import { shareHolder } from "../../../contract/share-holders.ts";
 
 type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
 
@@ -54,6 +63,8 @@ export interface KnownPrincipal {
 
 export interface GrantedPolicy extends AttachedPolicy {
   readonly grant: Grant;
+  /** Present if `grant` is not stored, but derived from these two. */
+  readonly through?: { readonly parent: Grant; readonly share: Share };
 }
 
 /** The ID of the record in table `first-start` that marks the administrator as replaced. */
@@ -79,6 +90,7 @@ export class KnownPrincipals {
   readonly #personCounts: Cached<number>;
   readonly #signOnGrants: Cached<readonly GrantedPolicy[]>;
   readonly #grants: Cached<readonly GrantedPolicy[]>;
+  readonly #shares: Cached<readonly Share[]>;
   readonly #standsInFor: Cached<readonly string[]>;
   readonly #isOnHold: Cached<boolean>;
   readonly #sharedCas: Cached<SharedCas>;
@@ -103,6 +115,7 @@ export class KnownPrincipals {
     this.#signOnGrants = cache.section(maxCachedRecords);
     this.#personCounts = cache.section(4 * maxCachedRecords);
     this.#grants = cache.section(maxCachedRecords);
+    this.#shares = cache.section(maxCachedRecords);
     this.#standsInFor = cache.section(2);
     this.#isOnHold = cache.section(2);
     this.#sharedCas = cache.section(2);
@@ -135,13 +148,35 @@ export class KnownPrincipals {
     );
   }
 
-  /** The grants to one holder, by its name. */
+  /** The grants to one holder, by its name, with those that they derive from shares. */
   grantsOf(name: string): readonly GrantedPolicy[] {
     const read = (view: TrackedView): readonly GrantedPolicy[] => {
       const holder = holderNamed(recordsIn(view), name);
       return holder === undefined ? [] : this.#readGrants(view, holder.id);
     };
     return this.#grants(name, read);
+  }
+
+  storedGrantsOf(name: string): readonly Grant[] {
+    return this.grantsOf(name).flatMap(({ grant, through }) => (through ? [] : grant));
+  }
+
+  /** The shares of all folders with the same first segment as `prefix`, expired ones included. */
+  sharesNear(prefix: string): readonly Share[] {
+    const folder = firstSegment(withoutExceptions(prefix));
+    return this.#shares(
+      folder,
+      (view) =>
+        readRecord(view, recordTables.grants, storedHolderOf(folder).id)?.grants.filter(isShare) ??
+        [],
+    );
+  }
+
+  /** What a grant with these terms would derive from the shares that are in force at that time. */
+  derivedBy(terms: GrantTerms, time: number): readonly GrantTerms[] {
+    return this.sharesNear(terms.prefix)
+      .filter((share) => (share.expiresAt ?? Infinity) > time && qualifies(terms.prefix, share))
+      .map((share) => derivedFrom(terms, share));
   }
 
   /** The current records, without a cache. */
@@ -339,7 +374,17 @@ export class KnownPrincipals {
     const hold =
       breakGlass.length > 0 ? readRecord(view, recordTables.recoveryHold, holdPlace.id) : undefined;
     const current = breakGlass.filter(({ createdAt }) => createdAt > (hold?.backupCreatedAt ?? -1));
-    return [...shared, ...current].flatMap((grant) => this.granted(grant) ?? []);
+    const stored = [...shared, ...current].flatMap((grant) => this.granted(grant) ?? []);
+    return [...stored, ...stored.flatMap((each) => this.#derived(each))];
+  }
+
+  #derived({ grant: parent, name: origin }: GrantedPolicy): readonly GrantedPolicy[] {
+    const shares = this.sharesNear(parent.prefix).filter((each) => qualifies(parent.prefix, each));
+    return shares.flatMap((share) => {
+      const derived = this.granted(derivedFrom(parent, share));
+      const name = `share of ${prefixText(share.prefix)} with ${shareHolder(share.readersOf)} and ${origin}`;
+      return derived ? { ...derived, name, through: { parent, share } } : [];
+    });
   }
 
   /** Undefined for a level that this release does not know. */

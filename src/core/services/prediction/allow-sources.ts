@@ -2,10 +2,10 @@
 import type { AttachedPolicy } from "../../access/decide.ts";
 import type { PolicyStatement } from "../../access/policy-document.ts";
 import type { Principal } from "../../access/principal.ts";
-import type { Grant } from "../../../generated/record-types.ts";
 import { byAddress, holderNamesOf } from "../authorization/grant-holders.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
+import type { GrantedPolicy } from "../authorization/known-principals.ts";
 
 export interface AllowSource {
   /** Equal policies share their statements, so one may have several sources. */
@@ -14,7 +14,7 @@ export interface AllowSource {
   readonly name: string;
   /** A person is named by address. */
   readonly holder: string;
-  readonly from: { readonly grant: Grant } | PolicySource;
+  readonly from: Pick<GrantedPolicy, "grant" | "through"> | PolicySource;
 }
 
 export interface PolicySource {
@@ -40,7 +40,7 @@ export function allowSources(deps: ServiceDeps, principal: Principal): readonly 
             statement,
             holder,
             name: `${each.name} to ${holder}`,
-            from: { grant: each.grant },
+            from: { grant: each.grant, ...(each.through && { through: each.through }) },
           };
         }),
       );

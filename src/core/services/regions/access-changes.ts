@@ -35,6 +35,7 @@ import {
   isDenyingGroup,
 } from "./access-comparison.ts";
 import { commandLine, quotedCommand } from "../../../contract/commands/remedy.ts";
+import { holderOfGrant } from "../authorization/shares.ts";
 
 const { accessChange: table } = recordTables;
 /** Older changes have reached the followers long ago. */
@@ -176,10 +177,17 @@ const commandsIn = new Map([
   entry(recordTables.grants, ({ before, after: { holder, grants } }) =>
     grants
       .filter((grant) => before?.grants.some((each) => isNarrower(grant, each)) !== true)
-      .map(({ level, prefix, createdAt, expiresAt }) => {
+      .map((grant) => {
+        const { level, prefix, createdAt, expiresAt } = grant;
         const term =
           expiresAt === undefined ? undefined : `${Math.ceil((expiresAt - createdAt) / 60_000)}m`;
-        return commandLine("access grant", holder, level, prefixText(prefix), { for: term });
+        return commandLine(
+          "access grant",
+          holderOfGrant(holder, grant),
+          level,
+          prefixText(prefix),
+          { for: term },
+        );
       }),
   ),
   entry(recordTables.approvalRules, ({ after: { prefix, rules }, records, stored }) =>

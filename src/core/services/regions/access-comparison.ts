@@ -37,7 +37,8 @@ export function inlinePolicy({ policies }: Holder, name: string): string | undef
 
 export function isNarrower(grant: Grant, than: Grant): boolean {
   const isShorter = (grant.expiresAt ?? Infinity) <= (than.expiresAt ?? Infinity);
-  return grant.prefix === than.prefix && isShorter && rankOf(grant.level) <= rankOf(than.level);
+  const isSame = grant.prefix === than.prefix && grant.readersOf === than.readersOf;
+  return isSame && isShorter && rankOf(grant.level) <= rankOf(than.level);
 }
 
 function inBoth(

@@ -62,14 +62,21 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
 
 async function checkEnvironments(
   call: OperationCall,
-  { checkEnvironments: isWanted, plainEnvironments = [] }: RequestOf<"ChangeSecrets">,
+  {
+    checkEnvironments: isWanted,
+    plainEnvironments = [],
+    dryRun,
+    sourcesOf,
+  }: RequestOf<"ChangeSecrets">,
   planned: readonly PlannedChange[],
-): Promise<Pick<ResponseOf<"ChangeSecrets">, "hiddenEnvironments">> {
-  if (isWanted !== true) return {};
+): Promise<Omit<ResponseOf<"ChangeSecrets">, "results">> {
+  const { environments } = call.deps.extensions;
   const secrets = new Map(planned.map(({ batched, secret }) => [batched.name, secret]));
   const lists = plainEnvironments.map(({ folders = [] }) => folders);
   return {
-    hiddenEnvironments: await call.deps.extensions.environments?.checkBatch(call, secrets, lists),
+    ...(isWanted && { hiddenEnvironments: await environments?.checkBatch(call, secrets, lists) }),
+    ...(dryRun &&
+      sourcesOf && { sources: await environments?.plannedSources(call, secrets, sourcesOf) }),
   };
 }
 

@@ -22,6 +22,7 @@ import {
 import { isLinkError, probe, type RegionWire } from "../region-wire.ts";
 import { putGaps, requireNotRebuilt } from "../peer-gaps.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { hasShares, requireShareSupport } from "../share-support.ts";
 
 const { identityHome: table, region: regions } = recordTables;
 
@@ -93,7 +94,10 @@ export function identityHandlers(
   wire: RegionWire,
 ): HandlersFor<"ShareIdentities" | "FollowIdentities"> {
   return {
-    ShareIdentities: shareIdentities,
+    ShareIdentities: async (call, request) => {
+      if (await hasShares(call)) await requireShareSupport(call, wire, request.region);
+      return shareIdentities(call, request);
+    },
     FollowIdentities: async (call, request) => {
       if (request.force !== true) await requireNotFollowedBy(call, wire, request.region);
       return followIdentities(call, request);

@@ -6,7 +6,7 @@ import {
   standbyMark,
   type PeeringToken,
 } from "../../../contract/peering-token.ts";
-import { requireSupport } from "../../../core/machine/feature-level.ts";
+import { requireSupport, featureLevel } from "../../../core/machine/feature-level.ts";
 import { awaitReadiness, becomeStandby, requireActive } from "../standby-setup.ts";
 import { epochMs, optionalTime } from "../../../base/ids.ts";
 import { describeRefusal, refuseCall } from "../../../contract/errors/errors.ts";
@@ -217,7 +217,15 @@ function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<
     const keys = await ownLinkKeys(call, call.keyring);
     const card = await ownCard(service, keys);
     const present = (request: LinkRequest<"join">): Promise<LinkResponse<"join">> =>
-      reached(() => join(ticket, { ...request, token: ticket.token, card, standby }));
+      reached(() =>
+        join(ticket, {
+          ...request,
+          token: ticket.token,
+          card,
+          standby,
+          featureLevel: featureLevel(group.view),
+        }),
+      );
     const plan = (
       records: PlannedRecords,
       response: LinkResponse<"join">,

@@ -38,6 +38,8 @@ import { replicationTables } from "../tables.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { takePurged } from "../purged-records.ts";
 import { featureLevel } from "../../../core/machine/feature-level.ts";
+import { since } from "../../../contract/feature-levels.ts";
+import { hasShares } from "../share-support.ts";
 
 /** Serves one call. `from`: the region that the caller's certificate names. */
 export type LinkHandler<Call extends LinkCall> = (
@@ -166,7 +168,7 @@ function keepsKey({ kmsKeyId = "" }: SecretRecord, offered: Fields<"OfferedSecre
 /** Links a region that presents a peering token. A repeated call with the same keys succeeds. */
 export async function admitRegion(
   deps: RegionServiceDeps,
-  { token, card, standby: canFollow, dryRun }: LinkRequest<"join">,
+  { token, card, standby: canFollow, dryRun, featureLevel: level }: LinkRequest<"join">,
 ): Promise<LinkResponse<"join">> {
   const { keys, call } = await prepareLeaderCall(deps);
   const { identity, clock } = deps.services;
@@ -175,7 +177,8 @@ export async function admitRegion(
   const { region: regions, "region-ticket": tickets } = recordTables;
   const standby = textOr(token).startsWith(standbyMark);
   // The caller runs an earlier release, so it gets an error that it knows.
-  if (standby && canFollow !== true) throw refuseCall("upgrade_under_way", {});
+  const isTooOld = canFollow !== true || ((level ?? 0) < since.shares && (await hasShares(call)));
+  if (standby && isTooOld) throw refuseCall("upgrade_under_way", {});
   const plan = (records: PlannedRecords): boolean => {
     const known = records.get(regions, joining.region);
     const isAgain =

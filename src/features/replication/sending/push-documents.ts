@@ -32,6 +32,9 @@ import { sendForcedDeletion } from "./forced-deletions.ts";
 import { groupOf, stillPending } from "./batch-groups.ts";
 import { counterOf } from "../../../core/storage/codecs/internal-codec.ts";
 import { sendRestrictions } from "./send-restrictions.ts";
+import { hasShares } from "../share-support.ts";
+import { since } from "../../../contract/feature-levels.ts";
+import { refuseCall } from "../../../contract/errors/errors.ts";
 
 export interface PushDeps {
   readonly call: Pick<OperationCall, "deps" | "caller">;
@@ -112,6 +115,9 @@ async function pushBacklog(
     ...remote,
   };
   if (!offer.identities) await withdrawSessionKey(deps, to);
+  else if (remote.featureLevel < since.shares && (await hasShares(deps.call))) {
+    throw refuseCall("region_lacks_shares", { region: to.region });
+  }
 
   await sendCopy(deps, to, offer.protectionDigest);
   const identities = await identitiesFor(deps, to, offer.identities);

@@ -93,6 +93,11 @@ export class RegionLinks {
     return this.#linkTo(region).trouble;
   }
 
+  /** The level that the region last reported to this leader, or 0. */
+  featureLevelOf(region: string): number {
+    return this.#links.get(region)?.remote?.featureLevel ?? 0;
+  }
+
   /** The replicas that the last comparison found to receive no updates. */
   strandedIn(region: string): readonly string[] {
     return this.#linkTo(region).comparison.stranded;

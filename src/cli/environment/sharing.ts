@@ -1,0 +1,108 @@
+// The prompts and warnings with which a command offers to make a share, or to end one.
+import type { Command } from "commander";
+import { oneLine, printErr } from "../../base/terminal.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import type { Definition } from "../../contract/environment/definition.ts";
+import {
+  endShare,
+  obsoleteShares,
+  planShares,
+  shareCommand,
+  unshareCommand,
+  withShares,
+  type PossibleShare,
+  type Share,
+} from "../../contract/environment/shares.ts";
+import type { MissingShare } from "../../generated/public-contract.ts";
+import { CommandFailure } from "../core/errors.ts";
+import { agrees, mayPrompt } from "../core/input.ts";
+import { printWarning } from "../core/output.ts";
+import type { Session } from "./session.ts";
+
+/** Each share costs a few calls. */
+const maxOffered = 20;
+
+export function shareLines(shares: readonly PossibleShare[], verb: string): readonly string[] {
+  return shares.map(({ folder, source }) => `${verb} ${source} with the readers of ${folder}.`);
+}
+
+export function sharesIn(missing: readonly MissingShare[] = []): readonly Share[] {
+  return missing.map(({ folder = "", source = "" }) => ({ folder, source }));
+}
+
+export function unsharedText(share: Share): string {
+  return `A grant on ${share.folder} does not open its source ${share.source}. To share that: ${shareCommand(share)}`;
+}
+
+function warnOfUnshared(shares: readonly Share[], self: Command): void {
+  for (const share of shares) printWarning(unsharedText(share), self);
+}
+
+/** For `--share`. Throws `CommandFailure` unless the caller can make every share. */
+export async function requireShares(
+  client: HoldfastClient,
+  shares: readonly Share[],
+  self: Command,
+): Promise<readonly PossibleShare[]> {
+  const { possible, rejected } = await planShares(client, shares);
+  if (rejected.length > 0) {
+    const hint = rejected.map(({ message }) => message).join("\n");
+    throw new CommandFailure(
+      "command_failed",
+      "Nothing was changed: not every source can be shared",
+      hint,
+    );
+  }
+  for (const warning of possible.flatMap(({ warnings }) => warnings)) printWarning(warning, self);
+  return possible;
+}
+
+/** Returns the shares that a person has accepted, and prints the commands for the others. */
+export async function offerShares(
+  client: HoldfastClient,
+  shares: readonly Share[],
+  self: Command,
+): Promise<readonly PossibleShare[]> {
+  const { possible, rejected } = await planShares(client, shares.slice(0, maxOffered));
+  for (const { message } of rejected) printWarning(message, self);
+  warnOfUnshared(shares.slice(maxOffered), self);
+  if (possible.length > 0 && mayPrompt(self)) {
+    const lines = possible.flatMap(({ folder, source, warnings }) => [
+      `The readers of ${folder} need ${source}. A share opens it to everyone with a grant on ${folder}.`,
+      ...warnings,
+    ]);
+    printErr(`${lines.map(oneLine).join("\n")}\n`);
+    if (await agrees("Share now?")) return possible;
+  }
+  warnOfUnshared(possible, self);
+  return [];
+}
+
+/** For a grant or a rule that is stored already. Returns the shares that it has made. */
+export async function shareMissing(
+  client: HoldfastClient,
+  missing: readonly MissingShare[],
+  self: Command,
+): Promise<readonly PossibleShare[]> {
+  const accepted = await offerShares(client, sharesIn(missing), self);
+  return withShares(client, accepted, () => Promise.resolve(accepted));
+}
+
+/** Call it after the definition has changed to `after`, or has been deleted. */
+export async function offerToUnshare(
+  { client, home, definition }: Session,
+  after: Definition | undefined,
+  self: Command,
+): Promise<void> {
+  for (const share of definition ? await obsoleteShares(client, home, definition, after) : []) {
+    const fact = `${share.source} is still shared with the readers of ${home}, who no longer need it.`;
+    if (share.mayEnd && mayPrompt(self) && (await agrees(`${fact} End that share?`))) {
+      for (const warning of await endShare(client, share)) printWarning(warning, self);
+    } else {
+      printWarning(
+        `${fact} ${share.mayEnd ? "To" : "Its manager can"} end that: ${unshareCommand(share)}`,
+        self,
+      );
+    }
+  }
+}

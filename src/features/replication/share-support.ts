@@ -1,0 +1,38 @@
+// Shares need feature level 17 in every region that has these identities. An earlier release does
+// not honour a share, and would delete it after a failover.
+import { refuseCall } from "../../contract/errors/errors.ts";
+import { since } from "../../contract/feature-levels.ts";
+import { allShares } from "../../core/services/authorization/shares.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
+import { identityHome } from "./identity-source.ts";
+import { requireKnown } from "./known-regions.ts";
+import { probe, reached, type RegionWire } from "./region-wire.ts";
+
+export async function hasShares({ deps }: Pick<OperationCall, "deps">): Promise<boolean> {
+  return (await allShares(deps.group.view, deps.clock.now())).length > 0;
+}
+
+/** Throws `region_lacks_shares` and `region_unreachable`. */
+export async function requireShareSupport(
+  call: OperationCall,
+  wire: RegionWire,
+  region: string,
+): Promise<void> {
+  const { featureLevel } = await reached(() => probe(wire, requireKnown(call, region)));
+  if ((featureLevel ?? 0) < since.shares) throw refuseCall("region_lacks_shares", { region });
+}
+
+/** Only the first share needs the check, because no older region can follow afterwards. */
+export function shareCheck(
+  wire: RegionWire,
+  lastLevelOf: (region: string) => number,
+): (call: OperationCall) => Promise<void> {
+  return async (call) => {
+    const { group, identity } = call.deps;
+    if (await hasShares(call)) return;
+    for (const region of identityHome(group.view)?.regions ?? []) {
+      if (region === identity.region || lastLevelOf(region) >= since.shares) continue;
+      await requireShareSupport(call, wire, region);
+    }
+  };
+}
