@@ -1,5 +1,6 @@
 // How a call fails, and whether it may be retried.
 import { status, type ServiceError } from "@grpc/grpc-js";
+import type { Denial } from "../contract/errors/access.ts";
 import type { RefusalCode } from "../contract/errors/errors.ts";
 import { google } from "../generated/rpc-status.js";
 
@@ -14,6 +15,8 @@ export interface CallErrorFacts {
   readonly requestId: string | undefined;
   /** For a denial: the ID to pass to `holdfast access explain`. */
   readonly decisionId?: string | undefined;
+  /** For `access_denied`: what was denied, and which grant would allow it. */
+  readonly denial?: Denial | undefined;
 }
 
 /** A failed call. Branch on `code` or `awsType`, never on the message. */
@@ -23,6 +26,7 @@ export class HoldfastError extends Error {
   readonly awsType: string;
   readonly requestId: string | undefined;
   readonly decisionId: string | undefined;
+  readonly denial: Denial | undefined;
 
   constructor(message: string, facts: CallErrorFacts, options?: ErrorOptions) {
     super(message, options);
@@ -30,6 +34,7 @@ export class HoldfastError extends Error {
     this.awsType = facts.awsType;
     this.requestId = facts.requestId;
     this.decisionId = facts.decisionId;
+    this.denial = facts.denial;
   }
 }
 
@@ -173,7 +178,13 @@ function detailsOf(error: ServiceError, code: CallErrorCode): CallErrorFacts {
     requestId: firstText(error, "holdfast-request-id"),
     // A call can continue after one denial and fail on another, so the last ID is the cause.
     decisionId: firstText(error, "holdfast-decision-id")?.split(", ").at(-1),
+    denial: code === "access_denied" ? detailOf(error, "ErrorInfo", denialIn) : undefined,
   };
+}
+
+function denialIn(bytes: Uint8Array): Denial {
+  const fields: object = google.rpc.ErrorInfo.decode(bytes).metadata;
+  return fields as Denial;
 }
 
 function firstText(error: ServiceError, name: string): string | undefined {
@@ -191,10 +202,20 @@ const longestMs = 60_000;
 
 /** The delay in the status's `google.rpc.RetryInfo`, in milliseconds, if it is readable. */
 export function retryWishMs(error: ServiceError): number | undefined {
+  return detailOf(error, "RetryInfo", wishIn);
+}
+
+function detailOf<Detail>(
+  error: ServiceError,
+  type: string,
+  decode: (bytes: Uint8Array) => Detail,
+): Detail | undefined {
   const bytes = firstValue(error, "grpc-status-details-bin");
   if (!(bytes instanceof Uint8Array)) return undefined;
   try {
-    return wishIn(bytes);
+    const { details } = google.rpc.Status.decode(bytes);
+    const detail = details.find((each) => each.type_url?.endsWith(`/google.rpc.${type}`));
+    return detail && decode(detail.value ?? new Uint8Array());
   } catch {
     // Details are optional, so malformed ones are ignored.
     return undefined;
@@ -202,12 +223,8 @@ export function retryWishMs(error: ServiceError): number | undefined {
 }
 
 function wishIn(bytes: Uint8Array): number | undefined {
-  for (const detail of google.rpc.Status.decode(bytes).details) {
-    if (!(detail.type_url ?? "").endsWith("/google.rpc.RetryInfo")) continue;
-    const { retryDelay } = google.rpc.RetryInfo.decode(detail.value ?? new Uint8Array());
-    if (retryDelay === null || retryDelay === undefined) return undefined;
-    const ms = (retryDelay.seconds ?? 0) * 1_000 + (retryDelay.nanos ?? 0) / 1_000_000;
-    return Math.min(Math.max(Math.ceil(ms), 0), longestMs);
-  }
-  return undefined;
+  const { retryDelay } = google.rpc.RetryInfo.decode(bytes);
+  if (retryDelay === null || retryDelay === undefined) return undefined;
+  const ms = (retryDelay.seconds ?? 0) * 1_000 + (retryDelay.nanos ?? 0) / 1_000_000;
+  return Math.min(Math.max(Math.ceil(ms), 0), longestMs);
 }

@@ -1,5 +1,6 @@
 // The console's client. Requests and responses have the types of the Node.js client: dates are
 // epoch milliseconds, and bytes are a Uint8Array. The session cookie is invisible to scripts.
+import type { Denial } from "../contract/errors/access.ts";
 import type { CallName, StreamName } from "../contract/operations.ts";
 import {
   messageShapes,
@@ -26,6 +27,7 @@ interface ErrorFields {
   readonly status: number;
   readonly requestId?: string | undefined;
   readonly decisionId?: string | undefined;
+  readonly denial?: Denial | undefined;
 }
 
 export class ApiError extends Error {
@@ -37,13 +39,15 @@ export class ApiError extends Error {
   readonly requestId: string | undefined;
   /** Of a denial: the ID that ExplainDecision takes. */
   readonly decisionId: string | undefined;
+  readonly denial: Denial | undefined;
 
-  constructor({ code, message, status, requestId, decisionId }: ErrorFields) {
+  constructor({ code, message, status, requestId, decisionId, denial }: ErrorFields) {
     super(message);
     this.code = code;
     this.status = status;
     this.requestId = requestId;
     this.decisionId = decisionId;
+    this.denial = denial;
   }
 }
 

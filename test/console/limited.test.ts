@@ -40,6 +40,21 @@ describeConsole("the console of a limited user", (harness) => {
     ]);
   });
 
+  it("describes a denial in grants", async () => {
+    const token = await harness.createUser("demoted", [allow("ListSecrets")]);
+    const grant = { holder: "user/demoted", prefix: "team/prod/" };
+    await harness.client.putGrant({ ...grant, level: "read" });
+    const page = await harness.open("/secret/team/prod/a", { token });
+    await page.route("**/call/GetSecretValue", async (route) => {
+      await harness.client.putGrant({ ...grant, level: "list" });
+      await route.continue();
+    });
+
+    await page.getByRole("button", { name: /^Reveal/ }).click();
+
+    await shown(page, "You have list on team/prod/, and this needs read.");
+  });
+
   it("starts with the secrets, and makes no denied call on any screen", async () => {
     const page = await open("/");
     await link(page, "team/").waitFor();

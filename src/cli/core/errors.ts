@@ -127,7 +127,7 @@ export function mayBeMistyped(error: unknown): boolean {
   if (isCallError(error)) {
     if (error.code === "environments_broken") return true;
     // As on AWS, a role that does not exist is one that the caller may not assume.
-    if (error.code === "access_denied") return error.message.includes("sts:AssumeRole ");
+    if (error.code === "access_denied") return error.denial?.action === "sts:AssumeRole";
     return /NotFound|NoSuchEntity|InvalidParameter|MalformedPolicy/.test(error.awsType);
   }
   if (error instanceof CommandError) return error.exitCode === exitCodes.failure;
@@ -157,7 +157,11 @@ export function reportFailure(error: unknown, command: Command, advice = ""): nu
   } else {
     const request = failure.RequestId === undefined ? "" : `, request ${failure.RequestId}`;
     const type = failure.Type === undefined ? "" : ` (${failure.Type}${request})`;
-    const denial = splitDenial(failure.Code, message);
+    const denial = splitDenial(
+      failure.Code,
+      message,
+      isCallError(error) ? error.denial : undefined,
+    );
     const what = styled(
       "stderr",
       "red",

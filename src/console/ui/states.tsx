@@ -110,9 +110,10 @@ interface ErrorDetailsProps {
 
 /** The message, the request ID, and for a denial the link to its explanation. */
 export function ErrorDetails({ error, color = "normal" }: ErrorDetailsProps): ReactNode {
-  const { decisionId, requestId }: Partial<ApiError> = error instanceof ApiError ? error : {};
+  const { decisionId, requestId, denial }: Partial<ApiError> =
+    error instanceof ApiError ? error : {};
   const message = error instanceof Error ? error.message : String(error);
-  const { remedy, details = message } = splitDenial(codeOf(error) ?? "", message) ?? {};
+  const { remedy, details = message } = splitDenial(codeOf(error) ?? "", message, denial) ?? {};
   return (
     <span className="wrap">
       {remedy !== undefined && (

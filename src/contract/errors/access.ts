@@ -23,7 +23,7 @@ export const accessLimitWords = {
 };
 
 /** AWS's names ("Troubleshoot access denied error messages"). */
-const policyKinds = {
+export const policyKinds = {
   identity: "identity-based policy",
   boundary: "permissions boundary",
   session: "session policy",
@@ -43,7 +43,7 @@ export interface Decided {
   decision?: string;
 }
 
-export interface Denial extends Decided {
+export interface Denial extends Decided, MissingGrant {
   principal: string;
   action: string;
   resource: string | undefined;
@@ -51,6 +51,20 @@ export interface Denial extends Decided {
   denial?: keyof typeof denialReasons;
   /** The kind of policy that denies the request, or would have had to allow it. */
   source?: keyof typeof policyKinds;
+}
+
+/** What would lift a denial. The fields are flat, because gRPC's `ErrorInfo` holds only strings. */
+export interface MissingGrant {
+  /** The level of the grant that would allow the call, and its folder or secret. */
+  needs?: string;
+  needsOn?: string;
+  /** The level and folder of the caller's highest grant there. */
+  has?: string;
+  hasOn?: string;
+  /** The environment that was read, if sharing `needsOn` with its readers would allow the call. */
+  shareWith?: string;
+  /** The kind of policy that would deny the call in spite of any grant. */
+  limit?: keyof typeof policyKinds;
   /** The level and folder of an access request that the caller may make to be allowed. */
   requestable?: string;
 }
@@ -74,6 +88,11 @@ export const ssoCauses = {
 
 export function decisionNote(decision: string | undefined): string {
   return decision === undefined ? "" : ` (decision ${decision})`;
+}
+
+export function requestAdvice(requestable: string): string {
+  const [level, folder] = requestable.split(" ") as [string, string];
+  return `You may request access: ${commandLine("access request", level, folder, { for: "1h", reason: "TEXT" })}`;
 }
 
 const noSuchEntity: ErrorStatus = ["NOT_FOUND", "NoSuchEntityException"];
@@ -149,9 +168,7 @@ export const accessErrors = {
       (resource === undefined ? "" : ` on resource: ${resource}`) +
       denialReasons[why.denial ?? "no_allow"](policyKinds[why.source ?? "identity"], action) +
       decisionNote(decision) +
-      (requestable === undefined
-        ? ""
-        : `. You may request access: ${commandLine("access request", ...(requestable.split(" ") as [string, string]), { for: "1h", reason: "TEXT" })}`),
+      (requestable === undefined ? "" : `. ${requestAdvice(requestable)}`),
   ),
   beyond_boundary: error<Decided & { target: string; boundary: string }>(
     accessDenied,

@@ -1,36 +1,63 @@
-// The message of a denial is AWS's, which is long and says last what to do. People see that first.
+// The message of a denial is AWS's, which names actions and ARNs. People see first which grant they
+// lack and how to get it, from the error's fields.
+import { commandLine } from "../commands/remedy.ts";
+import { shareHolder } from "../share-holders.ts";
+import { accessErrors, decisionNote, policyKinds, requestAdvice, type Denial } from "./access.ts";
 
 export interface SplitDenial {
   readonly remedy: string;
-  /** The message without the remedy. */
+  /** The message without what the remedy says. */
   readonly details: string;
 }
 
-const requestable = /\. (You may request access: .*)$/s;
-const permission = / is not authorized to perform: (\S+)(?: on resource: (\S+))?/;
+const remedies: Readonly<Record<string, string>> = {
+  access_denied: "Ask an administrator for access.",
+  kms_access_denied: "Ask an administrator to let you use the secret's KMS key.",
+  beyond_boundary: "Ask an administrator without a boundary to do this.",
+};
 
 /** Undefined for an error whose message begins with what matters. */
-export function splitDenial(code: string, message: string): SplitDenial | undefined {
-  if (code === "kms_access_denied") {
-    return {
-      remedy: "Ask an administrator to let you use the secret's KMS key.",
-      details: message,
-    };
+export function splitDenial(
+  code: string,
+  message: string,
+  denial: Denial | undefined,
+): SplitDenial | undefined {
+  const remedy = denial ? remedyFor(denial) : remedies[code];
+  if (remedy === undefined) return undefined;
+  if (denial?.needs === undefined) return { remedy, details: message };
+  // A client may have added context around the server's message, such as a chain of references.
+  const brief = `Access to ${denial.resource ?? ""} was denied${decisionNote(denial.decision)}`;
+  const details = message.replace(accessErrors.access_denied.message(denial), () => brief);
+  return { remedy, details };
+}
+
+function remedyFor(denial: Denial): string {
+  const { action, resource, source, limit = source, needs, requestable } = denial;
+  const futile = "so a grant would not help. Ask an administrator.";
+  if (denial.denial === "explicit_deny") return `A policy denies this, ${futile}`;
+  if (limit === "boundary" || limit === "session") {
+    return `Your ${policyKinds[limit]} does not allow this, ${futile}`;
   }
-  if (code === "beyond_boundary") {
-    return { remedy: "Ask an administrator without a boundary to do this.", details: message };
-  }
-  if (code !== "access_denied") return undefined;
-  const [, request] = requestable.exec(message) ?? [];
-  if (request !== undefined) return { remedy: request, details: message.replace(requestable, ".") };
-  const [, action = "access", resource] = permission.exec(message) ?? [];
+  if (needs !== undefined) return inGrants(needs, denial);
+  if (requestable !== undefined) return requestAdvice(requestable);
   // That action would reveal every name, and a grant includes a list of its own folder.
   if (action === "secretsmanager:ListSecrets") {
-    return { remedy: "Ask an administrator for a grant on the folder.", details: message };
+    return "Ask an administrator for a grant on the folder.";
   }
   const on =
     resource === undefined
       ? ""
       : ` on ${resource.replace(/^arn:(?:[^:]*:){4}(?:secret:)?/, "") || "*"}`;
-  return { remedy: `Ask an administrator for ${action}${on}.`, details: message };
+  return `Ask an administrator for ${action}${on}.`;
+}
+
+function inGrants(needs: string, denial: Denial): string {
+  const { needsOn = "", has = "no grant", hasOn = needsOn, shareWith, requestable } = denial;
+  const lack = `You have ${has} on ${hasOn}, and this needs ${needs}.`;
+  const ask = `Ask a manager of ${needsOn}`;
+  if (shareWith !== undefined) {
+    const share = commandLine("access grant", shareHolder(shareWith), needs, needsOn);
+    return `${lack} ${ask} to share it with ${shareWith}: ${share}`;
+  }
+  return `${lack} ${requestable ? requestAdvice(requestable) : `${ask} for that grant.`}`;
 }

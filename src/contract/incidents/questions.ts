@@ -31,7 +31,10 @@ export async function whoCan(inquiry: Inquiry, secretId: string, action?: string
       }
     }
   });
-  const title = `May call ${action ?? "GetSecretValue"} on ${named}`;
+  const title =
+    action === undefined && named.endsWith("/")
+      ? `May read ${named}`
+      : `May call ${action ?? "GetSecretValue"} on ${named}`;
   const sorted = [...rows].sort().map(([, row]) => row);
   return inquiry.report([{ name: "Access", title, rows: sorted }], rows.size);
 }
@@ -40,8 +43,14 @@ export async function whoCan(inquiry: Inquiry, secretId: string, action?: string
 const togetherMs = 10_000;
 
 export async function readers(inquiry: Inquiry, secretId: string, since: number): Promise<Report> {
-  const { name = "", versionIdsToStages } = await inquiry.call("", "DescribeSecret", { secretId });
-  const stagesOf = ({ id = "" }: RegionActivity) => versionIdsToStages[id] ?? [];
+  const described = await inquiry.call("", "DescribeSecret", { secretId });
+  const { name = "", versionIdsToStages, lastChangedDate = Infinity } = described;
+  // The record of `run` has no version of the environment, so its time decides.
+  const isCurrent = ({ id, lastDate }: RegionActivity) =>
+    id === undefined ? lastDate > lastChangedDate : versionIdsToStages[id]?.includes("AWSCURRENT");
+  if (name.endsWith("/")) {
+    inquiry.notes.add("Those who read an environment's secrets one by one are not listed.");
+  }
   const byPerson = new Map<string, RegionActivity[]>();
   for (const read of await inquiry.activities({ secretName: name, since })) {
     const { person = "" } = read;
@@ -54,10 +63,7 @@ export async function readers(inquiry: Inquiry, secretId: string, since: number)
       Reads: reads.reduce((sum, { count }) => sum + count, 0),
       LastRead: isoTime(last.lastDate),
       VersionId: last.id ?? "",
-      Stale: !reads.some(
-        (each) =>
-          stagesOf(each).includes("AWSCURRENT") && each.lastDate > last.lastDate - togetherMs,
-      ),
+      Stale: !reads.some((each) => isCurrent(each) && each.lastDate > last.lastDate - togetherMs),
       Regions: [...new Set(reads.map(({ region }) => region))],
     })),
   );

@@ -6,6 +6,8 @@ import {
   valueWrites,
   type Activity,
 } from "../../contract/incidents/activity.ts";
+import { returnsValues } from "../../contract/environment/load.ts";
+import { folderOf } from "../../contract/references.ts";
 import type { AuditEvent, UserIdentity } from "./audit-event.ts";
 import { SupersededRecords } from "./superseded-records.ts";
 import { lastingOperations } from "../../contract/incidents/lasting-operations.ts";
@@ -79,7 +81,7 @@ function activityOf(event: AuditEvent, filter: ActivityFilter): Activity | undef
   if (principal === "" || event.eventTime < (filter.since ?? "")) return undefined;
   const applied = filter.view === "exposure" ? appliedIn(event, filter) : undefined;
   if (applied !== undefined) return applied;
-  const detail = isBy(identity, principal, filter) ? views[filter.view](event) : undefined;
+  const detail = isBy(identity, principal, filter) ? views[filter.view](event, filter) : undefined;
   if (detail === undefined) return undefined;
   const { operation = event.eventName, target, id, request } = detail;
   if ((filter.secretName ?? target) !== target) return undefined;
@@ -134,10 +136,12 @@ function isPerson(
 
 type View = (
   event: AuditEvent,
+  filter: ActivityFilter,
 ) => Pick<Activity, "operation" | "target" | "id" | "request"> | undefined;
 
 const views: Readonly<Record<ActivityFilter["view"], View>> = {
-  reads: readIn,
+  reads: (event, { secretName }) =>
+    readIn(event) ?? (secretName === undefined ? undefined : environmentReadIn(event)),
   // Any other record still tells under which names the person is known.
   exposure: (event) =>
     proposalIn(event) ??
@@ -152,6 +156,17 @@ const views: Readonly<Record<ActivityFilter["view"], View>> = {
 function readIn(event: AuditEvent): ReturnType<View> {
   if (!valueReads.includes(event.eventName) || event.errorCode !== undefined) return undefined;
   return versionIn(event, event.additionalEventData?.["versionId"]);
+}
+
+/** The record's resource is the environment or its definition. A list of folders has none. */
+function environmentReadIn(event: AuditEvent): ReturnType<View> {
+  const { eventName, errorCode, resources, requestParameters, additionalEventData } = event;
+  if (eventName !== "GetEnvironment" || errorCode !== undefined || !resources) return undefined;
+  if (!returnsValues(textOr(requestParameters?.["view"]))) return undefined;
+  return {
+    target: folderOf(secretIn(event) ?? ""),
+    id: textOr(additionalEventData?.["versionId"]),
+  };
 }
 
 function proposalIn(event: AuditEvent): ReturnType<View> {
@@ -211,7 +226,10 @@ function callIn(event: AuditEvent): ReturnType<View> {
     .filter(([name]) => !incidental.test(name))
     .map(([name, value]) => [name, name === "secretId" ? secretIn(event) : value]);
   const id = textOr(event.additionalEventData?.["allowedBy"]);
-  return { id, request: JSON.stringify(Object.fromEntries(fields)) };
+  const call = { id, request: JSON.stringify(Object.fromEntries(fields)) };
+  // GetSecretValue of an environment is recorded as GetEnvironment.
+  const isRenamed = event.eventName === "GetEnvironment" && requestParameters?.["secretId"];
+  return isRenamed ? { ...call, operation: "GetSecretValue" } : call;
 }
 
 function textOr(value: unknown): string | undefined {

@@ -1,4 +1,5 @@
 // Finds and reads definitions. One holds no credential, so reading it needs no right to its key.
+import { unmintedArn } from "../../base/arn.ts";
 import { assert } from "../../base/assert.ts";
 import {
   definitionName,
@@ -16,10 +17,11 @@ import type { OperationCall } from "../../core/services/operation-call.ts";
 import {
   isMet,
   own,
+  unlessDenied,
   type CallerInState,
   type Permission,
 } from "../../core/services/requirements.ts";
-import { lookUpSecret } from "../../core/services/secrets/find-secret.ts";
+import { environmentOf, lookUpSecret } from "../../core/services/secrets/find-secret.ts";
 import { openStored } from "../../core/services/secrets/read-secret.ts";
 import { secretResource } from "../../core/services/secrets/requirements.ts";
 
@@ -35,6 +37,18 @@ export function toSeeDefinition(call: CallerInState, folder: string): Permission
   const describe = own({ operation: "DescribeSecret", context }, resource);
   const read = own({ operation: "GetSecretValue", context }, resource);
   return !isMet(call, [describe]) && isMet(call, [read]) ? read : describe;
+}
+
+/** GetEnvironment needs no Allow on the environment's ARN, but a Deny there stops the read. */
+export function toReadEnvironment(call: CallerInState, folder: string): readonly Permission[] {
+  const toSee = toSeeDefinition(call, folder);
+  const resource = toSee.resource && { ...toSee.resource, readFor: { environment: folder } };
+  const placed = findDefinition(call, folder);
+  if (placed === undefined) return [{ ...toSee, resource }];
+  const arnIfAbsent = unmintedArn(call.deps.identity, folder);
+  const environment = { named: folder, arn: environmentOf(placed).arn, arnIfAbsent, placed };
+  const toRead = own({ operation: "GetSecretValue", context: { secretId: folder } }, environment);
+  return [{ ...toSee, resource }, unlessDenied(toRead)];
 }
 
 export function maySeeDefinition(call: CallerInState, folder: string): boolean {

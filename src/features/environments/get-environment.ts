@@ -1,6 +1,7 @@
 // GetEnvironment: an environment's variables, or the secrets from which a client derives them.
 import { epochMs } from "../../base/ids.ts";
 import { overrideSources } from "../../contract/environment/binding.ts";
+import { returnsValues } from "../../contract/environment/load.ts";
 import { isNamedByValue, originOf, type Variable } from "../../contract/environment/variables.ts";
 import { encodeResponse } from "../../contract/codec.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
@@ -30,7 +31,12 @@ import {
 import { requestableFolder } from "../../core/services/authorization/grant-holders.ts";
 import { authorOf } from "../../core/services/secrets/author.ts";
 import { versionOf } from "./as-secret.ts";
-import { findDefinition, maySeeDefinition, toSeeDefinition } from "./definitions.ts";
+import {
+  findDefinition,
+  maySeeDefinition,
+  toReadEnvironment,
+  toSeeDefinition,
+} from "./definitions.ts";
 import { requireFolders, Resolution, resolveAll, withSnapshot } from "./resolution.ts";
 import { givesVariables, type Snapshot, type StoredFolder, type Target } from "./snapshot.ts";
 import { isDescribable, ReadLimitError, type Sources } from "./sources.ts";
@@ -54,7 +60,10 @@ function targetOf(
 
 export const toGetEnvironment: Requirements<"GetEnvironment"> = (scope, request) => {
   const target = targetOf(scope, request);
-  return [typeof target === "string" ? toSeeDefinition(scope, target) : toList(scope)];
+  if (typeof target !== "string") return [toList(scope)];
+  return returnsValues(request.view)
+    ? toReadEnvironment(scope, target)
+    : [toSeeDefinition(scope, target)];
 };
 
 export const getEnvironment: Handler<"GetEnvironment"> = async (call, request) => {

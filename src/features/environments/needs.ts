@@ -4,7 +4,7 @@ import { RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
 import type { Needs } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { toSeeDefinition } from "./definitions.ts";
+import { toReadEnvironment } from "./definitions.ts";
 import { Resolution } from "./resolution.ts";
 import { takeSnapshot } from "./snapshot.ts";
 import { toRead } from "./sources.ts";
@@ -32,7 +32,7 @@ export async function needsOf(
       sources: [...includes, ...uses.filter((name) => names.has(name))],
       unused: uses.filter((name) => !names.has(name)),
       permissions: (reader) => [
-        toSeeDefinition(reader, folder),
+        ...toReadEnvironment(reader, folder),
         ...reads.flatMap(({ secret, version }) => toRead(reader, secret, version, secret.name)),
       ],
     };

@@ -27,11 +27,13 @@ import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
+import type { Resource } from "../../core/services/authorization/resource.ts";
 import { planUntilApplied } from "../../core/services/change-records.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { enforce, own } from "../../core/services/requirements.ts";
 import { secretResource } from "../../core/services/secrets/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
+import { maySeeDefinition } from "./definitions.ts";
 import { givesVariables, takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
 import { ReadLimitError, Sources, versionIdOf, type Version } from "./sources.ts";
 
@@ -161,10 +163,24 @@ export class Resolution {
     if (secret !== undefined) return this.#read(secret, reference, chain);
     if (this.#rules.unreadable === "deny") {
       const context = { secretId: name };
-      const resource = secretResource(this.#call, context);
+      const absent = secretResource(this.#call, context);
+      const resource = absent && { ...absent, readFor: this.#readFor(name) };
       enforce(this.#call, [own({ operation: "GetSecretValue", context }, resource)]);
     }
     throw missingError(chain, "there is no such secret in this region");
+  }
+
+  /** The source is named only if it is in a definition that the caller may see. */
+  #readFor(name: string): Resource["readFor"] {
+    const { folders } = this.#snapshot;
+    const home = folders.at(-1);
+    if (home?.definition === undefined) return undefined;
+    const included = home.definition.include.find((prefix) => name.startsWith(prefix));
+    const isUsed = folders.some(
+      ({ prefix, definition }) =>
+        definition?.uses.includes(name) && maySeeDefinition(this.#call, prefix),
+    );
+    return { environment: home.prefix, source: included ?? (isUsed ? name : undefined) };
   }
 
   #read(secret: SecretRecord, version: Version, chain: readonly string[]): Stored {
@@ -173,9 +189,9 @@ export class Resolution {
       secret,
       version,
     });
-    if (unreadable === "deny") {
+    if (unreadable === "deny" && !this.sources.mayRead(secret, version)) {
       const folder = this.#snapshot.folders.find(({ prefix }) => name.startsWith(prefix));
-      this.sources.requireReadable(secret, version, folder?.prefix);
+      this.sources.requireReadable(secret, version, folder?.prefix, this.#readFor(name));
     }
     const versionId = versionIdOf(secret, version);
     if (versionId === undefined) throw missingError(chain, "it is deleted, or has no such version");

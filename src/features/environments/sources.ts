@@ -6,6 +6,7 @@ import { refuseCall } from "../../contract/errors/errors.ts";
 import { folderOf, ResolveError, type Reference } from "../../contract/references.ts";
 import { chooseVersion } from "../../core/secrets/queries/get-secret-value.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
+import type { Resource } from "../../core/services/authorization/resource.ts";
 import { toDecrypt } from "../../core/services/keys/key-use.ts";
 import { mayDescribe } from "../../core/services/listing/visible-secrets.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
@@ -70,10 +71,13 @@ export class Sources {
     secret: SecretRecord,
     version: Version = {},
     folder = folderOf(secret.name),
+    readFor?: Resource["readFor"],
   ): void {
     if (this.mayRead(secret, version)) return;
     const named = isDescribable(this.#call, secret) ? secret.name : `${folder}*`;
-    enforce(this.#call, toRead(this.#call, secret, version, named));
+    for (const { resource, ...permission } of toRead(this.#call, secret, version, named)) {
+      enforce(this.#call, [{ ...permission, resource: resource && { ...resource, readFor } }]);
+    }
   }
 
   /** Does not authorize. Throws `ReadLimitError`, and `records_changed` if the version is gone. */

@@ -1,10 +1,12 @@
 // The ways in which a principal can make one call: as itself, or through a chain of roles.
 import { recordIdOf, type Principal } from "../../core/access/principal.ts";
+import { definitionName } from "../../contract/environment/definition.ts";
 import type { CallName } from "../../contract/operations.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
 import { maxChainLength } from "../../core/services/access/manage-sessions.ts";
 import { checksToDescribe } from "../../core/services/authorization/resource.ts";
 import { requirementsOf } from "../../core/services/dispatch/requirements.ts";
+import type { Needs } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { allowSources } from "../../core/services/prediction/allow-sources.ts";
 import { asSession } from "../../core/services/prediction/callers.ts";
@@ -24,6 +26,12 @@ export type Candidate = readonly [string, (paths: AccessPaths) => Promise<readon
 export interface WantedCall {
   readonly operation: CallName;
   readonly request: object;
+  /** Set if the call reads an environment. */
+  readonly environment?: (Needs & { readonly name: string }) | undefined;
+}
+
+function readsIn(folder: string, { resource }: Step): boolean {
+  return resource?.named.startsWith(folder) === true && resource.named !== definitionName(folder);
 }
 
 export class AccessPaths {
@@ -98,14 +106,23 @@ export class AccessPaths {
   async #predict(principal: Principal, wanted: WantedCall): Promise<AccessPath | undefined> {
     if (this.#slices.isOver()) await this.#slices.rest();
     const { deps } = this.#call;
+    const { operation, request, environment } = wanted;
     const steps: Step[] = [];
     const isAllowed = async (favours: "caller" | "policy"): Promise<boolean> => {
       const call = predicting(deps, principal, favours, (step) => steps.push(step));
-      return isMet(call, await requirementsOf(call, wanted.operation, wanted.request));
+      return (
+        isMet(call, await requirementsOf(call, operation, request)) &&
+        isMet(call, environment?.permissions(call) ?? [])
+      );
     };
     if (!(await isAllowed("caller"))) return undefined;
     const sources = allowSources(deps, principal);
-    const reasons = (steps[0]?.applying ?? []).flatMap(({ source, policy, place, statement }) => {
+    // The caller may have no right to see the grants on an environment's other sources.
+    const shown = environment
+      ? steps.filter((step) => readsIn(environment.name, step))
+      : steps.slice(0, 1);
+    const applying = shown.flatMap((step) => step.applying);
+    const reasons = applying.flatMap(({ source, policy, place, statement }) => {
       if (source === "resource") return [`${policy}, statement ${place + 1}`];
       return sources.filter((each) => each.statement === statement).map(({ name }) => name);
     });

@@ -1,7 +1,8 @@
 // ListSecretAccess: tries the call as every kind of caller that the region can authenticate.
 import { levelFor } from "../../core/access/grant-policy.ts";
-import { prefixText, secretPrefix } from "../../core/access/grant-scope.ts";
-import { operations } from "../../contract/operations.ts";
+import { includesSecret, prefixText, secretPrefix } from "../../core/access/grant-scope.ts";
+import { definitionName } from "../../contract/environment/definition.ts";
+import { operations, type RequestOf } from "../../contract/operations.ts";
 import type { GrantHolder, PrincipalRecord } from "../../generated/record-types.ts";
 import { keyIdOf } from "../../core/secrets/data-keys.ts";
 import { isHolder } from "../../core/secrets/placement.ts";
@@ -16,7 +17,9 @@ import {
   rulesFor,
 } from "../../core/services/authorization/grant-holders.ts";
 import { personNamed } from "../../core/services/authorization/persons.ts";
+import { allShares } from "../../core/services/authorization/shares.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
+import { environmentNeeds } from "../../core/services/dispatch/requirements.ts";
 import { operationOf, simulatedRequest } from "../../core/services/dispatch/simulated-request.ts";
 import { entityId } from "../../core/services/entity-names.ts";
 import { mayOnFolder } from "../grants/folders.ts";
@@ -32,8 +35,8 @@ import {
   unlessDenied,
   type Requirement,
 } from "../../core/services/requirements.ts";
-import { findSecret } from "../../core/services/secrets/find-secret.ts";
-import { AccessPaths, type AccessPath, type Candidate } from "./access-paths.ts";
+import { findSecret, lookUpSecret } from "../../core/services/secrets/find-secret.ts";
+import { AccessPaths, type AccessPath, type Candidate, type WantedCall } from "./access-paths.ts";
 import { outsiders } from "./outside-callers.ts";
 import { allRegions } from "../../core/services/prediction/who.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
@@ -43,27 +46,30 @@ const maxPage = { entries: 1_000, ms: 1_000 };
 export const listSecretAccess: Handler<"ListSecretAccess"> = async (call, request) => {
   const { deps } = call;
   const { view } = deps.group;
-  const secret = findSecret(call, request.secretId);
-  const operation = secretOperation(request.action);
-  const { action } = operations[operation];
+  const { name, secret, action, wanted } = await questionOf(call, request);
   const listing = { operation: "ListSecretAccess", query: [secret.arn, action] } as const;
   const after = (openPosition(call, listing, request.nextToken) ?? "") as string;
   const all = (await allOf(view, recordTables.principal)).map(([each]) => each);
-  const sight = sightOf(call, secret.name, all);
+  const sight = sightOf(call, name, all);
   const principals = all.filter(sight.sees);
-  const wanted = simulatedRequest(deps, operation, { action, resource: secret.name });
-  const paths = new AccessPaths(call, { operation, request: wanted.request });
+  const paths = new AccessPaths(call, wanted);
   const roles = principals.filter(({ trustPolicy }) => trustPolicy !== undefined);
-  const policies = [...policiesOf(call, secret), ...roles.map((each) => each.trustPolicy)];
+  const sources = [...(wanted.environment?.secrets ?? [])].flatMap(
+    (each) => view.secret(each) ?? [],
+  );
+  const policies = [
+    ...[secret, ...sources].flatMap((each) => policiesOf(call, each)),
+    ...roles.map((each) => each.trustPolicy),
+  ];
   await paths.followRoles(roles, policies.join());
 
   const { seesHolders } = sight;
   const left = principals
     .map((each): Candidate => [entityId(each), () => paths.of(asItself(deps, each))])
     .concat(seesHolders ? await outsiders(deps, principals) : [])
-    .filter(([name]) => name > after)
+    .filter(([each]) => each > after)
     .sort(([one], [other]) => (one < other ? -1 : 1));
-  const entries = after === "" && seesHolders ? breakGlass(deps, secret.name, action) : [];
+  const entries = after === "" && seesHolders ? await breakGlass(deps, name, action, sources) : [];
   const endMs = deps.clock.monotonicMs() + maxPage.ms;
   let nextToken: string | undefined;
   for (const [principal, find] of left) {
@@ -75,8 +81,23 @@ export const listSecretAccess: Handler<"ListSecretAccess"> = async (call, reques
   }
   const regions = (await allRegions(call)).filter((each, at) => at === 0 || isHolder(secret, each));
   const isPartial = principals.length < all.length || !seesHolders;
-  return { entries, nextToken, regions, isPartial, name: secret.name };
+  return { entries, nextToken, regions, isPartial, name };
 };
+
+/** For an environment, `secret` is its definition. */
+async function questionOf(call: OperationCall, query: RequestOf<"ListSecretAccess">) {
+  const folder = lookUpSecret(call, query.secretId).environment?.name;
+  const secret = findSecret(call, folder === undefined ? query.secretId : definitionName(folder));
+  const name = folder ?? secret.name;
+  const named = secretOperation(query.action);
+  const { action } = operations[named];
+  // GetEnvironment needs no Allow on the environment's ARN, so it finds every reader.
+  const operation = folder !== undefined && query.action === undefined ? "GetEnvironment" : named;
+  const { request } = simulatedRequest(call.deps, operation, { action, resource: name });
+  const needs = await environmentNeeds(call, operation, request);
+  const wanted: WantedCall = { operation, request, environment: needs && { ...needs, name } };
+  return { name, secret, action, wanted };
+}
 
 function secretOperation(action = "GetSecretValue") {
   const operation = operationOf(action.includes(":") ? action : `holdfast:${action}`);
@@ -128,16 +149,25 @@ function distinct(paths: readonly AccessPath[]): readonly AccessPath[] {
   return [...new Map(paths.map((path) => [JSON.stringify(path), path])).values()];
 }
 
-/** These holders can give themselves a grant without an approval. */
-function breakGlass(
+/**
+ * These holders can give themselves a grant without an approval, on the name or on a folder that it
+ * is shared with. `sources` are the secrets that an environment needs.
+ */
+async function breakGlass(
   deps: ServiceDeps,
   name: string,
   action: string,
-): (AccessPath & { readonly principal: string })[] {
+  sources: readonly SecretRecord[],
+): Promise<(AccessPath & { readonly principal: string })[]> {
   const level = levelFor(action);
   if (level === undefined) return [];
   const { known } = deps.access;
-  const { prefix, rules } = rulesFor(known.records, name, level);
+  const now = deps.clock.now();
+  const shares = await allShares(deps.group.view, now);
+  const folders = shares.flatMap((each) =>
+    includesSecret(each.prefix, name) ? each.readersOf : [],
+  );
+  const found = [name, ...folders].map((path) => rulesFor(known.records, path, level));
   const isActive = (holder: GrantHolder): boolean => {
     if (holderNamed(known.records, holder.name)?.id !== holder.id) return holder.id === "*";
     const person = personNamed(known.records, holder.name);
@@ -145,12 +175,26 @@ function breakGlass(
       ? known.isPersonDisabled(person.grantee ?? { issuer: person.issuer, subject: person.name })
       : known.principal(holder.name)?.record.disabled);
   };
-  return rules.flatMap((rule) =>
-    rule.breakGlass.filter(isActive).map((holder) => ({
-      principal: byAddress(known.records, holder.name),
-      through: [],
-      reasons: [`approval rule ${rule.level} ${prefixText(prefix)}`],
-      conditions: ["if they break the glass"],
-    })),
+  return [...new Map(found.map(({ prefix, rules }) => [prefix, rules]))].flatMap(
+    ([prefix, rules]) => {
+      const derived = known
+        .derivedBy({ level, prefix }, now)
+        .filter((each) => each.level === level);
+      const opens = (secret: string): boolean =>
+        [{ prefix }, ...derived].some((each) => includesSecret(each.prefix, secret));
+      if (!opens(name)) return [];
+      const shared = includesSecret(prefix, name) ? "" : " and a share";
+      const rest = sources.every((each) => opens(each.name))
+        ? []
+        : ["if they may read its sources"];
+      return rules.flatMap((rule) =>
+        rule.breakGlass.filter(isActive).map((holder) => ({
+          principal: byAddress(known.records, holder.name),
+          through: [],
+          reasons: [`approval rule ${rule.level} ${prefixText(prefix)}${shared}`],
+          conditions: ["if they break the glass", ...rest],
+        })),
+      );
+    },
   );
 }

@@ -40,7 +40,10 @@ export const tracePermissions: Handler<"TracePermissions"> = async (call, { who,
     const needed = await permissionsOf(replay, each);
     for (const permission of needed) isMet(replay, [permission]);
     permissions.push(...visibleOf(call, needed));
-    if (needed.some(({ action }) => action === listPermitted)) {
+    if (
+      each.operation === "GetEnvironment" ||
+      needed.some(({ action }) => action === listPermitted)
+    ) {
       permissions.push(...toSeeOwn(replay));
     }
   }
@@ -55,7 +58,7 @@ export const tracePermissions: Handler<"TracePermissions"> = async (call, { who,
   };
 };
 
-/** A list of one's own has only the secrets that one may describe. */
+/** A list of one's own, or of an environment, has only the secrets that one may describe. */
 function toSeeOwn({ deps, caller }: CallerInState) {
   const action = policyAction("DescribeSecret");
   const effective = effectivePolicies(caller.principal, deps.access.known, deps.clock.now());
@@ -68,7 +71,7 @@ function toSeeOwn({ deps, caller }: CallerInState) {
 function visibleOf(call: OperationCall, needed: readonly Permission[]) {
   const isVisible = needed.slice(0, 1).every((first) => mayDescribe(call, first));
   return needed.slice(0, isVisible ? undefined : 1).map(({ action, resource }) => {
-    const { arn = "*", arnIfAbsent = arn, secret } = resource ?? {};
+    const { arn = "*", arnIfAbsent = arn, placed, secret = placed } = resource ?? {};
     return { action, resource: isVisible && secret === undefined ? arn : arnIfAbsent };
   });
 }

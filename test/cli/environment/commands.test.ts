@@ -104,7 +104,7 @@ describe("an environment on the command line", () => {
     assert.equal(await denied.exitCode, 1);
     assert.match(
       denied.text,
-      /^Access denied. You may request access: holdfast access request write/,
+      /^Access denied. You have no grant on \w+\/prod\/, and this needs write. You may request access: holdfast access request write/,
     );
     assert.equal(await typed.exitCode, 0, typed.text);
     assert.doesNotMatch(typed.text, /hunter2/);

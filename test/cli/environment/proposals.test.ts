@@ -232,6 +232,12 @@ describe("proposals on the command line", () => {
       await admin.ok(`access policy attach reviewed user/${name}-APP`);
     }
 
+    const { keyMetadata } = await node.client.createKey({});
+    await node.client.updateSecret({
+      secretId: `${admin.app}/prod/KEY`,
+      kmsKeyId: keyMetadata?.keyId,
+    });
+
     for (const line of ["set PORT=x DEBUG=true", "unset KEY", "set KEY=back"]) {
       await kim.fails(`${line} -e prod`, /^Access denied\. [^.]*--propose/);
       const id = await proposed(kim, `${line} -e prod`);

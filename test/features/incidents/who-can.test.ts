@@ -18,6 +18,7 @@ import {
   type Call,
   type Region,
 } from "../../core/services/authorization/search/region.ts";
+import { addProvider, signOn, verified } from "../people/company.ts";
 import { team } from "../grants/team.ts";
 import { administrator, token } from "../../core/services/service-node.ts";
 
@@ -129,6 +130,21 @@ describe("ListSecretAccess", () => {
       "user/dana | grant read shop/prod/ to group/developers",
       'user/lee | policy inline of group/leads, statement 1 | unless aws:SourceIp NotIpAddress "10.0.0.0/8"',
     ]);
+  });
+
+  it("lists the groups and people of single sign-on who reach a secret through a share", async () => {
+    const { region, node, grant } = await team();
+    await addProvider(node);
+    const holders = ["company:group/staff", "company:person/kim@example.com"];
+    for (const holder of holders) await grant(holder, "read", "shop/dev/");
+    await signOn(node, verified("00u1", "max@example.com", "staff"));
+    const listed = async () =>
+      (await accessTo(region, "shop/prod/db"))?.map((each) => each.principal);
+    assert.deepEqual(await listed(), []);
+
+    await grant("readers/shop/dev/", "read", "shop/prod/");
+
+    assert.deepEqual(await listed(), [...holders, "company:person/max@example.com"]);
   });
 
   it("lists those who may break the glass, unless they are disabled", async () => {

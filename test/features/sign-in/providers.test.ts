@@ -187,7 +187,7 @@ describe("single sign-on", () => {
     );
     assert.match(
       (await run("secret get own/key", session)).stderr,
-      /^Access denied\. Ask an administrator for secretsmanager:GetSecretValue on own\/key\.\n/,
+      /^Access denied\. You have no grant on own\/, and this needs read\. Ask a manager of own\/ for that grant\.\n/,
     );
   });
 

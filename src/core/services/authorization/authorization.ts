@@ -24,8 +24,7 @@ import {
 import { KnownPrincipals } from "./known-principals.ts";
 import { asIfAbsent, checksToDescribe, type Resource, checksForContext } from "./resource.ts";
 import { nodeRows } from "../../../contract/node-rows.ts";
-import { levelFor } from "../../access/grant-policy.ts";
-import { requestableFolder } from "./grant-holders.ts";
+import { missingGrant } from "./missing-grant.ts";
 import { Sightings } from "./sightings.ts";
 
 /** The caller, with the options for evaluating one permission. */
@@ -150,9 +149,9 @@ function decisionOf(
 
 interface Denial {
   /** What the caller learns: which kind of policy denied it, never a policy's name. */
-  readonly cause: () => Pick<
+  readonly cause: () => Omit<
     ErrorDetailsByCode["access_denied"],
-    "denial" | "source" | "requestable"
+    "principal" | "action" | "resource"
   >;
   readonly reasons: () => Reasons;
 }
@@ -197,32 +196,19 @@ function byPolicies(
   actual: Exclude<Decision, { readonly allowed: true }>,
 ): Denial {
   const cause: Denial["cause"] = () => {
-    const ifAbsent = decisionOf(
-      evaluationOf(withoutResource(permission), state),
-      permission.requester,
-    );
+    const absent = withoutResource(permission);
+    const ifAbsent = decisionOf(evaluationOf(absent, state), permission.requester);
     const decision = ifAbsent?.allowed === false ? ifAbsent : actual;
     if (decision.reason === "too_costly") return { denial: "too_costly" };
     const decider = decision.reason === "explicit_deny" ? decision.by.source : decision.source;
     // A web identity has no policies of its own.
     const source = permission.action === "sts:AssumeRoleWithWebIdentity" ? "trust" : decider;
     const isLiftable = decision.reason === "no_allow" && source === "identity";
-    const requestable = isLiftable ? requestThatLifts(permission, state) : undefined;
-    return { denial: decision.reason, source, ...(requestable && { requestable }) };
+    const { resource } = permission;
+    const missing = isLiftable && resource && missingGrant(absent, resource, state);
+    return { denial: decision.reason, source, ...missing };
   };
   return { cause, reasons: () => reasonsFor(permission, state) };
-}
-
-/** It depends only on the name that the caller wrote, so it does not reveal whether that exists. */
-function requestThatLifts(
-  { requester: { principal }, action, resource }: PermissionRequest,
-  { known: { records } }: EvaluationState,
-): string | undefined {
-  const level = levelFor(action);
-  if (level === undefined || resource === undefined) return undefined;
-  const name = resource.named.replace(/^arn:.*:/, "");
-  const folder = requestableFolder(records, principal, { name, level });
-  return folder && `${level} ${folder}`;
 }
 
 function reasonsFor(permission: PermissionRequest, state: EvaluationState): Reasons {

@@ -16,6 +16,10 @@ export interface Resource {
   readonly secret?: SecretRecord | undefined;
   /** A secret that only selects the deciding region; its policy does not apply. */
   readonly placed?: SecretRecord;
+  /** For a denial's advice: the environment being read, and its source that has this secret. */
+  readonly readFor?:
+    | { readonly environment: string; readonly source?: string | undefined }
+    | undefined;
   /** The last resource policy of a deleted secret. */
   readonly keptPolicy?: string | undefined;
   /** The unique IDs of the principals that `keptPolicy` named. */

@@ -16,14 +16,14 @@ import type { Resource } from "../authorization/resource.ts";
 import { findKey, keyResource, keySearch } from "../keys/find-key.ts";
 import { callWith, type Handler, type OperationCall } from "../operation-call.ts";
 import { memberIds, queryMember } from "../reports/member-queries.ts";
-import { enforce, isDenial, type PendingRequirements } from "../requirements.ts";
+import { enforce, isDenial } from "../requirements.ts";
 import { WorkSlices } from "../work-slices.ts";
 import { planAll } from "../secrets/batch-change.ts";
 import { addressedCaller } from "../regions/stand-in.ts";
 import { operationOf, simulatedRequest, type AccessQuery } from "./simulated-request.ts";
 import { unqualified } from "../../access/secret-actions.ts";
 import { holderName, needHolder } from "../access/holder-names.ts";
-import { requirementsOf } from "./requirements.ts";
+import { environmentNeeds, requirementsOf } from "./requirements.ts";
 
 export const explainDecision: Handler<"ExplainDecision"> = async (call, { decisionId }) => {
   // The leader authorizes writes, and a client such as a browser or one behind a load balancer
@@ -71,6 +71,14 @@ async function tested(call: OperationCall, principal: Principal, query: AccessQu
     },
   );
   const headline = `${arn} may ${denial === undefined ? "" : "not "}call ${query.action}.`;
+  // Even redacted reasons would name an environment's source that the caller may not know of.
+  const { first, denial: last } = decisions;
+  const isRead =
+    /:Get(SecretValue|Environment)$/i.test(query.action) &&
+    denial?.refusal.code === "access_denied";
+  if (isRead && last && last !== first && (await redactedFor(call, last))) {
+    return { allowed: false, reasons: [headline, redactionNote(last)] };
+  }
   return {
     allowed: denial === undefined,
     reasons: await explanation(call, { ...decisions, headline }, denial),
@@ -150,8 +158,10 @@ async function simulate(
       enforce(call, [{ action, resource: resourceOfAction(call, action, query.resource) }]);
       return undefined;
     }
-    const pending: PendingRequirements = requirementsOf(call, operation, request);
-    enforce(call, await pending);
+    enforce(call, await requirementsOf(call, operation, request));
+    // CheckPermissions is open to every caller, so it does not decrypt whole environments.
+    const needs = simulation && (await environmentNeeds(call, operation, request));
+    if (needs) enforce(call, needs.permissions(call));
     if (operation === "ChangeSecrets") await rehearse(call, request);
     return undefined;
   } catch (error) {

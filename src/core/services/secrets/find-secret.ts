@@ -107,11 +107,12 @@ export function resourceNamed(
   const resource = { named: secretId, arn, arnIfAbsent, secret };
   const placed = secret ? undefined : definitionFor(reference, group.view, addressed);
   if (placed === undefined) return { reference, secret, resource };
+  const environment = environmentOf(placed);
   return {
     reference,
     secret,
-    environment: environmentOf(placed),
-    resource: { ...resource, placed },
+    environment,
+    resource: { ...resource, arn: environment.arn, placed },
   };
 }
 
@@ -129,7 +130,7 @@ function definitionFor(
 }
 
 /** An environment's ARN has its folder's name, and the suffix of its definition's. */
-function environmentOf({ name, arn }: SecretRecord): SecretTarget {
+export function environmentOf({ name, arn }: SecretRecord): SecretTarget {
   return { name: folderOf(name), arn: storedSecretArn(`${folderOf(arn)}-${arnSuffix(arn)}`) };
 }
 

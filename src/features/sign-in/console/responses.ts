@@ -1,6 +1,7 @@
 // The console's responses: security headers, JSON, errors and cookies.
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import { status } from "@grpc/grpc-js";
+import type { Denial } from "../../../contract/errors/access.ts";
 import { decisionIn } from "../../../core/api/auth/authenticator.ts";
 import type { ApiRequest } from "../../../core/api/pipeline.ts";
 import { wireStatus } from "../../../core/api/wire-status.ts";
@@ -58,6 +59,7 @@ export interface ErrorBody {
   readonly message: string;
   readonly requestId: string;
   readonly decisionId: string | undefined;
+  readonly denial: Denial | undefined;
   readonly status: number;
 }
 
@@ -86,6 +88,7 @@ export function errorBody(request: ApiRequest, error: unknown): ErrorBody {
     message: refused?.message ?? internalErrorMessage,
     requestId: request.requestId,
     decisionId: decisionIn(refused) ?? request.denials?.at(-1),
+    denial: refused?.refusal.code === "access_denied" ? refused.refusal.facts : undefined,
     status: (code && httpStatus.get(wireStatus[code].grpc)) ?? 500,
   };
 }

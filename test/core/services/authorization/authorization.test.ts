@@ -37,7 +37,8 @@ function denied(
 ): ErrorDetailsByCode["access_denied"] {
   const action = "secretsmanager:GetSecretValue";
   const standard = { denial: "no_allow", source: "identity" } as const;
-  return { principal, action, resource: "db", ...standard, ...facts };
+  const missing = (facts.denial ?? facts.source) === undefined && { needs: "read", needsOn: "db" };
+  return { principal, action, resource: "db", ...standard, ...missing, ...facts };
 }
 
 /** Of these facts, and of a decision that can be asked about. */
@@ -74,7 +75,7 @@ describe("a user", () => {
 
     await assertRefused(read(principal, "app/none"), "secret_not_found");
     for (const hidden of ["db", "none"]) {
-      const facts = denied(principal, { resource: hidden });
+      const facts = denied(principal, { resource: hidden, needsOn: hidden });
       await assertDenied(read(principal, hidden), facts);
     }
   });
@@ -166,7 +167,7 @@ describe("a user", () => {
       node.call("UntagResource", { secretId: "db", tagKeys }, principal);
 
     const action = "secretsmanager:TagResource";
-    await assertDenied(tag("team", "red"), denied(principal, { action }));
+    await assertDenied(tag("team", "red"), denied(principal, { action, needs: "write" }));
     await assertRefused(untag("a", "team"), "access_denied");
     await tag("b", "2");
     await untag("a");
