@@ -67,8 +67,9 @@ function* toDescribe(call: CallerInState, secrets: Secrets): Generator<Requireme
 }
 
 export function* toPropose(call: CallerInState, secrets: Secrets): Generator<Requirement> {
-  yield* toCall(call, "CreateProposal", secrets);
+  // In the other order, a Deny by tag would reveal a secret to a caller who may not describe it.
   yield* toDescribe(call, secrets);
+  yield* toCall(call, "CreateProposal", secrets);
 }
 
 export function maySee(call: CallerInState, { proposed, targets }: StoredProposal): boolean {
