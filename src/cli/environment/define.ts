@@ -34,7 +34,7 @@ import {
   withShares,
   type PossibleShare,
 } from "../../contract/environment/shares.ts";
-import { offerShares, offerToUnshare, requireShares, shareLines } from "./sharing.ts";
+import { offerShares, offerToUnshare, requireShares, shareLines, adviseShare } from "./sharing.ts";
 
 type Flag = "include" | "use" | "allow";
 
@@ -50,7 +50,7 @@ export async function create(name: string, options: DefineOptions, self: Command
   using session = await openEnvironment(await definable(name, "optional"), "write", self);
   const { definition = emptyDefinition } = session;
   const added = await named(options.include, options.use, options.allow);
-  const wanted = await extended(session, definition, added);
+  const wanted = await extended(session, definition, added).catch(adviseShare(session));
   // A repeated command that adds no folder must not change which one wins.
   const { include } = wanted.include.length > definition.include.length ? wanted : definition;
   return await define(session, { ...wanted, include }, options, self);
@@ -78,7 +78,12 @@ export async function update(name: string, options: DefineOptions, self: Command
     }
     kept[field] = kept[field].filter((each) => !removed[field].includes(each));
   }
-  return await define(session, await extended(session, kept, added), options, self);
+  return await define(
+    session,
+    await extended(session, kept, added).catch(adviseShare(session)),
+    options,
+    self,
+  );
 }
 
 async function named(
@@ -175,7 +180,7 @@ async function sharesFor(
   if (!options.share) {
     return offerShares(client, (await unlessDenied(finding))?.missing ?? [], self);
   }
-  const { missing, unused, isSupported } = await finding;
+  const { missing, unused, isSupported } = await finding.catch(adviseShare(session));
   if (!isSupported) {
     const message = "Nothing was changed: the region cannot share sources yet";
     throw new CommandFailure("upgrade_under_way", message, "Upgrade all of its nodes first.");

@@ -5,7 +5,7 @@ import { environmentInside, grantTarget } from "../../contract/environment/share
 import type { RequestOf } from "../../contract/operations.ts";
 import { folderOfReaders } from "../../contract/share-holders.ts";
 import type { PutGrantResponse } from "../../generated/public-contract.ts";
-import { isCallError, UsageError } from "../core/errors.ts";
+import { isCallError, UsageError, unlessDenied } from "../core/errors.ts";
 import { agrees, mayPrompt } from "../core/input.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
 import { warnIfMistyped } from "../guesses/names.ts";
@@ -40,7 +40,8 @@ async function changeEach<Result>(
     try {
       results.set(prefix, await change(prefix));
     } catch (error) {
-      if (prefixes.length === 1 || !isCallError(error)) throw error;
+      if (prefixes.length === 1 || !(isCallError(error) || error instanceof UsageError))
+        throw error;
       printWarning(`${prefix} failed: ${error.message}`, self);
     }
   }
@@ -64,6 +65,10 @@ export async function revokeAccess(
   ...[holder, prefixes, , self]: [string, string[], object, Command]
 ): Promise<Output> {
   const revoke = async (prefix: string): Promise<Output> => {
+    const readers = folderOfReaders(holder);
+    const question = `An environment in ${readers} that needs ${prefix} stops for its readers. End the share?`;
+    if (readers && mayPrompt(self) && !(await agrees(question)))
+      throw new UsageError(`${prefix} stays shared`);
     const message = await client.deleteGrant({ holder, prefix });
     for (const warning of message.warnings) printWarning(warning, self);
     return reply("DeleteGrantResponse", message, `Revoked the grant of ${holder} on ${prefix}.`);
@@ -108,8 +113,15 @@ class Granting {
 
   async put(level: Level, prefix: string): Promise<PutGrantResponse> {
     const { holder, for: durationSeconds } = this.#wanted;
-    const response = await this.#client.putGrant({ holder, durationSeconds, level, prefix });
-    for (const warning of response.warnings) printWarning(warning, this.#self);
+    const request = { holder, durationSeconds, level, prefix };
+    const prompts = folderOfReaders(holder) !== undefined && mayPrompt(this.#self);
+    const risks = prompts
+      ? (await this.#client.putGrant({ ...request, dryRun: true })).warnings
+      : [];
+    if (risks.length > 0 && !(await agrees(`${risks.join(" ")} Share it?`)))
+      throw new UsageError(`${prefix} was not shared`);
+    const response = await this.#client.putGrant(request);
+    for (const warning of response.warnings.slice(risks.length)) printWarning(warning, this.#self);
     this.#opened.push(response.grant?.prefix ?? prefix);
     return response;
   }
@@ -134,7 +146,7 @@ class Granting {
     const missingShares = response.missingShares.filter(({ source }) => isClosed(source));
     if (lacking.length > 0 && !withSources) {
       printWarning(
-        `To ${needed} the environments in ${prefix}, ${holder} also needs ${lacking.join(", ")}. Add --with-sources to grant ${needed} on them.`,
+        `To ${needed} the environments in ${prefix}, ${holder} also needs ${lacking.join(", ")}. Share them, or if you manage them, add --with-sources.`,
         this.#self,
       );
       lines.push(
@@ -160,18 +172,31 @@ class Granting {
     return !mayPrompt(this.#self) || agrees("Grant it too?");
   }
 
+  async #obstacleTo(source: string, granted: string): Promise<string | undefined> {
+    const inner = await environmentInside(this.#client, source, granted);
+    if (inner !== undefined)
+      return `it contains the environment ${inner}. Grant it separately if the holder may read that too.`;
+    const { holder, level } = this.#wanted;
+    const { grants = [] } =
+      (await unlessDenied(this.#client.listGrants({ holder, prefix: source }))) ?? {};
+    const replaceable = level === "list" ? ["list"] : ["list", "read"];
+    const higher = grants.find(
+      (each) =>
+        each.prefix === source && !each.accessRequestId && !replaceable.includes(each.level ?? ""),
+    );
+    return higher && `that would replace a temporary grant of ${higher.level}. Share it instead.`;
+  }
+
   async #grantSource(
     level: Level,
     source: string,
     { grant }: PutGrantResponse,
   ): Promise<readonly string[]> {
-    let reason: string;
+    let reason: string | undefined;
     try {
-      const inner = await environmentInside(this.#client, source, grant?.prefix ?? "");
-      if (inner === undefined) {
+      reason = await this.#obstacleTo(source, grant?.prefix ?? "");
+      if (reason === undefined)
         return [lineOf(await this.put(level, await grantTarget(this.#client, source)))];
-      }
-      reason = `it contains the environment ${inner}. Grant it separately if the holder may read that too.`;
     } catch (error) {
       if (!isCallError(error)) throw error;
       reason = error.message;

@@ -14,10 +14,11 @@ import {
   type Share,
 } from "../../contract/environment/shares.ts";
 import type { MissingShare } from "../../generated/public-contract.ts";
-import { CommandFailure } from "../core/errors.ts";
+import { CommandFailure, firstRemedies, isCallError } from "../core/errors.ts";
 import { agrees, mayPrompt } from "../core/input.ts";
 import { printWarning } from "../core/output.ts";
 import type { Session } from "./session.ts";
+import { sharedFolderOf } from "../../contract/share-holders.ts";
 
 /** Each share costs a few calls. */
 const maxOffered = 20;
@@ -31,7 +32,7 @@ export function sharesIn(missing: readonly MissingShare[] = []): readonly Share[
 }
 
 export function unsharedText(share: Share): string {
-  return `A grant on ${share.folder} does not open its source ${share.source}. To share that: ${shareCommand(share)}`;
+  return `The source ${share.source} has no lasting share with the readers of ${share.folder}. To make one: ${shareCommand(share)}`;
 }
 
 function warnOfUnshared(shares: readonly Share[], self: Command): void {
@@ -46,7 +47,8 @@ export async function requireShares(
 ): Promise<readonly PossibleShare[]> {
   const { possible, rejected } = await planShares(client, shares);
   if (rejected.length > 0) {
-    const hint = rejected.map(({ message }) => message).join("\n");
+    for (const { message } of rejected.slice(1)) printWarning(message, self);
+    const hint = rejected[0]?.message ?? "";
     throw new CommandFailure(
       "command_failed",
       "Nothing was changed: not every source can be shared",
@@ -95,7 +97,7 @@ export async function offerToUnshare(
   self: Command,
 ): Promise<void> {
   for (const share of definition ? await obsoleteShares(client, home, definition, after) : []) {
-    const fact = `${share.source} is still shared with the readers of ${home}, who no longer need it.`;
+    const fact = `${share.source} is still shared with the readers of ${share.folder}, where no environment needs it now.`;
     if (share.mayEnd && mayPrompt(self) && (await agrees(`${fact} End that share?`))) {
       for (const warning of await endShare(client, share)) printWarning(warning, self);
     } else {
@@ -105,4 +107,16 @@ export async function offerToUnshare(
       );
     }
   }
+}
+
+/** Rethrows an error. A share also gives the writer the right that adding its source needs. */
+export function adviseShare({ home }: Session): (error: unknown) => never {
+  return (error) => {
+    const source = isCallError(error) ? error.denial?.needsOn : undefined;
+    if (isCallError(error) && source !== undefined && !source.startsWith(home)) {
+      const command = shareCommand({ folder: sharedFolderOf(home), source });
+      firstRemedies.set(error, `It is enough if a manager of ${source} runs "${command}" first.`);
+    }
+    throw error;
+  };
 }

@@ -70,7 +70,10 @@ export async function planShares(client: Client, shares: readonly Share[]): Prom
     });
     plans.push(
       typeof plan === "string"
-        ? { ...share, message: `${source} is not shared with the readers of ${folder}. ${plan}` }
+        ? {
+            ...share,
+            message: `${source} has no lasting share with the readers of ${folder}. ${plan}`,
+          }
         : plan,
     );
   }
@@ -193,7 +196,7 @@ async function listShares(
 
 /**
  * The shares with the readers of `home` that served `before`, and that no environment in that
- * folder needs with `after`. The share of all previews stays for the next preview.
+ * folder needs with `after`. The share of all previews is named only to a caller who may end it.
  */
 export async function obsoleteShares(
   client: Client,
@@ -201,26 +204,22 @@ export async function obsoleteShares(
   before: Definition,
   after: Definition | undefined,
 ): Promise<(Share & { readonly mayEnd: boolean })[]> {
-  const shares = (await listShares(client, { readersOf: home })).filter(
-    ({ folder }) => folder === home,
-  );
-  if (shares.length === 0) return [];
-  const inside = (await unless(["access_denied"], definitionsOf(client, { prefix: home }))) ?? [];
-  const others = [...inside].flatMap(([folder, each]) => (folder === home ? [] : each));
-  const [had, has] = [
-    await sourcesOf(client, [before]),
-    await sourcesOf(client, [...others, ...(after ? [after] : [])]),
-  ];
+  const shares = await listShares(client, { readersOf: home });
   const obsolete = [];
-  for (const source of new Set(shares.map((each) => each.source))) {
-    const isOpened = (each: string): boolean =>
-      source.endsWith("/") ? each.startsWith(source) : each === source;
-    if (has.some(isOpened) || (after && !had.some(isOpened))) continue;
-    obsolete.push({
-      folder: home,
-      source,
-      mayEnd: await mayOn(client, "holdfast:DeleteGrant", source),
-    });
+  for (const folder of new Set([home, sharedFolderOf(home)])) {
+    const sources = new Set(shares.flatMap((each) => (each.folder === folder ? each.source : [])));
+    if (sources.size === 0) continue;
+    const inside = await unless(["access_denied"], definitionsOf(client, { prefix: folder }));
+    const others = [...(inside ?? [])].flatMap(([name, each]) => (name === home ? [] : each));
+    const had = await sourcesOf(client, [before]);
+    const has = await sourcesOf(client, others.concat(after ?? []));
+    for (const source of sources) {
+      const isOpened = (each: string): boolean =>
+        source.endsWith("/") ? each.startsWith(source) : each === source;
+      if (has.some(isOpened) || !had.some(isOpened)) continue;
+      const mayEnd = await mayOn(client, "holdfast:DeleteGrant", source);
+      if (mayEnd || folder === home) obsolete.push({ folder, source, mayEnd });
+    }
   }
   return obsolete;
 }

@@ -24,7 +24,7 @@ export const grantErrors = {
     ({ decision }) =>
       "Name a narrower folder, a shorter time or a holder with your boundary, or ask an administrator. You can grant only what you have: " +
       "a manage grant that lasts at least as long, is not from an access request, and is not limited " +
-      `anywhere in the folder by a boundary, or by a Deny in your policies or those of its secrets and keys${decisionNote(decision)}.`,
+      `anywhere in the folder, or in what is shared with it, by a boundary, or by a Deny in your policies or those of its secrets and keys${decisionNote(decision)}.`,
   ),
   grant_to_self: error<Decided>(
     accessDenied,
@@ -34,7 +34,7 @@ export const grantErrors = {
   denied_inside_folder: error<Decided & { action: string }>(
     accessDenied,
     ({ action, decision }) =>
-      `Name a narrower folder or one secret. A policy denies you ${action} on a part of this folder${decisionNote(decision)}.`,
+      `Name a narrower folder or one secret. A policy denies you ${action} on a part of this folder, or of what is shared with it${decisionNote(decision)}.`,
   ),
   grant_not_found: error<{ holder: string; prefix: string; hint?: string }>(
     notFound,

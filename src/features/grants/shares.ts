@@ -82,6 +82,8 @@ export async function shareWarnings(
   return [
     bypassed.length > 0 &&
       `The readers of ${readersOf} bypass the approval rules on ${someOf(bypassed)}: they reach ${prefixText(prefix)} without a request.`,
+    !mayOnFolder(call, "DescribeSecret", readersOf) &&
+      `You may not see ${readersOf}, so its name was not checked.`,
     inner.length > 0 && `The share also opens the environments ${someOf(inner)}.`,
   ].filter((each) => each !== false);
 }

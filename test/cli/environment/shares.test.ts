@@ -67,7 +67,7 @@ describe("sharing the sources of an environment", () => {
     const lead = await space.as("lead", "manage APP/prod/", "read APP/shared/");
     await lead.fails(
       `${include} --share`,
-      /Nothing was changed[^]*A manager of APP\/shared\/ can share it/,
+      /Nothing was changed.*A manager of APP\/shared\/ can share it/,
     );
     assert.match(await space.ok(`${include} --share --dry-run`), /Would share/);
     await space.ok(`${include} --share --propose --reason Move`);
@@ -125,6 +125,41 @@ describe("sharing the sources of an environment", () => {
       await space.ok("env create APP/shared/eu/"),
       /The readers of APP\/prod\/ can also read APP\/shared\/eu\//,
     );
+  });
+
+  it("asks before a share opens an inner environment, and names a preview's share that is left", async () => {
+    await space.ok("env create APP/shared/eu/");
+    await respond(`access grant ${share}`, /opens the environments/, "", /was not shared/);
+    await space.ok("env create APP/previews/1/ --include APP/prod/ --share");
+    assert.deepEqual(await shares(), ["readers/APP/previews/ read APP/prod/"]);
+    assert.match(
+      (await space.type("env delete APP/previews/1/ --yes")).stderr,
+      /revoke readers\/APP\/previews\/ APP\/prod\//,
+    );
+  });
+
+  it("keeps a higher temporary grant on a source under --with-sources", async () => {
+    await space.ok(include);
+    const dev = await space.as("dev", "write APP/shared/ --for 7d");
+    await space.fails("access grant user/dev-APP read APP/prod/ --with-sources", /would replace/);
+    await dev.ok("set -e APP/shared/ HOST=db2");
+  });
+
+  it("takes one command of the source's manager, who is asked before ending it", async () => {
+    const [lead, platform] = [
+      await space.as("lead", "write APP/prod/"),
+      await space.as("platform", "manage APP/shared/"),
+    ];
+    await lead.fails(`${include} --share`, new RegExp(`access grant ${share}`));
+    assert.match((await platform.type(`access grant ${share}`)).stderr, /name was not checked/);
+    await lead.ok(`${include} --share`);
+    await respond(
+      "access revoke readers/APP/prod/ APP/shared/",
+      /End the share/,
+      "",
+      /stays shared/,
+    );
+    assert.deepEqual(await shares(), [share]);
   });
 
   it("restores the earlier shares if the change fails", async () => {
