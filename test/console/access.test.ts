@@ -26,12 +26,13 @@ describeConsole("the access and key screens", (harness) => {
     await screenshot(page, "policy");
 
     await page.getByRole("link", { name: "People and access", exact: true }).first().click();
+    await page.getByRole("tab", { name: "Advanced" }).click();
     await page.getByRole("tab", { name: "Groups" }).click();
     await submitDialog(page, ["Create group"], { Name: "billing" });
     await submitDialog(page, ["Attach policy"], { "Managed policy": "read-billing" });
     await page.getByRole("link", { name: "read-billing" }).waitFor();
     await page.getByRole("link", { name: "People and access", exact: true }).first().click();
-    await page.getByRole("tab", { name: "Principals" }).click();
+    await page.getByRole("tab", { name: "Advanced" }).click();
     await submitDialog(page, ["Create principal"], { Name: "invoicer" });
     await submitDialog(page, ["Add to group"], { Group: "group/billing" });
     await page.getByRole("link", { name: "group/billing" }).waitFor();
@@ -91,7 +92,7 @@ describeConsole("the access and key screens", (harness) => {
     const token = await harness.createUser("viewer", [{ Effect: "Allow", Action, Resource: "*" }]);
     const page = await harness.open("/access", { token });
     await page.getByRole("link", { name: "user/viewer" }).waitFor();
-    assert.deepEqual(await page.getByRole("tab").allTextContents(), ["Requests", "Principals"]);
+    assert.deepEqual(await page.getByRole("tab").allTextContents(), ["Advanced", "Principals"]);
     await page.getByRole("link", { name: "user/viewer" }).click();
     await page.getByRole("link", { name: "viewer", exact: true }).last().waitFor();
     assert.equal(await page.getByRole("button", { name: /Delete|Create|Attach|Add/ }).count(), 0);
@@ -118,11 +119,18 @@ describeConsole("the access and key screens", (harness) => {
       .getByRole("link", { name: /people|access|team/i });
     await entry.click();
     await page.getByRole("tab", { name: "Requests", selected: true }).waitFor();
+    assert.deepEqual(await page.getByRole("tab").allTextContents(), [
+      "Requests",
+      "People",
+      "Team",
+      "Advanced",
+    ]);
 
     const tabs = {
       "/people": "People",
       "/team": "Team",
       "/access": "Principals",
+      "/access?tab=simulator": "Simulator",
       "/requests?id=unknown": "Requests",
     };
     for (const [path, name] of Object.entries(tabs)) {

@@ -57,24 +57,26 @@ export function screensOf(folder: string, otherRegion: string): readonly Screen[
   const read: Call = ["read", "GetSecretValue", { secretId }];
   const history: Call = ["list", "GetSecretHistory", { secretId }];
   const tag: Call = ["write", "TagResource", { secretId, tags: [{ key: "team", value: "shop" }] }];
-  const requests: Call = ["list", "ListAccessRequests", {}];
+  // No rule names these users and no secret rotates, so only a manager has those screens.
+  const people: Call = ["manage", "ListPeople", {}];
   const audit: Call = ["policy", "SearchAudit", {}];
   const resourcePolicy = policyText({ Effect: "Allow", Principal: { AWS: "000000000000" }, Action: "secretsmanager:DescribeSecret", Resource: "*" });
   return [
     { path: "/secrets", text: folder, controls: [
       ["link", "Create secret", create],
       ["link", "Proposals", ["list", "ListProposals", {}]],
-      ["link", "People and access", requests],
-      ["link", "Rotation", ["list", "ListRotations", {}]],
+      ["link", "People and access", people],
+      ["link", "Rotation", rotate],
+      ["link", "Scan", read],
       ["link", "Overview", ["policy", "ListMembers", {}]],
       ["link", "Regions and cluster", ["policy", "ListRegions", {}]],
       ["link", "Keys", ["policy", "ListKeys", {}]],
       ["link", "Audit", audit],
     ] },
-    { path: "/access", text: "a grant that expires", controls: [
-      ["tab", "Requests", requests],
-      ["tab", "People", ["manage", "ListPeople", {}]],
-      ["tab", "Principals", ["policy", "ListPrincipals", {}]],
+    { path: "/access", text: /a grant that expires|Nothing to show/, controls: [
+      ["tab", "Requests", people],
+      ["tab", "People", people],
+      ["tab", "Advanced", ["policy", "ListPrincipals", {}]],
     ] },
     { path: `/secrets?folder=${folder}`, text: "rolled-back", controls: [
       ["textbox", "New variable", ["list", "CreateProposal", { folder, dryRun: true, clientRequestToken: token(9), changes: [{ name: `${folder}PROPOSED`, action: "create", versions: [{ secretString: "x" }] }] }]],

@@ -102,6 +102,8 @@ describeConsole("environments in the grid", function (harness) {
     for (const value of ["first", "second"]) {
       await pick(page, "Manage mill/staging/", "Add a preview");
       await enter(page, "pr-12");
+      await shown(dialogOf(page), "access grant readers/mill/pr-12/ read mill/staging/");
+      await page.keyboard.press("Enter");
       await shown(page, "1 preview");
       assert.deepEqual(await columnsOf(page), ["dev", "staging", "prod", "shared"]);
       assert.deepEqual(await read("pr-12/"), { DB_HOST: "common" });

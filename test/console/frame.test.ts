@@ -53,7 +53,7 @@ describeConsole("the console's frame", (harness) => {
       [],
     );
     const tabs = await page.getByRole("tab").allInnerTexts();
-    assert.deepEqual(tabs, ["Value", "Rotation", "Details", "Replicas", "Tags", "Code"]);
+    assert.deepEqual(tabs, ["Value", "Details", "Code"]);
 
     await page.goto(await harness.url("/secret/narrow/closed"));
     await page.getByText("You may not see this secret").waitFor();

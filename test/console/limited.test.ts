@@ -4,7 +4,7 @@ import { before, it } from "mocha";
 import type { Page } from "playwright-core";
 import { button, link } from "./actions.ts";
 import { describeConsole, screenshot } from "./browser.ts";
-import { dialogOf, shown } from "./steps.ts";
+import { dialogOf, shown, watchCalls } from "./steps.ts";
 
 function allow(actions: string, prefix?: string): object {
   const Action = actions
@@ -83,6 +83,7 @@ describeConsole("the console of a limited user", (harness) => {
     await page.getByRole("checkbox", { name: "Select all secrets" }).check();
     await shown(page, "You may not tag or delete this selection.");
     assert.equal(await page.getByRole("link", { name: "Create secret" }).count(), 0);
+    assert.equal(await page.getByRole("tab", { name: "Access" }).count(), 0);
 
     await page.goto(await harness.url("/secrets?folder=team/dev/&tab=secrets"));
     await link(page, "a").waitFor();
@@ -154,6 +155,40 @@ describeConsole("the console of a limited user", (harness) => {
     await shown(page, "Ask an administrator for access to a folder.");
     await screenshot(page, "newcomer");
     assert.deepEqual(await denialsOf("user/team-newcomer"), []);
+  });
+
+  it("offers a screen only once there is something to see or do in it", async () => {
+    const token = await harness.createUser("team-idle");
+    const page = await harness.open("/secrets", { token });
+    const settle = watchCalls(page);
+    const entries = async (last: string): Promise<string[]> => {
+      await page.reload();
+      const links = page.getByRole("navigation", { name: "Screens" }).getByRole("link");
+      await links.filter({ hasText: last }).waitFor();
+      await settle();
+      return links.allTextContents();
+    };
+    assert.deepEqual(await entries("Secrets"), ["Secrets"]);
+
+    const terms = { prefix: "idle/", level: "list" };
+    await harness.client.createSecret({ name: "idle/KEY", secretString: "x" });
+    await harness.client.putGrant({ ...terms, holder: "user/team-idle" });
+    const requester = harness.clientFor({ token: await harness.createUser("team-asking") });
+    await harness.client.putApprovalRule({
+      ...terms,
+      approvers: ["user/team-idle"],
+      requesters: ["user/team-asking"],
+    });
+    assert.deepEqual(await entries("Proposals"), ["Secrets", "Proposals"]);
+
+    await requester.requestAccess({ ...terms, reason: "Curious", durationSeconds: 900 });
+    await harness.client.rotateSecret({ secretId: "idle/KEY", rotationLambdaArn: "random-value" });
+    assert.deepEqual(await entries("Rotation"), [
+      "Secrets",
+      "Proposals",
+      "People and access",
+      "Rotation",
+    ]);
   });
 
   it("links a denial to its explanation only for those who may read it", async () => {

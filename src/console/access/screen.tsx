@@ -9,6 +9,8 @@ import { useCan } from "../ui/can.ts";
 import { withQuery } from "../ui/links.ts";
 import { Page, PermittedPage } from "../ui/page.tsx";
 import { PermittedTabs } from "../ui/permitted-tabs.tsx";
+import { Loading } from "../ui/states.tsx";
+import { useHasRequests } from "../ui/useful.ts";
 import { DecisionPage, Simulator } from "./decisions.tsx";
 import { GroupPage, Groups } from "./groups.tsx";
 import { NewPolicyPage, Policies, PolicyPage } from "./policies.tsx";
@@ -19,6 +21,9 @@ const tabs = [
   { id: "requests", label: "Requests", needs: "ListAccessRequests", content: <Requests /> },
   { id: "people", label: "People", needs: "ListPeople", content: <People /> },
   { id: "team", label: "Team", needs: "SetSingleSignOn", content: <Team /> },
+] as const;
+
+const advanced = [
   { id: "principals", label: "Principals", needs: "ListPrincipals", content: <Principals /> },
   { id: "groups", label: "Groups", needs: "ListGroups", content: <Groups /> },
   { id: "policies", label: "Policies", needs: "ListPolicies", content: <Policies /> },
@@ -36,6 +41,7 @@ export function Screen(): ReactNode {
   const [, first] = pathname.split("/");
   const query = Object.fromEntries(new URLSearchParams(search));
   const mayListPeople = useCan("ListPeople");
+  const hasRequests = useHasRequests();
   if (first === "people" && query["who"]) {
     return (
       <PermittedPage title="People" if={mayListPeople} to="list people">
@@ -47,9 +53,21 @@ export function Screen(): ReactNode {
   if (first !== "access") {
     return <Navigate to={withQuery("/access", { ...query, tab: first })} replace />;
   }
+  const offered = [
+    // A link to one request still says that the user may not see it.
+    ...tabs.map((tab) => ({
+      ...tab,
+      isHidden: tab.id === "requests" && !hasRequests && !query["id"],
+    })),
+    ...advanced.map((tab) => ({ ...tab, isAdvanced: true })),
+  ];
   const lists = (
     <Page title="People and access">
-      <PermittedTabs tabs={tabs} initial="principals" />
+      {hasRequests === undefined ? (
+        <Loading />
+      ) : (
+        <PermittedTabs tabs={offered} initial="principals" />
+      )}
     </Page>
   );
   return (

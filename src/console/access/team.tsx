@@ -1,10 +1,12 @@
 // What a lead sets up for a team: single sign-on, administrators, grants, rules and a CI token.
 import SpaceBetween from "@cloudscape-design/components/space-between";
-import type { ReactNode } from "react";
+import { useState, type ReactNode } from "react";
 import { neverImplied } from "../../contract/action-sets.ts";
 import { call } from "../api.ts";
 import { FolderAccess } from "../grants/folder-access.tsx";
 import { levelField, targetField } from "../grants/grant-fields.ts";
+import { Sources } from "../grants/sources.tsx";
+import { useWarnings } from "../grants/warnings.tsx";
 import type { Session } from "../sign-in/session.ts";
 import { codeOf } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
@@ -147,6 +149,8 @@ function Administrators({ session: { sso = [] } }: { readonly session: Session }
 }
 
 function CiToken(): ReactNode {
+  const [alerts, onWarnings] = useWarnings();
+  const [alsoOpens, setAlsoOpens] = useState<readonly string[]>();
   return (
     <ChangeButton
       operation="CreateToken"
@@ -161,7 +165,9 @@ function CiToken(): ReactNode {
         const principal = `user/${name.trim()}`;
         await call("CreatePrincipal", { principal });
         try {
-          await call("PutGrant", { holder: principal, prefix: prefix.trim(), level });
+          const made = await call("PutGrant", { holder: principal, prefix: prefix.trim(), level });
+          onWarnings(made.warnings, made.missingShares);
+          setAlsoOpens(made.grant?.alsoOpens);
         } catch (error) {
           // So that the corrected form can be sent again.
           await call("DeletePrincipal", { principal });
@@ -170,12 +176,16 @@ function CiToken(): ReactNode {
         return { principal, lifetimeSeconds: lifetimeOf(days) };
       }}
       result={({ token }) => (
-        <ShownOnce
-          values={{
-            HOLDFAST_TOKEN: token,
-            "First step of the pipeline": `printenv HOLDFAST_TOKEN | ${commandLine("login", location.origin, { tokenStdin: true })}`,
-          }}
-        />
+        <SpaceBetween size="m">
+          <ShownOnce
+            values={{
+              HOLDFAST_TOKEN: token,
+              "First step of the pipeline": `printenv HOLDFAST_TOKEN | ${commandLine("login", location.origin, { tokenStdin: true })}`,
+            }}
+          />
+          <Sources alsoOpens={alsoOpens} />
+          {alerts}
+        </SpaceBetween>
       )}
     />
   );

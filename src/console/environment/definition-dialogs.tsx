@@ -16,22 +16,39 @@ import {
   defaultOffline,
   definitionText,
   parseDefinition,
+  type Definition,
 } from "../../contract/environment/definition.ts";
 import { foldersIn, type LoadedFolder } from "../../contract/environment/load.ts";
+import {
+  endShare,
+  obsoleteShares,
+  sharesAround,
+  sharesNeededBy,
+  unshareCommand,
+  type Share,
+} from "../../contract/environment/shares.ts";
 import { usualEnvironments } from "../../contract/environment/stages.ts";
 import { variablesOf } from "../../contract/environment/variables.ts";
 import { call } from "../api.ts";
+import { shareText, useShareOffer } from "../grants/share-offer.tsx";
 import { codeOf, queryClient, read } from "../ui/calls.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { TextField } from "../ui/fields.tsx";
 import { unlessEmpty } from "../ui/form.tsx";
-import { notify } from "../ui/notifications.tsx";
+import { notify, notifyError } from "../ui/notifications.tsx";
 import { ErrorAlert } from "../ui/states.tsx";
-import { reader } from "../ui/reader.ts";
+import { reader, sharer } from "../ui/reader.ts";
 import { lastPart } from "./inside.ts";
 import { folderProblem } from "./name-button.tsx";
 
-interface Plan extends Pick<DefinitionPlan, "changes" | "remarks"> {
+interface ShareChanges {
+  /** The shares that the environment's readers will lack. */
+  readonly missing?: readonly Share[];
+  /** The shares that the environment will no longer need. */
+  readonly obsolete?: Awaited<ReturnType<typeof obsoleteShares>>;
+}
+
+interface Plan extends Pick<DefinitionPlan, "changes" | "remarks">, ShareChanges {
   readonly success: string;
   readonly onDone?: () => void;
 }
@@ -43,7 +60,7 @@ interface PlanProps extends Omit<ComponentProps<typeof Dialog>, "onConfirm"> {
   readonly plan: () => Promise<Plan | string>;
 }
 
-interface Attempt {
+interface Attempt extends ShareChanges {
   readonly input: string;
   readonly problem?: string;
   readonly remarks?: readonly string[];
@@ -51,12 +68,51 @@ interface Attempt {
   readonly isForced?: boolean;
 }
 
-/** Applies a plan immediately, unless it has remarks that the user has not seen. */
+function questionsIn({ remarks = [], missing = [], obsolete = [] }: Attempt): string[] {
+  return [...remarks, ...[...missing, ...obsolete].map(shareText)];
+}
+
+function useEndOffer({ obsolete = [] }: ShareChanges): {
+  inputs: ReactNode;
+  end: (plan: Plan) => Promise<void>;
+} {
+  const [choices, setChoices] = useState<Readonly<Record<string, boolean>>>({});
+  const inputs = obsolete.map((each) =>
+    each.mayEnd ? (
+      <Checkbox
+        key={shareText(each)}
+        checked={choices[shareText(each)] === true}
+        onChange={({ detail }) => {
+          setChoices({ ...choices, [shareText(each)]: detail.checked });
+        }}
+      >
+        Stop sharing {shareText(each)}
+      </Checkbox>
+    ) : (
+      <div key={shareText(each)} className="wrap">
+        {each.source} stays shared. To end that, its manager runs: {unshareCommand(each)}
+      </div>
+    ),
+  );
+  const end = async (plan: Plan): Promise<void> => {
+    for (const share of plan.obsolete?.filter((each) => choices[shareText(each)]) ?? []) {
+      notify(
+        [`Stopped sharing ${shareText(share)}.`, ...(await endShare(sharer, share))].join(" "),
+      );
+    }
+  };
+  return { inputs, end };
+}
+
+/** Applies a plan immediately, unless it has remarks or offers that the user has not seen. */
 function PlanDialog({ input, plan, children, ...dialog }: PlanProps): ReactNode {
   const [last, setLast] = useState<Attempt>();
   const [isPending, setPending] = useState(false);
   const attempt = last?.input === input ? last : { input };
   const { problem, remarks = [], error, isForced = false } = attempt;
+  const asked = questionsIn(attempt);
+  const offer = useShareOffer(attempt.missing ?? [], "unchecked");
+  const ending = useEndOffer(attempt);
   const apply = async (): Promise<Attempt> => {
     const planned = await plan();
     if (typeof planned === "string") return { input, problem: planned };
@@ -70,10 +126,11 @@ function PlanDialog({ input, plan, children, ...dialog }: PlanProps): ReactNode 
       if (hidden > 0) {
         all.push(`Environments that this affects, and that you may not see: ${hidden}.`);
       }
-      if (all.some((each) => !remarks.includes(each))) {
-        return { ...(isForced && attempt), input, remarks: all };
-      }
-      await call("ChangeSecrets", request);
+      const next = { ...(isForced && attempt), ...planned, input, remarks: all };
+      if (questionsIn(next).some((each) => !asked.includes(each))) return next;
+      await offer.share(() => call("ChangeSecrets", request));
+      // The change is saved, so the dialog closes even if a share remains.
+      await ending.end(planned).catch(notifyError);
     }
     notify(planned.success);
     dialog.onDismiss();
@@ -89,8 +146,8 @@ function PlanDialog({ input, plan, children, ...dialog }: PlanProps): ReactNode 
   return (
     <Dialog
       {...dialog}
-      action={remarks.length > 0 ? "Confirm" : dialog.action}
-      change={{ isPending, error: null }}
+      action={asked.length > 0 ? "Confirm" : dialog.action}
+      change={{ isPending: isPending || offer.isLoading, error: null }}
       onConfirm={() => void submit()}
     >
       <SpaceBetween size="m">{children}</SpaceBetween>
@@ -101,6 +158,8 @@ function PlanDialog({ input, plan, children, ...dialog }: PlanProps): ReactNode 
           </Alert>
         </div>
       )}
+      {offer.inputs}
+      {ending.inputs}
       {error !== undefined && <ErrorAlert error={error} />}
       {codeOf(error) === "environments_broken" && (
         <Checkbox
@@ -143,10 +202,11 @@ export function ApplicationDialog(props: {
         [`${folder}${name}/`, { ...emptyDefinition, offline: defaultOffline(name) }] as const,
     );
     const changes = await firstDefinitions(reader, new Map(wanted));
+    const around = await Promise.all(wanted.map(([home]) => sharesAround(sharer, home)));
     const isPlain = typeof changes === "string";
     return {
       changes: isPlain ? [] : changes,
-      remarks: [],
+      remarks: [...new Set(around.flat())],
       success: isPlain
         ? `No definitions were made, so an environment exists once it has a variable. ${changes}`
         : `Created ${folder}.`,
@@ -212,7 +272,24 @@ async function planOf(target: DefineProps["target"], form: Form): Promise<Plan |
     return { changes: [], remarks: [], success: `Nothing to change in ${home}.` };
   }
   const success = `${definition ? "Updated" : "Defined"} ${home}, which includes ${wanted.include.join(", ") || "nothing"}.`;
-  return { ...(await planDefinition(subject, wanted)), success };
+  return { ...(await planWithShares(subject, wanted)), success };
+}
+
+async function planWithShares(
+  subject: Subject,
+  wanted: Definition,
+): Promise<Omit<Plan, "success">> {
+  const { home, definition } = subject;
+  const { changes, remarks } = await planDefinition(subject, wanted);
+  const { missing } = await sharesNeededBy(sharer, home, changes);
+  return definition
+    ? {
+        changes,
+        missing,
+        remarks,
+        obsolete: await obsoleteShares(sharer, home, definition, wanted),
+      }
+    : { changes, missing, remarks: [...remarks, ...(await sharesAround(sharer, home))] };
 }
 
 export function DefineDialog({ target, base, offered, onClose }: DefineProps): ReactNode {
@@ -301,7 +378,7 @@ export function DeleteDialog(props: {
   readonly onDeleted: () => void;
   readonly onClose: () => void;
 }): ReactNode {
-  const { prefix } = props.column;
+  const { prefix, definition = emptyDefinition } = props.column;
   const deletion = planDeletion(subjectOf(props.column));
   const { changes = [], leased = [] } = "problem" in deletion ? {} : deletion;
   const plan = { changes, remarks: [], success: `Deleted ${prefix}.`, onDone: props.onDeleted };
@@ -312,7 +389,10 @@ export function DeleteDialog(props: {
       phrase={lastPart(prefix)}
       disabled={"problem" in deletion}
       input={prefix}
-      plan={() => Promise.resolve(plan)}
+      plan={async () => ({
+        ...plan,
+        obsolete: await obsoleteShares(sharer, prefix, definition, undefined),
+      })}
       onDismiss={props.onClose}
     >
       {"problem" in deletion ? (

@@ -7,19 +7,23 @@ import { useQueries } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { batchLimits } from "../../contract/batch-limits.ts";
 import { changesFor, type Plan, type Step } from "../../contract/environment/changes.ts";
+import { definitionName } from "../../contract/environment/definition.ts";
 import {
   outsideReferences,
   withOutsideChecked,
   withUses,
   type Presence,
 } from "../../contract/environment/outside.ts";
+import { sharesNeededBy } from "../../contract/environment/shares.ts";
 import { isSetting } from "../../contract/environment/variables.ts";
-import type { ResponseOf } from "../api.ts";
+import { call, type ResponseOf } from "../api.ts";
+import { useShareOffer, type Offer } from "../grants/share-offer.tsx";
 import { usePropose } from "./propose.tsx";
 import { can } from "../ui/can.ts";
-import { useChange } from "../ui/change.ts";
+import { useTask } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
+import { sharer } from "../ui/reader.ts";
 import { plural } from "../ui/time.tsx";
 import { describeIfFound } from "../values/reveal.ts";
 import { Reach } from "./reach.tsx";
@@ -73,6 +77,7 @@ interface Plans {
   readonly plans: readonly (Plan & Side)[];
   /** The folders of the following steps. */
   readonly later: readonly string[];
+  readonly offer: Offer;
   readonly isChecking: boolean;
 }
 
@@ -97,7 +102,37 @@ function usePlans(sides: readonly Side[]): Plans {
   const saves = proposed.length === 0 || proposed.length < changed.length;
   const plans = saves ? all.filter((plan) => !proposed.includes(plan)) : proposed.slice(0, 1);
   const later = proposed.filter((plan) => !plans.includes(plan)).map(({ prefix }) => prefix);
-  return { plans, later, isChecking: found.some(({ isPending }) => isPending) };
+  const offer = useSourcesOffer(plans);
+  return {
+    plans,
+    later,
+    offer,
+    isChecking: offer.isLoading || found.some(({ isPending }) => isPending),
+  };
+}
+
+/** Offers to share the sources that new references add. A proposal shares nothing. */
+function useSourcesOffer(plans: Plans["plans"]): Offer {
+  const needs = useQueries({
+    queries: plans
+      .filter((plan) => !isProposed(plan))
+      .flatMap(({ prefix, changes }) =>
+        changes
+          .filter(({ name }) => name === definitionName(prefix))
+          .map((definition) => ({
+            // The other changes have values, which must stay out of the cache.
+            queryKey: ["sharesNeededBy", definition],
+            queryFn: () => sharesNeededBy(sharer, prefix, changes),
+            staleTime: "static" as const,
+            gcTime: 0,
+          })),
+      ),
+  });
+  const offer = useShareOffer(
+    needs.flatMap((each) => each.data?.missing ?? []),
+    "unchecked",
+  );
+  return { ...offer, isLoading: [offer, ...needs].some(({ isLoading }) => isLoading) };
 }
 
 interface Props {
@@ -108,7 +143,7 @@ interface Props {
 
 export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
   const { sides, reads } = sheet.store.use();
-  const { plans, later, isChecking } = usePlans(sides);
+  const { plans, later, offer, isChecking } = usePlans(sides);
   const { warnings, isCleared } = useRisks(sheet, plans);
   const steps = plans.flatMap((plan) => plan.steps);
   const count = steps.filter(({ action }) => action !== "cannot").length;
@@ -124,13 +159,11 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
   };
   const proposal = plans.every(isProposed) ? plans[0] : undefined;
   const propose = usePropose(next);
-  const save = useChange("ChangeSecrets", {
-    errors: "inline",
-    onSuccess: (response) => {
-      onSaved(response, count);
-      next();
-    },
-  });
+  const save = useTask();
+  const apply = async (): Promise<void> => {
+    onSaved(await offer.share(() => call("ChangeSecrets", { changes, checkEnvironments })), count);
+    next();
+  };
   const fits = changes.length <= batchLimits.changes;
   const isReady = isCleared && count === steps.length && fits && reads === 0 && !isChecking;
   return (
@@ -142,7 +175,7 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
       change={proposal ? propose : save}
       onConfirm={() => {
         if (proposal) propose.submit(proposal);
-        else void save.run({ changes, checkEnvironments });
+        else void save.run(apply);
       }}
       onDismiss={onDismiss}
     >
@@ -157,6 +190,7 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
       {plans.map((plan) => (
         <Planned key={plan.prefix} sheet={sheet} plan={plan} />
       ))}
+      {offer.inputs}
       {later.length > 0 && (
         <Alert>
           Your changes to {later.join(", ")} stay staged. They need approval, and you propose them

@@ -103,8 +103,8 @@ export function UseDialog({ prefix, onClose }: Props): ReactNode {
   return (
     <Modal visible header="Use this environment" size="large" onDismiss={onClose}>
       <Box variant="p">
-        A program needs read access to <span className="wrap mono">{prefix}</span> and to what it
-        includes or uses.
+        A program needs read access to <span className="wrap mono">{prefix}</span> and, unless that
+        is shared, to what it includes or uses.
       </Box>
       <Loaded query={useSession()}>{(session) => <Tabs tabs={tabsOf(session)} />}</Loaded>
     </Modal>

@@ -9,7 +9,7 @@ import SideNavigation from "@cloudscape-design/components/side-navigation";
 import TopNavigation from "@cloudscape-design/components/top-navigation";
 import { Suspense, useEffect, useState, type ReactNode, type SetStateAction } from "react";
 import { Outlet, useLocation, useNavigate } from "react-router";
-import { signOut } from "../api.ts";
+import { signOut, type Operation } from "../api.ts";
 import { useHasProposals, usePendingProposals } from "../proposals/pending.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan, useCanEach, useChecks } from "../ui/can.ts";
@@ -18,6 +18,7 @@ import { notifications, notifyError } from "../ui/notifications.tsx";
 import { breadcrumbs } from "../ui/page.tsx";
 import { Loading } from "../ui/states.tsx";
 import { UnsavedWarning } from "../ui/unsaved.tsx";
+import { useHasRequests, useIsUseful } from "../ui/useful.ts";
 import { useWholeList } from "../ui/whole-list.ts";
 import { useLiveChanges } from "./live.ts";
 import { Palette } from "./palette.tsx";
@@ -25,12 +26,23 @@ import { useRegionBanner } from "./region-banner.ts";
 import { pathOf, screens, type ScreenRow } from "./screens.ts";
 import { toggleTheme } from "./theme.ts";
 
+function useOfferedScreens(): readonly ScreenRow[] {
+  const needed = screens.flatMap(({ needs = [] }) => needs);
+  const can = useCanEach([...needed, "ListSecrets", "DescribeSecret"]);
+  const hasPending = Boolean(usePendingProposals().data?.items.length);
+  // The permission for one of these operations is not enough to do anything on its screen.
+  const isUseful: Partial<Record<Operation, boolean>> = {
+    ListAccessRequests: useHasRequests() === true,
+    ListRotations: useIsUseful("ListRotations", {}, [["ListRotationFunctions"]]) === true,
+    ListProposals: useHasProposals() && (hasPending || can("DescribeSecret") === true),
+    GetSecretValue: can("ListSecrets") === true,
+  };
+  const counts = (each: Operation): boolean => can(each) === true && isUseful[each] !== false;
+  return screens.filter(({ title, needs }) => title && (needs?.some(counts) ?? true));
+}
+
 export function Frame(): ReactNode {
-  const can = useCanEach(screens.flatMap(({ needs = [] }) => needs));
-  const hasProposals = useHasProposals();
-  const offered = screens
-    .filter(({ title, needs }) => title && (needs?.some(can) ?? true))
-    .filter((row) => hasProposals || pathOf(row) !== "/proposals");
+  const offered = useOfferedScreens();
   const [isPaletteOpen, setPaletteOpen] = useState(false);
   const messages = [...useRegionBanner(), ...notifications.use()];
   const mayWatch = useCan("ListSecrets");

@@ -21,8 +21,8 @@ export const screens: readonly ScreenRow[] = [
   { path: "/secrets/*", title: "Secrets", load: () => import("../secrets/screen.tsx") },
   { path: "/secret/*", load: () => import("../secret/screen.tsx") },
   { path: "/compare", load: () => import("../compare/screen.tsx") },
-  { path: "/proposals/*", title: "Proposals", load: () => import("../proposals/screen.tsx") },
-  { path: "/scan", title: "Scan", needs: ["ListSecrets"], load: () => import("../scan/screen.tsx") },
+  { path: "/proposals/*", title: "Proposals", needs: ["ListProposals"], load: () => import("../proposals/screen.tsx") },
+  { path: "/scan", title: "Scan", needs: ["GetSecretValue"], load: () => import("../scan/screen.tsx") },
 
   // People and access. The entry opens the first tab that the user may see.
   { path: "/requests", title: "People and access", needs: ["ListAccessRequests", "ListPeople", "SetSingleSignOn", "ListPrincipals", "ListGroups", "ListPolicies", "ListIdentityProviders", "TestAccess"], load: () => import("../access/screen.tsx") },

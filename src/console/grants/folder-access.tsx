@@ -1,43 +1,79 @@
 // A folder's Access tab: the grants on it, above it and below it, and its approval rules.
+import ExpandableSection from "@cloudscape-design/components/expandable-section";
 import SpaceBetween from "@cloudscape-design/components/space-between";
+import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
+import { isUsualEnvironment } from "../../contract/environment/stages.ts";
 import type { ApprovalRuleDescription } from "../../generated/public-contract.ts";
+import { environmentsIn } from "../environment/environments.ts";
+import { insideOf, lastPart, maxColumns } from "../environment/inside.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { useCan } from "../ui/can.ts";
 import type { Field } from "../ui/form.tsx";
 import { holderNamed, HoldersInput } from "../ui/holders.tsx";
 import { shownName } from "../ui/links.ts";
 import { ListPanel } from "../ui/panels.tsx";
-import { Loaded } from "../ui/states.tsx";
+import { Loaded, Loading } from "../ui/states.tsx";
 import { formatDuration } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
 import { durationChoices, folderField, folderResource, levelField } from "./grant-fields.ts";
 import { GrantButton } from "./grant-button.tsx";
 import { GrantsPanel } from "./grants-panel.tsx";
+import { Matrix } from "./matrix.tsx";
+import { Sources } from "./sources.tsx";
+import { useWarnings, type OnWarnings } from "./warnings.tsx";
 
 /** `folder`: empty for every secret. */
 export function FolderAccess({ folder }: { readonly folder: string }): ReactNode {
   const prefix = folder === "" ? "*" : folder;
+  const [alerts, onWarnings] = useWarnings();
   return (
     <SpaceBetween size="l">
       <Grants prefix={prefix} />
-      <Rules prefix={prefix} />
+      {alerts}
+      <Rules prefix={prefix} onWarnings={onWarnings} />
     </SpaceBetween>
   );
 }
 
+/** Returns none for a folder that is no application. */
+async function environmentsOf(folder: string): Promise<readonly string[]> {
+  if (!folder.endsWith("/")) return [];
+  const { main, defined } = await environmentsIn(folder, await insideOf(folder));
+  const isEnvironment = (each: string): boolean =>
+    defined.includes(each) || isUsualEnvironment(lastPart(each));
+  return main.some(isEnvironment) ? main.slice(0, maxColumns) : [];
+}
+
 function Grants({ prefix }: { readonly prefix: string }): ReactNode {
+  const request = { prefix, withEnvironments: prefix.endsWith("/") };
+  const grants = useWholeList("ListGrants", { request });
+  const query = useQuery({ queryKey: ["matrix", prefix], queryFn: () => environmentsOf(prefix) });
+  const { data: environments = [] } = query;
+  if (!query.isFetched) return <Loading />;
   return (
-    <Loaded query={useWholeList("ListGrants", { request: { prefix } })}>
-      {(list) => (
-        <GrantsPanel
-          {...list}
-          description="Yours, and those on folders that you manage. Policies can allow or deny more."
-          action={(onWarnings) => (
-            <GrantButton {...(prefix !== "*" && { prefix })} onWarnings={onWarnings} />
-          )}
-        />
-      )}
+    <Loaded query={grants}>
+      {(list) => {
+        const panel = (
+          <GrantsPanel
+            {...list}
+            description="Yours, and those on folders that you manage. Policies can allow or deny more."
+            action={(onWarnings) => (
+              <GrantButton {...(prefix !== "*" && { prefix })} onWarnings={onWarnings} />
+            )}
+          />
+        );
+        // A matrix of only some grants would show levels that are too low.
+        if (environments.length === 0 || list.isTruncated) return panel;
+        return (
+          <SpaceBetween size="s">
+            <Matrix columns={[prefix, ...environments]} grants={list.items} />
+            <ExpandableSection headerText={`All grants and shares (${list.items.length})`}>
+              {panel}
+            </ExpandableSection>
+          </SpaceBetween>
+        );
+      }}
     </Loaded>
   );
 }
@@ -55,13 +91,13 @@ function holdersIn(text: string): Promise<string[]> {
   );
 }
 
-function SetRule({
-  prefix,
-  rule,
-}: {
+interface RuleProps {
   readonly prefix: string;
   readonly rule?: ApprovalRuleDescription;
-}): ReactNode {
+  readonly onWarnings: OnWarnings;
+}
+
+function SetRule({ prefix, rule, onWarnings }: RuleProps): ReactNode {
   const { level = "read", required = 1, maxSeconds = 28_800, requesters = ["*"] } = rule ?? {};
   const current = { value: String(maxSeconds), label: formatDuration(maxSeconds * 1_000) };
   const durations = [current, ...durationChoices().filter(({ value }) => value !== current.value)];
@@ -104,14 +140,17 @@ function SetRule({
         requesters: await holdersIn(values.requesters),
         breakGlass: await holdersIn(values.breakGlass),
       })}
-      success={({ warnings }) => ["Saved the rule.", ...warnings].join(" ")}
+      success="Saved the rule."
+      onSuccess={({ warnings, missingShares }) => {
+        onWarnings(warnings, missingShares);
+      }}
     >
       It replaces the rule for that level, and cancels its pending requests.
     </ChangeButton>
   );
 }
 
-function Rules({ prefix }: { readonly prefix: string }): ReactNode {
+function Rules({ prefix, onWarnings }: RuleProps): ReactNode {
   const query = useWholeList("ListApprovalRules", { request: { prefix } });
   const maySet = useCan("PutApprovalRule", folderResource(prefix)) === true;
   const names = (holders: readonly string[]): ReactNode => (
@@ -125,11 +164,16 @@ function Rules({ prefix }: { readonly prefix: string }): ReactNode {
           {...list}
           title="Approval rules"
           description="A request follows the rules of the nearest folder that has any."
-          actions={<SetRule prefix={prefix} />}
+          actions={<SetRule prefix={prefix} onWarnings={onWarnings} />}
           textOf={(rule) => `${rule.prefix} ${rule.level}`}
           empty="Nobody can request access to this folder."
           columns={{
-            Folder: (rule) => <span className="unbroken">{rule.prefix}</span>,
+            Folder: (rule) => (
+              <>
+                <span className="unbroken">{rule.prefix}</span>
+                <Sources {...rule} />
+              </>
+            ),
             "Up to": ({ level, maxSeconds = 0 }) =>
               `${level}, ${formatDuration(maxSeconds * 1_000)}`,
             Approvers: ({ approvers, required }) => (
@@ -139,7 +183,7 @@ function Rules({ prefix }: { readonly prefix: string }): ReactNode {
             ),
             Requesters: ({ requesters }) => names(requesters),
             "Break-glass": ({ breakGlass }) => names(breakGlass),
-            Actions: (rule) => <RuleActions {...rule} />,
+            Actions: (rule) => <RuleActions {...{ rule, onWarnings }} />,
           }}
         />
       )}
@@ -147,11 +191,11 @@ function Rules({ prefix }: { readonly prefix: string }): ReactNode {
   );
 }
 
-function RuleActions(rule: ApprovalRuleDescription): ReactNode {
+function RuleActions({ rule, onWarnings }: Required<Omit<RuleProps, "prefix">>): ReactNode {
   const { prefix = "", level = "" } = rule;
   return (
     <>
-      <SetRule prefix={prefix} rule={rule} />
+      <SetRule prefix={prefix} rule={rule} onWarnings={onWarnings} />
       <ChangeButton
         operation="DeleteApprovalRule"
         resource={folderResource(prefix)}

@@ -40,9 +40,11 @@ export function GrantButton(props: {
         level: grant.level,
         durationSeconds: seconds === "0" ? undefined : Number(seconds),
       })}
-      success={({ grant }) => `${shownName(grant?.holder)} may ${grant?.level} ${grant?.prefix}.`}
-      onSuccess={({ warnings }) => {
-        onWarnings(warnings);
+      success={({ grant }) =>
+        `${shownName(grant?.holder)} may ${grant?.level} ${grant?.prefix}.${grant?.alsoOpens.length ? ` This also opens ${grant.alsoOpens.join(", ")}.` : ""}`
+      }
+      onSuccess={({ warnings, missingShares }) => {
+        onWarnings(warnings, missingShares);
       }}
     >
       It replaces the holder's earlier grant on this folder. A temporary grant is added to a

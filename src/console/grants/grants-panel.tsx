@@ -9,6 +9,7 @@ import { ListPanel } from "../ui/panels.tsx";
 import { Secondary } from "../ui/text.tsx";
 import { Time } from "../ui/time.tsx";
 import type { WholeList } from "../ui/whole-list.ts";
+import { sharesLackedBy, Sources } from "./sources.tsx";
 import { useWarnings, type OnWarnings } from "./warnings.tsx";
 import { exceptionsNote, folderResource } from "./grant-fields.ts";
 
@@ -32,10 +33,11 @@ export function GrantsPanel({ action, items, ...list }: GrantsPanelProps): React
         columns={{
           Holder: ({ holder = "" }) => <HolderName holder={holder} />,
           Level: ({ level }) => level,
-          Folder: ({ prefix, hasExceptions }) => (
+          Folder: (grant) => (
             <>
-              <span className="wrap">{prefix}</span>
-              {hasExceptions && <Secondary>{exceptionsNote}</Secondary>}
+              <span className="wrap">{grant.prefix}</span>
+              {grant.hasExceptions && <Secondary>{exceptionsNote}</Secondary>}
+              <Sources alsoOpens={grant.alsoOpens} missingShares={sharesLackedBy(grant)} />
             </>
           ),
           Expires: ({ expiresDate }) => <Time at={expiresDate} />,

@@ -8,9 +8,23 @@ import type { InputProps } from "../ui/form.tsx";
 import { NameInput } from "../ui/name-inputs.tsx";
 import { formatDuration } from "../ui/time.tsx";
 import { durationChoices, exceptionsNote, levelField, targetField } from "./grant-fields.ts";
+import { sourcesIn } from "./share-offer.tsx";
 
 export function accessOf({ level, prefix, durationSeconds = 0 }: AccessRequestDescription): string {
   return `${level} ${prefix} for ${formatDuration(durationSeconds * 1_000)}`;
+}
+
+function outcomeOf(request: AccessRequestDescription): string {
+  const { breakGlass, hasExceptions, state, alsoOpens, missingShares } = request;
+  const sentences = [
+    breakGlass
+      ? `You broke the glass, and have ${accessOf(request)}.`
+      : `Your request is ${state}.`,
+    breakGlass && hasExceptions && `${exceptionsNote}.`,
+    alsoOpens.length > 0 && `It also opens ${alsoOpens.join(", ")}.`,
+    missingShares.length > 0 && `It lacks ${sourcesIn(missingShares)}.`,
+  ];
+  return sentences.filter(Boolean).join(" ");
 }
 
 function RequestableInput(props: InputProps): ReactNode {
@@ -52,11 +66,7 @@ export function RequestButton({ prefix: initial, variant = "inline-link" }: Prop
         durationSeconds: Number(seconds),
         breakGlass: breakGlass === "on",
       })}
-      success={({ request }) =>
-        request?.breakGlass === true
-          ? `You broke the glass, and have ${accessOf(request)}. ${request.hasExceptions ? `${exceptionsNote}.` : ""}`
-          : `Your request is ${request?.state}.`
-      }
+      success={({ request }) => (request ? outcomeOf(request) : "")}
     />
   );
 }

@@ -15,6 +15,7 @@ import { Loaded } from "../ui/states.tsx";
 import { formatDuration, Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
 import { durationChoices, exceptionsNote } from "./grant-fields.ts";
+import { Sources } from "./sources.tsx";
 import { useWarnings, type OnWarnings } from "./warnings.tsx";
 import { accessOf, RequestButton } from "./request-button.tsx";
 
@@ -63,6 +64,7 @@ export function Requests(): ReactNode {
                 <>
                   <span className="wrap">{accessOf(each)}</span>
                   {each.hasExceptions && <Secondary>{exceptionsNote}</Secondary>}
+                  <Sources {...each} />
                   <Secondary>Reason: {each.reason}</Secondary>
                 </>
               ),
@@ -172,6 +174,7 @@ function RequestActions(props: {
         success={(response) => `Approved. The request is ${response.request?.state}.`}
       >
         Reason: {reason}
+        <Sources {...request} />
       </ChangeButton>
       <ChangeButton
         {...common}

@@ -1,16 +1,28 @@
-// The warnings that a change of grants returns.
+// The warnings that a change of grants returns, and the offer of the shares that it lacks.
 import Alert from "@cloudscape-design/components/alert";
-import { useState, type ReactNode } from "react";
+import { lazy, Suspense, useState, type ReactNode } from "react";
+import type { MissingShare } from "../../generated/public-contract.ts";
 
-export type OnWarnings = (warnings: readonly string[]) => void;
+const ShareAlert = lazy(async () => ({ default: (await import("./share-offer.tsx")).ShareAlert }));
+
+export type OnWarnings = (warnings: readonly string[], missing?: readonly MissingShare[]) => void;
 
 /** They stay until the next change, because they have commands to copy. */
 export function useWarnings(): readonly [alerts: ReactNode, OnWarnings] {
-  const [warnings, setWarnings] = useState<readonly string[]>([]);
-  const alerts = warnings.map((warning) => (
-    <Alert key={warning} type="warning">
-      <span className="wrap">{warning}</span>
-    </Alert>
-  ));
-  return [alerts, setWarnings];
+  const [alerts, setAlerts] = useState<readonly ReactNode[]>([]);
+  const onWarnings: OnWarnings = (warnings, missing = []) => {
+    setAlerts([
+      ...warnings.map((warning) => (
+        <Alert key={warning} type="warning">
+          <span className="wrap">{warning}</span>
+        </Alert>
+      )),
+      missing.length > 0 && (
+        <Suspense key={crypto.randomUUID()}>
+          <ShareAlert shares={missing} />
+        </Suspense>
+      ),
+    ]);
+  };
+  return [alerts, onWarnings];
 }

@@ -90,13 +90,26 @@ function SecretPage({ name }: { readonly name: string }): ReactNode {
 function SecretTabs({ secret }: SecretProps): ReactNode {
   const [chosen, choose] = useParameter("tab");
   const can = useCanEach(
-    tabs.flatMap(([, , needs]) => needs ?? []),
+    [
+      ...tabs.flatMap(([, , needs]) => needs ?? []),
+      "RotateSecret",
+      "ReplicateSecretToRegions",
+      "TagResource",
+    ],
     secret.name,
   );
   const hidden = secret.isLeased ? ["Versions", "Rotation"] : ["Leases"];
+  // An empty tab is offered only to a user who may fill it.
+  const isEmpty: Readonly<Record<string, boolean>> = {
+    rotation: secret.rotationEnabled === undefined && !can("RotateSecret"),
+    replicas:
+      !secret.isReplica && !secret.replicationStatus?.length && !can("ReplicateSecretToRegions"),
+    tags: !secret.tags?.length && !can("TagResource"),
+  };
   const offered = tabs
     .filter(([label]) => !hidden.includes(label))
     .map(([label, Tab, needs]) => ({ id: label.toLowerCase(), label, Tab, needs }))
+    .filter(({ id }) => !isEmpty[id] || id === chosen)
     .filter(({ id, needs }) => needs === undefined || (can(needs) ?? id === chosen))
     .map(({ id, label, Tab, needs }) => ({
       id,

@@ -15,6 +15,7 @@ import { Page } from "../ui/page.tsx";
 import { PermittedTabs, type Tab } from "../ui/permitted-tabs.tsx";
 import { Empty, Loaded, RequestAccessLink } from "../ui/states.tsx";
 import { hasUnsaved } from "../ui/unsaved.tsx";
+import { useIsUseful } from "../ui/useful.ts";
 import { crumbsAbove, useMayCreateIn } from "../ui/folders.ts";
 
 const Activity = lazy(async () => ({ default: (await import("../activity/tab.tsx")).ActivityTab }));
@@ -81,13 +82,17 @@ function Folder(props: {
     listParameters.some((name) => parameters.has(name)) ? "secrets" : undefined,
   );
   const names = parameters.get("environments")?.split(",").slice(0, maxColumns) ?? [];
+  const hasGrants = parameters.get("tab") === "access";
+  const hasAccess = useIsUseful("ListGrants", { prefix: folder || "*" }, [
+    ["PutGrant"],
+    ["RequestAccess"],
+  ]);
   const tabs = tabsOf(
     folder,
     names.filter((name) => folderProblem(name) === false),
-  );
+  ).filter(({ id }) => id !== "access" || hasGrants || hasAccess);
   const to = (path: string): string => href(withQuery(path, { folder }));
   const crumbs = crumbsAbove(folder);
-  const hasGrants = parameters.get("tab") === "access";
   const actions = (
     <>
       {mayList && <Button href={to("/secrets/deleted")}>Deleted</Button>}

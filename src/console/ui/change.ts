@@ -24,17 +24,13 @@ export interface Change<Op extends Operation> {
   readonly reset: () => void;
 }
 
-/** Refetches everything on screen, after a failure too: its outcome may be unknown. */
 export function useChange<Op extends Operation>(
   operation: Op,
   { success, onSuccess, errors = "notify" }: ChangeOptions<Op> = {},
 ): Change<Op> {
-  const [isPending, setPending] = useState(false);
-  const [error, setError] = useState<Error | null>(null);
-  const run = async (pending: Pending<Op>): Promise<ResponseOf<Op> | undefined> => {
-    setPending(true);
-    setError(null);
-    try {
+  const task = useTask(errors);
+  const run: Change<Op>["run"] = (pending) =>
+    task.run(async (): Promise<ResponseOf<Op>> => {
       const request = await pending;
       const response = await call(operation, request);
       if (success !== undefined) {
@@ -42,6 +38,24 @@ export function useChange<Op extends Operation>(
       }
       onSuccess?.(response, request);
       return response;
+    });
+  return { ...task, run };
+}
+
+/** A change that takes any number of calls. */
+interface Task extends Omit<Change<Operation>, "run"> {
+  readonly run: <Result>(calls: () => Promise<Result>) => Promise<Result | undefined>;
+}
+
+/** Refetches everything on screen, after a failure too: its outcome may be unknown. */
+export function useTask(errors: "notify" | "inline" = "inline"): Task {
+  const [isPending, setPending] = useState(false);
+  const [error, setError] = useState<Error | null>(null);
+  const run: Task["run"] = async (calls) => {
+    setPending(true);
+    setError(null);
+    try {
+      return await calls();
     } catch (failure) {
       setError(failure as Error);
       if (errors === "notify") notifyError(failure);

@@ -62,10 +62,11 @@ function useSuggestions(): readonly Suggestion[] {
 
 interface SuggestProps extends InputProps {
   readonly suggestions: readonly Suggestion[];
+  readonly ariaLabel?: string;
   readonly onDone?: (value: string) => void;
 }
 
-function Suggest({ suggestions, value, onChange, onDone }: SuggestProps): ReactNode {
+function Suggest({ suggestions, value, onChange, onDone, ...label }: SuggestProps): ReactNode {
   const matches = suggestions.filter((each) =>
     `${each.value} ${each.description ?? ""}`.toLowerCase().includes(value.toLowerCase()),
   );
@@ -73,6 +74,7 @@ function Suggest({ suggestions, value, onChange, onDone }: SuggestProps): ReactN
   const isComplete = matches.every((each) => each.value.replace(/^[^:/]+:\w+\//, "") === value);
   return (
     <Autosuggest
+      {...label}
       value={value}
       options={isComplete ? [] : matches.slice(0, maxSuggested)}
       placeholder="Type a group's name or an address"
@@ -88,7 +90,7 @@ function Suggest({ suggestions, value, onChange, onDone }: SuggestProps): ReactN
 }
 
 /** Anyone who can hold a grant. */
-export function HolderInput(props: InputProps): ReactNode {
+export function HolderInput(props: Omit<SuggestProps, "suggestions">): ReactNode {
   return <Suggest {...props} suggestions={useSuggestions()} />;
 }
 

@@ -12,6 +12,10 @@ export interface Tab {
   readonly label: string;
   readonly needs: Operation;
   readonly content: ReactNode;
+  /** The user may load it, but would find nothing to see or do. */
+  readonly isHidden?: boolean;
+  /** It is in a second row, under the tab "Advanced". */
+  readonly isAdvanced?: boolean;
 }
 
 interface Props {
@@ -27,25 +31,33 @@ export function PermittedTabs({ tabs, initial = tabs[0]?.id }: Props): ReactNode
   const wanted = parameters.get("tab") ?? initial;
   // Unsaved edits stay on screen when the permission ends.
   const permitted = tabs.filter(
-    ({ id, needs }) => can(needs) === true || (id === wanted && hasUnsaved()),
+    ({ id, needs, isHidden }) =>
+      (can(needs) === true && !isHidden) || (id === wanted && hasUnsaved()),
   );
   const active = permitted.find(({ id }) => id === wanted) ?? permitted[0];
   if (active === undefined) {
     return (
-      <Empty title="Nothing to show">Your policies allow none of the listings on this page.</Empty>
+      <Empty title="Nothing to show">There is nothing on this page that you may see or do.</Empty>
     );
   }
-  return (
+  const advanced = permitted.filter(({ isAdvanced }) => isAdvanced);
+  const [first] = advanced;
+  const row = (shown: readonly Tab[]): ReactNode => (
     <Tabs
-      tabs={permitted.map((tab) => ({
+      tabs={shown.map((tab) => ({
         ...tab,
         content: <Suspense fallback={<Loading />}>{tab.content}</Suspense>,
       }))}
-      activeTabId={active.id}
+      activeTabId={shown.includes(active) ? active.id : "advanced"}
       onChange={({ detail }) => {
         const folder = parameters.get("folder");
-        setParameters({ ...(folder !== null && { folder }), tab: detail.activeTabId });
+        const tab = detail.activeTabId === "advanced" && first ? first.id : detail.activeTabId;
+        setParameters({ ...(folder !== null && { folder }), tab });
       }}
     />
   );
+  return row([
+    ...permitted.filter(({ isAdvanced }) => !isAdvanced),
+    ...(first ? [{ ...first, id: "advanced", label: "Advanced", content: row(advanced) }] : []),
+  ]);
 }

@@ -1,5 +1,7 @@
 // The calls that the shared rules of environments make, through the console.
 import type { Reader } from "../../contract/environment/defined.ts";
+import type { planShares } from "../../contract/environment/shares.ts";
+import { call } from "../api.ts";
 import { read } from "./calls.ts";
 
 export const reader: Reader = {
@@ -8,4 +10,12 @@ export const reader: Reader = {
   getEnvironment: (request = {}) => read("GetEnvironment", request),
   listEnvironments: (request = {}) => read("ListEnvironments", request),
   listSecretAccess: (request) => read("ListSecretAccess", request),
+};
+
+export const sharer: Parameters<typeof planShares>[0] = {
+  ...reader,
+  changeSecrets: (request = {}) => call("ChangeSecrets", request),
+  listGrants: (request = {}) => read("ListGrants", request),
+  putGrant: (request) => call("PutGrant", request),
+  deleteGrant: (request) => call("DeleteGrant", request),
 };

@@ -16,6 +16,7 @@ const listings = {
   ListProposals: ["proposals", "nextToken", "nextToken"],
   ListPeople: ["people", "nextToken", "nextToken"],
   ListLeases: ["leases", "nextToken", "nextToken"],
+  ListRotations: ["rotations", "nextToken", "nextToken"],
   ListKeys: ["keys", "nextMarker", "marker"],
   ListOrphans: ["orphans", "next", "after"],
 } as const;

@@ -1,0 +1,198 @@
+// An application's grants as holders by environments. Changes are staged until they are saved.
+import Button from "@cloudscape-design/components/button";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import StatusIndicator from "@cloudscape-design/components/status-indicator";
+import { useState, type CSSProperties, type ReactNode } from "react";
+import { folderOfReaders } from "../../contract/share-holders.ts";
+import type { GrantDescription } from "../../generated/public-contract.ts";
+import { call } from "../api.ts";
+import "../environment/grid.css";
+import { lastPart } from "../environment/inside.ts";
+import { useChecks } from "../ui/can.ts";
+import { useTask } from "../ui/change.ts";
+import { HolderInput, HolderName, holderNamed } from "../ui/holders.tsx";
+import { shownName } from "../ui/links.ts";
+import { notify } from "../ui/notifications.tsx";
+import { ErrorAlert } from "../ui/states.tsx";
+import { Secondary } from "../ui/text.tsx";
+import { plural } from "../ui/time.tsx";
+import { useUnsaved } from "../ui/unsaved.tsx";
+import { Cell, contains } from "./matrix-cell.tsx";
+import "./matrix.css";
+import { ShareButton } from "./share-offer.tsx";
+import { sharesLackedBy } from "./sources.tsx";
+import { useWarnings } from "./warnings.tsx";
+
+/** A holder, or the index of a row that the user has added. */
+type Row = string | number;
+
+interface Edit {
+  readonly row: Row;
+  readonly prefix: string;
+  /** A level, or `revoke`. */
+  readonly level: string;
+}
+
+interface Draft {
+  /** The names that are typed into the added rows. */
+  readonly added: readonly string[];
+  readonly edits: readonly Edit[];
+}
+
+const emptyDraft: Draft = { added: [], edits: [] };
+
+interface Props {
+  /** The application's folder, and then its environments. */
+  readonly columns: readonly string[];
+  readonly grants: readonly GrantDescription[];
+}
+
+function nameOf(row: Row, { added }: Draft): string {
+  return typeof row === "string" ? row : (added[row] ?? "").trim();
+}
+
+export function Matrix({ columns, grants: all }: Props): ReactNode {
+  const grants = all.filter(({ holder = "" }) => folderOfReaders(holder) === undefined);
+  const [draft, setDraft] = useState(emptyDraft);
+  const [alerts, onWarnings] = useWarnings();
+  const { run, isPending, error, reset } = useTask();
+  const mayGrant = useChecks(columns.map((prefix) => ["PutGrant", prefix])).includes(true);
+  const { added, edits } = draft;
+  useUnsaved(edits.length > 0 ? "unsaved" : "none");
+  const discard = (): void => {
+    setDraft(emptyDraft);
+    reset();
+  };
+  const save = async (): Promise<void> => {
+    const warnings = new Set<string>();
+    // Revocations go last, so that a holder whose grant moves is never without access.
+    const isLast = ({ level }: Edit): number => Number(level === "revoke");
+    const ordered = edits.toSorted((one, other) => isLast(one) - isLast(other));
+    for (const [at, { row, prefix, level }] of ordered.entries()) {
+      const holder = await holderNamed(nameOf(row, draft));
+      const response = await (level === "revoke"
+        ? call("DeleteGrant", { holder, prefix })
+        : call("PutGrant", { holder, prefix, level }));
+      for (const each of response.warnings) warnings.add(each);
+      onWarnings([...warnings]);
+      setDraft({ added, edits: ordered.slice(at + 1) });
+    }
+    notify(`Saved ${plural(edits.length, "change")}.`);
+    discard();
+  };
+  return (
+    <SpaceBetween size="s">
+      {alerts}
+      {error && <ErrorAlert error={error} />}
+      {error && <div>The highlighted cells are not saved.</div>}
+      <div className="row">
+        {mayGrant && (
+          <Button
+            disabled={isPending}
+            onClick={() => {
+              setDraft({ edits, added: [...added, ""] });
+            }}
+          >
+            Add holder
+          </Button>
+        )}
+        <ShareAll grants={grants} />
+        <span className="grow" />
+        {edits.length + added.length > 0 && (
+          <>
+            <Button variant="link" disabled={isPending} onClick={discard}>
+              Discard
+            </Button>
+            <Button
+              variant="primary"
+              loading={isPending}
+              disabled={edits.length === 0 || edits.some(({ row }) => nameOf(row, draft) === "")}
+              onClick={() => void run(save)}
+            >
+              Save {plural(edits.length, "change")}
+            </Button>
+          </>
+        )}
+      </div>
+      <div className="grid matrix" role="region" aria-label="Access" tabIndex={0} inert={isPending}>
+        <Table {...{ columns, grants, draft }} onDraft={setDraft} />
+      </div>
+      <Secondary>
+        {mayGrant && "Select a level to change it. "}These are the grants that you may see. Policies
+        can allow or deny more.
+      </Secondary>
+    </SpaceBetween>
+  );
+}
+
+function ShareAll({ grants }: Pick<Props, "grants">): ReactNode {
+  const lacked = grants.flatMap(sharesLackedBy);
+  if (lacked.length === 0) return null;
+  return (
+    <div>
+      <StatusIndicator type="warning">Some holders lack a source.</StatusIndicator>{" "}
+      <ShareButton shares={lacked} label="Share all" />
+    </div>
+  );
+}
+
+function Table(
+  props: Props & { readonly draft: Draft; readonly onDraft: (draft: Draft) => void },
+): ReactNode {
+  const { columns, grants, draft, onDraft } = props;
+  const { added, edits } = draft;
+  const shown = grants.filter((grant) => columns.some((prefix) => contains(grant, prefix)));
+  const sorted = shown.map(({ holder = "" }) => holder).sort();
+  // A staged edit keeps its row, even if a colleague revokes the holder's last grant.
+  const rows = new Set([...added.keys(), ...sorted, ...edits.map(({ row }) => row)]);
+  const cell = (row: Row, prefix: string): ReactNode => {
+    const staged = edits.find((each) => each.row === row && each.prefix === prefix);
+    const others = edits.filter((each) => each !== staged);
+    return (
+      <Cell
+        key={prefix}
+        prefix={prefix}
+        label={`Level of ${shownName(nameOf(row, draft)) || "the new holder"} on ${prefix}`}
+        grants={shown.filter(({ holder }) => holder === row)}
+        staged={staged?.level}
+        onStage={(level) => {
+          onDraft({ added, edits: level === "" ? others : [...others, { row, prefix, level }] });
+        }}
+      />
+    );
+  };
+  return (
+    <table style={{ "--columns": columns.length } as CSSProperties}>
+      <thead>
+        <tr>
+          <th scope="col">Holder</th>
+          {columns.map((prefix, at) => (
+            <th key={prefix} scope="col">
+              {at === 0 ? "All" : lastPart(prefix)}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {Array.from(rows, (row) => (
+          <tr key={row}>
+            <th scope="row">
+              {typeof row === "string" ? (
+                <HolderName holder={row} />
+              ) : (
+                <HolderInput
+                  ariaLabel="New holder"
+                  value={added[row] ?? ""}
+                  onChange={(name) => {
+                    onDraft({ edits, added: added.with(row, name) });
+                  }}
+                />
+              )}
+            </th>
+            {columns.map((prefix) => cell(row, prefix))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
