@@ -3,6 +3,7 @@ import { describe, it } from "mocha";
 import { comparePredictions } from "./compare-predictions.ts";
 import { credentialKinds } from "./credentials.ts";
 import { seekEscalation } from "./seek-escalation.ts";
+import { seekShareFaults } from "./seek-share-faults.ts";
 import { seekTeamFaults } from "./seek-team-faults.ts";
 
 describe("authorization under random policies", () => {
@@ -35,5 +36,17 @@ describe("authorization under random policies", () => {
       Math.min(gains, denied, offboarded) > worlds,
       JSON.stringify({ gains, denied, offboarded }),
     );
+  });
+
+  it("follows the model of shares in reading, explaining and giving", async () => {
+    const counts = await seekShareFaults({ seed: 1, cases: 1_500 });
+
+    const missed = [
+      ...["list", "read", "can", "who-can"].map((each) => `${each} yes: derived`),
+      ...["read", "grant", "rule", "approve"].map((each) => `${each} no: limit on a source`),
+      ...["share no: level", "share no: limit", "share no: temporary manager"],
+      ...["share yes", "share yes: limit further down a chain", "break-glass"],
+    ].filter((each) => !(each in counts));
+    assert.deepEqual(missed, []);
   });
 });

@@ -6,6 +6,7 @@ import { comparePredictions } from "./compare-predictions.ts";
 import type { Order } from "./random-region.ts";
 import { seekEscalation } from "./seek-escalation.ts";
 import { seekProposalFaults } from "./seek-proposal-faults.ts";
+import { seekShareFaults } from "./seek-share-faults.ts";
 import { seekTeamFaults } from "./seek-team-faults.ts";
 
 const all = {
@@ -13,6 +14,7 @@ const all = {
   denials: async (order: Order) => ({ operationsDenied: (await compareDenials(order)).size }),
   escalation: seekEscalation,
   teams: seekTeamFaults,
+  shares: seekShareFaults,
   proposals: seekProposalFaults,
 };
 

@@ -39,7 +39,7 @@ export interface Limit {
   readonly from: string;
 }
 
-const arnsIn = (prefix: string): string => `arn:aws:secretsmanager:*:*:secret:${prefix}*`;
+export const arnsIn = (prefix: string): string => `arn:aws:secretsmanager:*:*:secret:${prefix}*`;
 
 export class TeamWorld {
   readonly region: Region;
