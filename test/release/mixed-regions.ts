@@ -22,6 +22,8 @@ export function describeMixedRegions(version: Exclude<Version, "0.1.0">): void {
 function describeRegions(version: Version, older: string): void {
   const hasGrants = version !== "0.2.0";
   const searchesCopies = !["0.3.0", "0.4.0"].includes(version);
+  const share = "access grant readers/app/ read lib/";
+  const tooOld = new RegExp(`${older} does not support shares`);
   describe(`two regions, of which ${older} runs ${version}`, function () {
     this.bail(true);
     const nodes = new Map<Region, InitializedNode>();
@@ -36,6 +38,8 @@ function describeRegions(version: Version, older: string): void {
     });
     const holdfast = (region: Region, line: string) =>
       runCli(cliOf(region), line.split(" "), environmentOf(region));
+    const own = (line: string) =>
+      runCli(cliOf(replicaRegion), line.split(" "), nodes.get(replicaRegion)?.environment());
 
     async function start(region: Region): Promise<void> {
       const host = ownHost(region === primaryRegion ? 21 : 22);
@@ -80,12 +84,24 @@ function describeRegions(version: Version, older: string): void {
       await folder?.[Symbol.asyncDispose]();
     });
 
-    it("share identities and replicate by a rule", async () => {
+    it("link", async () => {
       const { Ticket } = await holdfast(primaryRegion, "region invite");
-      const own = (line: string) =>
-        runCli(cliOf(replicaRegion), line.split(" "), nodes.get(replicaRegion)?.environment());
       await own(`region join ${String(Ticket)}`);
       await own(`region identities follow ${primaryRegion} --yes`);
+    });
+
+    if (older === replicaRegion && version === "0.6.0") {
+      it("reject the earlier release as a follower while a share exists", async () => {
+        await holdfast(primaryRegion, share);
+        const following = holdfast(primaryRegion, `region identities share ${replicaRegion}`);
+        await assert.rejects(following, tooOld);
+        const { Ticket } = await holdfast(primaryRegion, "region invite --standby");
+        await assert.rejects(own(`region join ${String(Ticket)} --yes`), /upgrade_under_way/);
+        await holdfast(primaryRegion, "access revoke readers/app/ lib/");
+      });
+    }
+
+    it("share identities and replicate by a rule", async () => {
       await holdfast(primaryRegion, `region identities share ${replicaRegion}`);
       await put(primaryRegion, "first");
       await until("it follows", () =>
@@ -94,6 +110,12 @@ function describeRegions(version: Version, older: string): void {
       await holdfast(primaryRegion, `region protect --to ${replicaRegion}`);
       await untilHas(replicaRegion, "first");
     });
+
+    if (older === replicaRegion && version === "0.6.0") {
+      it("reject a share, which the earlier release would delete", async () => {
+        await assert.rejects(holdfast(primaryRegion, share), tooOld);
+      });
+    }
 
     if (older === primaryRegion && version === "0.5.0") {
       it("doubt a rotated password, whose predecessor that release does not check", async () => {
@@ -168,9 +190,15 @@ function describeRegions(version: Version, older: string): void {
       await nodes.get(primaryRegion)?.[Symbol.asyncDispose]();
       await holdfast(replicaRegion, `region failover --to ${replicaRegion} --yes`);
       await holdfast(replicaRegion, "access user create meanwhile");
+      if (older === primaryRegion && version === "0.6.0") {
+        await assert.rejects(holdfast(replicaRegion, share), /region_unreachable/);
+      }
       await put(replicaRegion, "second");
       await start(primaryRegion);
       await untilHas(primaryRegion, "second");
+      if (older === primaryRegion && version === "0.6.0") {
+        await assert.rejects(holdfast(replicaRegion, share), tooOld);
+      }
     });
 
     it("fail back, with the identities", async () => {

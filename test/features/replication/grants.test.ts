@@ -10,6 +10,7 @@ import { RegionInProcess } from "./region-in-process.ts";
 const [here, there] = ["us-east-1", "eu-west-1"];
 const folder = { prefix: "prod/", level: "read" } as const;
 const wanted = { ...folder, durationSeconds: 3_600, reason: "Checkout fails" };
+const share = { ...folder, holder: "readers/shop/" };
 const hourMs = 3_600_000;
 
 let fleet: FleetInProcess;
@@ -33,6 +34,16 @@ async function approved(): Promise<string> {
   await america.call("ApproveAccessRequest", { id }, lee);
   await fleet.settle();
   return id;
+}
+
+/** Dana comes to read production only through a share, in both regions. */
+async function shared(): Promise<void> {
+  await america.call("PutGrant", { holder: "user/dana", level: "read", prefix: "shop/" });
+  await fleet.settle();
+  assert.deepEqual(await mayRead(), [false, false]);
+  await america.call("PutGrant", share);
+  await fleet.settle();
+  assert.deepEqual(await mayRead(), [true, true]);
 }
 
 /** Whether Dana may read production, in each region. */
@@ -109,6 +120,14 @@ describe("grants and access requests in two regions", () => {
       await america.call("PutGrant", { ...folder, holder: "user/dana" });
       await fleet.settle();
       return () => america.call("PutGrant", { ...folder, holder: "user/dana", level: "list" });
+    },
+    "a revoked share": async () => {
+      await shared();
+      return () => america.call("DeleteGrant", { holder: share.holder, prefix: "prod/" });
+    },
+    "a lowered share": async () => {
+      await shared();
+      return () => america.call("PutGrant", { ...share, level: "list" });
     },
   };
 
