@@ -32,7 +32,7 @@ import { measureScan } from "./benchmark/scan.ts";
 import { measureSites } from "./benchmark/sites.ts";
 import { growthOf, measureSoak } from "./benchmark/soak.ts";
 import { measureFill } from "./benchmark/sustained-fill.ts";
-import { measureTeam } from "./benchmark/team.ts";
+import { measureShares, measureTeam } from "./benchmark/team.ts";
 
 const withGoals = {
   large: measureLargeStore,
@@ -53,6 +53,7 @@ const withExitCode = {
   sites: measureSites,
   soak: soakFor,
   team: measureTeam,
+  shares: measureShares,
 };
 
 process.exitCode = await main(process.argv.slice(2));

@@ -40,6 +40,7 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
   --scan N        one node with N secrets instead: holdfast scan of 1 GB, beside grep
   --console N     one node with N secrets instead: the console's first list, and its search
   --team N        one node with N secrets instead: a limited user's list, and many grants
+  --shares N      one node with many grants instead: the cost of a read with N shares, and with none
   --sites N       three sites instead, beside Vault: latency, and N silent losses of the leader's
   --failover N    the leader killed N times instead: how long writes are unavailable`;
 
@@ -58,6 +59,7 @@ const others = [
   "scan",
   "console",
   "team",
+  "shares",
   "sites",
   "failover",
   "soak",
@@ -103,6 +105,7 @@ export function parseFlags(words: readonly string[]): Flags {
       scan: { type: "string" },
       console: { type: "string" },
       team: { type: "string" },
+      shares: { type: "string" },
       sites: { type: "string" },
       failover: { type: "string" },
       soak: { type: "string" },

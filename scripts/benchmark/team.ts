@@ -1,5 +1,5 @@
 // What a team costs: a limited user's first page of secrets beside the administrator's, and the
-// cost of a read with many people and grants beside that with one.
+// cost of a read with many people and grants beside that with one, and beside that with shares.
 import assert from "node:assert/strict";
 import type { HoldfastClient } from "../../src/client/client.ts";
 import { BenchRegion } from "./bench-region.ts";
@@ -12,7 +12,7 @@ import { quantile } from "./load.ts";
 const [people, grants, groups] = [2_000, 5_000, 200];
 /** The secrets of one folder. */
 const visible = 50;
-const goals = { page: 2, reads: [1.1, 1.25] };
+const goals = { page: 2, reads: [1.1, 1.25], shares: 1.1 };
 const [pairs, rounds, readsPerTurn] = [3, 3, 4_000];
 
 const folderOf = (number: number): string => `team-${number}/dev/`;
@@ -63,11 +63,19 @@ async function measureFirstPage(count: number): Promise<number> {
   return own / all;
 }
 
-/** Each person is in a group with a grant, and has two or three grants of their own. */
-async function addTeam(client: HoldfastClient): Promise<string[]> {
+/**
+ * Each person is in a group with a grant, and has two or three grants of their own. The first
+ * `shares` groups reach the secrets that are read only through a share.
+ */
+async function addTeam(client: HoldfastClient, shares = 0): Promise<string[]> {
   for (let at = 0; at < groups; at += 1) {
     await client.createGroup({ group: `group/team-${at}` });
-    await client.putGrant({ holder: `group/team-${at}`, level: "read", prefix: folderOf(0) });
+    const prefix = at < shares ? `team-${at}/prod/` : folderOf(0);
+    await client.putGrant({ holder: `group/team-${at}`, level: "read", prefix });
+  }
+  for (let at = 0; at < shares; at += 1) {
+    const holder = `readers/team-${at}/prod/`;
+    await client.putGrant({ holder, level: "read", prefix: folderOf(0) });
   }
   const tokens: string[] = [];
   await inParallel(people, async (at) => {
@@ -175,4 +183,20 @@ export async function measureTeam(secrets: number): Promise<number> {
   });
   const areMet = ratios.every((ratio, at) => ratio <= (goals.reads[at] ?? 0));
   return page <= goals.page && areMet ? 0 : 1;
+}
+
+/** Prints its figure. Returns the exit code: 1 if it misses its goal. */
+export async function measureShares(shares: number): Promise<number> {
+  await using plain = await BenchRegion.open({ nodesPerRegion: 1 });
+  await using shared = await BenchRegion.open({ nodesPerRegion: 1 });
+  using direct = await readersOf(plain, addTeam);
+  await direct.turn(people);
+  using derived = await readersOf(shared, (client) => addTeam(client, shares));
+  await derived.turn(people);
+  const ratio = await ratioOf(direct, derived, people);
+  console.log(
+    `A read with ${people} people, ${grants} grants and ${shares} shares, relative to no shares: ` +
+      `${ratio.toFixed(2)} (goal ${goals.shares})`,
+  );
+  return ratio <= goals.shares ? 0 : 1;
 }
