@@ -15,8 +15,8 @@ const mutants: readonly (readonly [PlantedBug, finding: RegExp])[] = [
     {
       name: "a Deny on an inner folder is avoided through the outer one",
       file: "src/features/grants/requirements.ts",
-      find: "if (!isDeniedInside(scope, permission, folder)) return;",
-      replace: "return;",
+      find: "isDeniedInside(scope, permission, { ...gift, prefix })",
+      replace: "false",
     },
     /is kept from: (?!read)/,
   ],
@@ -24,7 +24,7 @@ const mutants: readonly (readonly [PlantedBug, finding: RegExp])[] = [
     {
       name: "an approver's boundary is ignored",
       file: "src/features/grants/giver-limits.ts",
-      find: "limits.ofBoundary() ||",
+      find: "|| limits.ofBoundary()",
       replace: "",
     },
     /ApproveAccessRequest.* is kept from: read/,
