@@ -3,7 +3,6 @@ import Button from "@cloudscape-design/components/button";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import { useState, type CSSProperties, type ReactNode } from "react";
-import { folderOfReaders } from "../../contract/share-holders.ts";
 import type { GrantDescription } from "../../generated/public-contract.ts";
 import { call } from "../api.ts";
 import "../environment/grid.css";
@@ -51,8 +50,7 @@ function nameOf(row: Row, { added }: Draft): string {
   return typeof row === "string" ? row : (added[row] ?? "").trim();
 }
 
-export function Matrix({ columns, grants: all }: Props): ReactNode {
-  const grants = all.filter(({ holder = "" }) => folderOfReaders(holder) === undefined);
+export function Matrix({ columns, grants }: Props): ReactNode {
   const [draft, setDraft] = useState(emptyDraft);
   const [alerts, onWarnings] = useWarnings();
   const { run, isPending, error, reset } = useTask();

@@ -6,9 +6,16 @@ import { Secondary } from "../ui/text.tsx";
 import { ShareButton, sourcesIn } from "./share-offer.tsx";
 
 /** A grant of `list` runs no environment, and no share would change that. */
-export function sharesLackedBy({ level, environments }: GrantDescription): MissingShare[] {
+export function sharesLackedBy({
+  level,
+  prefix: granted = "",
+  environments,
+}: GrantDescription): MissingShare[] {
   return (level === "list" ? [] : environments).flatMap(({ prefix = "", missingSources }) =>
-    missingSources.map((source) => ({ folder: sharedFolderOf(prefix), source })),
+    missingSources.map((source) => ({
+      folder: sharedFolderOf(prefix).startsWith(granted) ? sharedFolderOf(prefix) : prefix,
+      source,
+    })),
   );
 }
 

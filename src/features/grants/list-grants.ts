@@ -96,7 +96,7 @@ async function addEnvironments(
     ([one], [other]) => one.split("/").length - other.split("/").length,
   );
   for (const [prefix, visible] of outermostFirst.slice(0, maxEnvironments)) {
-    const holding = listed.filter(({ grant }) => contains(grant.prefix, prefix));
+    const holding = listed.filter(({ grant }) => !isShare(grant) && contains(grant.prefix, prefix));
     const isChecked = holding.length > 0 && deps.clock.monotonicMs() < untilMs;
     const needs = isChecked ? await deps.extensions.environments?.needsOf(call, prefix) : undefined;
     for (const { holder, environments } of holding) {
