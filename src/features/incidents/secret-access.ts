@@ -1,5 +1,5 @@
 // ListSecretAccess: tries the call as every kind of caller that the region can authenticate.
-import { levelFor } from "../../core/access/grant-policy.ts";
+import { levelFor, rankOf } from "../../core/access/grant-policy.ts";
 import { includesSecret, prefixText, secretPrefix } from "../../core/access/grant-scope.ts";
 import { definitionName } from "../../contract/environment/definition.ts";
 import { operations, type RequestOf } from "../../contract/operations.ts";
@@ -165,7 +165,11 @@ async function breakGlass(
   const now = deps.clock.now();
   const shares = await allShares(deps.group.view, now);
   const folders = shares.flatMap((each) =>
-    includesSecret(each.prefix, name) ? each.readersOf : [],
+    includesSecret(each.prefix, name) &&
+    rankOf(each.level) >= rankOf(level) &&
+    !name.startsWith(each.readersOf)
+      ? each.readersOf
+      : [],
   );
   const found = [name, ...folders].map((path) => rulesFor(known.records, path, level));
   const isActive = (holder: GrantHolder): boolean => {

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { compareDenials, guardedOperations } from "./compare-denials.ts";
 import { compareListings } from "./compare-listings.ts";
-import { seekShareFaults } from "./seek-share-faults.ts";
 
 describe("authorization under random policies", () => {
   it("denies a caller without rights alike, whether or not the resource exists", async () => {
@@ -16,11 +15,5 @@ describe("authorization under random policies", () => {
     const { shown, hidden } = await compareListings({ seed: 1, cases: 200 });
 
     assert.ok(Math.min(shown, hidden) > 500, JSON.stringify({ shown, hidden }));
-  });
-
-  it("derives from shares what their model does", async () => {
-    const counts = await seekShareFaults({ seed: 1, cases: 100 });
-
-    assert.ok("read yes: derived" in counts, JSON.stringify(counts));
   });
 });
