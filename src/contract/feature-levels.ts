@@ -56,4 +56,6 @@ export const since = {
   regionPast: 17,
   /** Grants to the readers of a folder. */
   shares: 17,
+  /** The effect of a batch, whose reads the forwarding node must audit. */
+  effects: 17,
 } as const;

@@ -11,10 +11,10 @@ export const environmentErrors = {
     invalidState,
     ({ name, reason }) => `The environment ${name} cannot be read. ${reason}.`,
   ),
-  environments_broken: error<{ problems: readonly string[] }>(
+  environments_broken: error<{ problems: readonly string[]; count?: number }>(
     invalidState,
-    ({ problems }) =>
-      `With this change, an environment would no longer resolve. ${problems.join(" ")}`,
+    ({ problems, count = 1 }) =>
+      `With this change, ${count > 1 ? `${count} environments` : "an environment"} would no longer resolve. ${problems.join(" ")}`,
   ),
   folders_not_listed: error<{ reason: string }>(
     invalidState,

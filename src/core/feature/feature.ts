@@ -104,6 +104,7 @@ export interface Feature<Node = never> {
   readonly conditions?: FindConditions;
   readonly watchAccess?: Extensions["watchAccess"][number];
   readonly environments?: Extensions["environments"];
+  readonly knownCallers?: Extensions["knownCallers"];
   /** Synchronous, so that no job or call runs before every feature has started. */
   readonly start: (node: Node) => Running;
 }
@@ -172,6 +173,7 @@ export function extensionsOf(features: readonly Feature[]): Extensions {
     conditions,
     watchAccess,
     environments: features.find((each) => each.environments)?.environments,
+    knownCallers: features.find((each) => each.knownCallers)?.knownCallers,
     secretKinds: new Map(),
     holdings: [],
     primaries: [],

@@ -17,6 +17,7 @@ import type { ServiceDeps } from "./deps.ts";
 import { owningServiceOf } from "../secrets/owning-service.ts";
 import type { NamedPerson } from "./authorization/persons.ts";
 import type { NodeReport, Verdict } from "../../contract/health/finding.ts";
+import type { Principal } from "../access/principal.ts";
 
 /** Every operation and stream, including those between nodes. */
 export type Served = CallName | OperationName;
@@ -34,6 +35,29 @@ export interface Extensions {
   readonly watchAccess: readonly WatchAccess[];
   readonly checks: Checks[];
   readonly environments: Environments | undefined;
+  readonly knownCallers: ((call: OperationCall) => CallersAround) | undefined;
+}
+
+/** The callers that ListSecretAccess would try for a folder. Undefined if it would be denied. */
+export type CallersAround = (
+  folder: string,
+) => Promise<
+  | {
+      readonly callers: readonly (readonly [name: string, Principal])[];
+      readonly isPartial: boolean;
+    }
+  | undefined
+>;
+
+export type Effect = NonNullable<ResponseOf<"ChangeSecrets">["effect"]>;
+
+export interface EffectOptions {
+  /** The environments without a definition. */
+  readonly lists: readonly (readonly string[])[];
+  /** With `skip`, not even a break depends on a value that the caller may not read. */
+  readonly unreadable?: "peek" | "skip";
+  /** Who wrote the batch's values. */
+  readonly author?: "caller" | "proposer";
 }
 
 /** What a command or a batch is about to do to one secret. */
@@ -68,6 +92,11 @@ export interface Environments {
     planned: ReadonlyMap<string, PlannedSecret>,
     folderLists: readonly (readonly string[])[],
   ) => Promise<number>;
+  readonly effectOf: (
+    call: OperationCall,
+    planned: ReadonlyMap<string, PlannedSecret>,
+    options: EffectOptions,
+  ) => Promise<Effect>;
   /** Returns undefined if the folder is no environment, or exceeds a limit. */
   readonly needsOf: (call: OperationCall, folder: string) => Promise<Needs | undefined>;
   readonly plannedSources: (

@@ -4,10 +4,11 @@ import { handlersIn } from "../../core/services/handlers-in.ts";
 import { onListing } from "../../core/services/requirements.ts";
 import { acceptanceOf, proposeChecked } from "./accept-definitions.ts";
 import { describeAsSecret, readAsSecret } from "./as-secret.ts";
-import { checkBatch, plannedSources } from "./check-batch.ts";
+import { checkBatch } from "./check-batch.ts";
 import { getEnvironment, toGetEnvironment } from "./get-environment.ts";
 import { listEnvironments } from "./list-environments.ts";
-import { needsOf } from "./needs.ts";
+import { needsOf, plannedSources } from "./needs.ts";
+import { effectOf } from "./effect.ts";
 
 export const environmentHandlers = handlersIn({ getEnvironment, listEnvironments });
 
@@ -18,6 +19,7 @@ export const environments = defineFeature({
     acceptanceOf,
     proposeChecked,
     checkBatch,
+    effectOf,
     needsOf,
     plannedSources,
     readAsSecret,

@@ -49,13 +49,16 @@ type SecretView = NonNullable<Response["used"]>[number];
 /** Where the request has a choice, a definition that the caller cannot know of does not exist. */
 function targetOf(
   call: CallerInState,
-  { name, folders = [] }: PartialRequest<"GetEnvironment">,
+  { name, folders = [], view }: PartialRequest<"GetEnvironment">,
 ): Target {
   if (name === undefined || folders.length === 0) return name ?? folders;
-  const isKnown =
-    findDefinition(call, name) !== undefined &&
-    (maySeeDefinition(call, name) || isMet(call, [listing]));
-  return isKnown ? name : folders;
+  const { sources } = findDefinition(call, name)?.definition ?? {};
+  if (sources === undefined) return folders;
+  if (maySeeDefinition(call, name)) return name;
+  // Without sources the folder gives the same variables, so its earlier readers need no new right.
+  const [, ...toRead] = toReadEnvironment(call, name);
+  const isOptional = sources.length === 0 && view === "sources" && isMet(call, toRead);
+  return !isOptional && isMet(call, [listing]) ? name : folders;
 }
 
 export const toGetEnvironment: Requirements<"GetEnvironment"> = (scope, request) => {

@@ -24,7 +24,7 @@ import {
   type Variable,
 } from "../../contract/environment/variables.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
-import { ResolveError } from "../../contract/references.ts";
+import { ResolveError, nameOf, type Reference } from "../../contract/references.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import type { Resource } from "../../core/services/authorization/resource.ts";
@@ -35,7 +35,7 @@ import { secretResource } from "../../core/services/secrets/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { maySeeDefinition } from "./definitions.ts";
 import { givesVariables, takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
-import { ReadLimitError, Sources, versionIdOf, type Version } from "./sources.ts";
+import { ReadLimitError, Sources, versionIdOf, type Version, type SourceCache } from "./sources.ts";
 
 /** Hidden ones included. Listed in docs/reference/limits.md. */
 const maxVariables = 10_000;
@@ -49,23 +49,36 @@ export interface Rules {
   readonly unreadable: "deny" | "skip" | "peek" | "inspect";
   /** `skip` leaves references to outside and leased secrets to the client. */
   readonly outside: "reject" | "skip";
+  readonly cache?: SourceCache;
+  /** Receives each value that is needed, under the name of its reference. */
+  readonly links?: Map<string, Link>;
+}
+
+/** A value that a variable needs. Its secret may be missing, or outside the environment. */
+export interface Link {
+  readonly name: string;
+  readonly reference: Reference;
+  readonly versionId: string | undefined;
+  /** Whether the value was read. Otherwise its references are unknown. */
+  isOpen: boolean;
+  readonly refersTo: Set<string>;
 }
 
 export class Resolution {
   readonly sources: Sources;
   readonly evaluator = new Evaluator("environment");
-  /** Each version that the variables have needed so far, whether or not it could be read. */
-  readonly needed = new Map<string, { readonly secret: SecretRecord; readonly version: Version }>();
   readonly #call: OperationCall;
   readonly #snapshot: Snapshot;
   readonly #rules: Rules;
   readonly #slices: WorkSlices;
   readonly #members: ReadonlyMap<string, SecretRecord>;
-  /** Of the JSON object so far. */
+  /** The links that lead to the value that is being evaluated, by depth. */
+  readonly #path: Link[] = [];
+  /** The size of the JSON object so far. */
   #bytes = 1;
 
   constructor(call: OperationCall, snapshot: Snapshot, rules: Rules) {
-    this.sources = new Sources(call);
+    this.sources = new Sources(call, rules.cache);
     this.#call = call;
     this.#snapshot = snapshot;
     this.#rules = rules;
@@ -89,7 +102,7 @@ export class Resolution {
         if (this.#slices.isOver()) await this.#slices.rest();
         const { name, labels } = member;
         const isNeeded = givesVariables(member) && isNamedByValue(prefix, member);
-        const value = isNeeded ? this.#read(member, {}, [name]).value : undefined;
+        const value = isNeeded ? this.#stored(name) : undefined;
         const secret = {
           name,
           value,
@@ -118,6 +131,15 @@ export class Resolution {
     );
   }
 
+  /** Only records the variable's links. Returns nothing to wait for if it has no reference. */
+  trace(variable: Variable): Promise<unknown> | undefined {
+    const value =
+      variable.key === undefined && !this.#slices.isOver()
+        ? this.#stored(variable.secret.name)
+        : undefined;
+    return typeof value === "string" && !value.includes("{") ? undefined : this.render(variable);
+  }
+
   /** The value as a program may get it. Throws `ResolveError`. */
   async deliver(variable: Variable): Promise<string> {
     // First, so that only a caller who may read the variable learns its name from an error.
@@ -143,13 +165,41 @@ export class Resolution {
     return value;
   }
 
-  #supply({ reference, chain, from }: Need): Stored {
-    const { folders, used, contains } = this.#snapshot;
+  #stored(secretId: string): Content | undefined {
+    return this.#supply({ reference: { secretId }, chain: [secretId], from: undefined }).value;
+  }
+
+  #supply(need: Need): Stored {
+    const [{ reference, chain }, { used }, { links }] = [need, this.#snapshot, this.#rules];
     const find = (name: string): SecretRecord | undefined =>
       this.#members.get(name) ?? used.get(name);
     // An ARN of any region names the local secret, so that a standby gives the same result.
     const name = exactNameIn(reference.secretId, (each) => find(each)?.arn);
     const secret = find(name);
+    if (links === undefined) return this.#follow(need, name, secret);
+    const id = nameOf({ ...reference, secretId: name });
+    const versionId = secret && versionIdOf(secret, reference);
+    const link = links.get(id) ?? {
+      name,
+      reference,
+      versionId,
+      isOpen: false,
+      refersTo: new Set(),
+    };
+    links.set(id, link);
+    this.#path[chain.length] = link;
+    this.#path[chain.length - 1]?.refersTo.add(id);
+    const stored = this.#follow(need, name, secret);
+    link.isOpen ||= stored.value !== undefined;
+    return stored;
+  }
+
+  #follow(
+    { reference, chain, from }: Need,
+    name: string,
+    secret: SecretRecord | undefined,
+  ): Stored {
+    const { folders, contains } = this.#snapshot;
     if (from !== undefined && !contains(name) && !isUsable(folders, name, from)) {
       if (this.#rules.outside === "skip") return { name };
       const remedy = quotedCommand("env update", folders.at(-1)?.prefix ?? "", {
@@ -185,10 +235,6 @@ export class Resolution {
 
   #read(secret: SecretRecord, version: Version, chain: readonly string[]): Stored {
     const [{ unreadable, outside }, { name }] = [this.#rules, secret];
-    this.needed.set(`${name} ${version.versionId ?? version.versionStage ?? ""}`, {
-      secret,
-      version,
-    });
     if (unreadable === "deny" && !this.sources.mayRead(secret, version)) {
       const folder = this.#snapshot.folders.find(({ prefix }) => name.startsWith(prefix));
       this.sources.requireReadable(secret, version, folder?.prefix, this.#readFor(name));

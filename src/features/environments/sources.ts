@@ -46,24 +46,58 @@ export function isDescribable(call: OperationCall, secret: SecretRecord): boolea
 /** A limit on what one call reads, as opposed to a problem of one variable. */
 export class ReadLimitError extends ResolveError {}
 
+/** The decisions and values that the resolutions of one call share. */
+export class SourceCache {
+  /** The secrets that count as unreadable, whatever the policies say. */
+  readonly #closed: ReadonlySet<string>;
+  readonly #decisions = new WeakMap<SecretRecord, Map<string, boolean>>();
+  readonly #values = new Map<string, Content>();
+  #bytes = 0;
+
+  constructor(closed: ReadonlySet<string> = new Set()) {
+    this.#closed = closed;
+  }
+
+  decision(
+    secret: SecretRecord,
+    { versionId = "", versionStage = "" }: Version,
+    decide: () => boolean,
+  ): boolean {
+    const [known, key] = [
+      this.#decisions.get(secret) ?? new Map<string, boolean>(),
+      `${versionId} ${versionStage}`,
+    ];
+    const isAllowed = known.get(key) ?? (!this.#closed.has(secret.name) && decide());
+    this.#decisions.set(secret, known.set(key, isAllowed));
+    return isAllowed;
+  }
+
+  value(key: string, decrypt: () => Content): Content {
+    const known = this.#values.get(key);
+    if (known !== undefined) return known;
+    const value = decrypt();
+    this.#bytes += key.length + value.length;
+    if (this.#bytes <= maxBytesRead) this.#values.set(key, value);
+    return value;
+  }
+}
+
 export class Sources {
   readonly #call: OperationCall;
   /** By version ID and name. */
   readonly #opened = new Map<string, Opened>();
-  readonly #decisions = new Map<string, boolean>();
+  readonly #cache: SourceCache;
   #bytes = 0;
 
-  constructor(call: OperationCall) {
+  constructor(call: OperationCall, cache = new SourceCache()) {
+    this.#cache = cache;
     this.#call = call;
   }
 
   mayRead(secret: SecretRecord, version: Version = {}): boolean {
-    const key = `${secret.name} ${version.versionId ?? ""} ${version.versionStage ?? ""}`;
-    const isAllowed =
-      this.#decisions.get(key) ??
-      isMet(this.#call, toRead(this.#call, secret, version, secret.name));
-    this.#decisions.set(key, isAllowed);
-    return isAllowed;
+    return this.#cache.decision(secret, version, () =>
+      isMet(this.#call, toRead(this.#call, secret, version, secret.name)),
+    );
   }
 
   /** Throws the denial. It names only `folder` if the caller may not know of the secret. */
@@ -90,7 +124,9 @@ export class Sources {
     if (secret?.arn !== arn || !secret.versions.has(versionId)) {
       throw refuseCall("records_changed", {});
     }
-    const value = decrypted(this.#call, secret, versionId);
+    const value = this.#cache.value(`${versionId} ${arn}`, () =>
+      decrypted(this.#call, secret, versionId),
+    );
     this.#bytes += Buffer.byteLength(value);
     if (this.#opened.size >= maxSecretsRead || this.#bytes > maxBytesRead) {
       throw new ReadLimitError(

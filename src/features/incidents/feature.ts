@@ -11,6 +11,7 @@ import { grants } from "../grants/feature.ts";
 import { incidentRequirements } from "./requirements.ts";
 import { exposureChecks } from "./exposure-check.ts";
 import { startRecordingStolenValues } from "./record-stolen-values.ts";
+import { knownCallers } from "./known-callers.ts";
 
 export const incidentHandlers = handlersIn(
   compareVersions,
@@ -24,6 +25,7 @@ export const incidentHandlers = handlersIn(
 export const incidents = defineFeature({
   name: "incidents",
   needs: [grants],
+  knownCallers,
   requirements: incidentRequirements,
   start(node: NodeParts) {
     const job = startRecordingStolenValues(node);

@@ -116,7 +116,7 @@ function policiesOf(call: OperationCall, secret: SecretRecord): readonly (string
 }
 
 /** The secret's manager sees everyone whom no Deny hides from it, but not their policies. */
-function sightOf(call: OperationCall, name: string, all: readonly PrincipalRecord[]) {
+export function sightOf(call: OperationCall, name: string, all: readonly PrincipalRecord[]) {
   const prefix = secretPrefix(name);
   const isManager = manageGrantOf(call, prefix, 0) !== undefined;
   const may = (needed: readonly Requirement[]): boolean =>

@@ -16,7 +16,7 @@ import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-t
 import type { ProposalReceipt, StoredProposal } from "../../generated/record-types.ts";
 import { requireProposable, targetOf } from "./batch.ts";
 import { epochsOf } from "./cancellation.ts";
-import { checkEnvironments, planAsProposer } from "./planning.ts";
+import { checkEnvironments, planAsProposer, effectOfProposal } from "./planning.ts";
 import { closeIfStale, idAt, proposalLimits } from "./records.ts";
 import { stepOf } from "./requirements.ts";
 import { proposalTables as tables } from "./tables.ts";
@@ -69,6 +69,12 @@ export async function createProposal(
     records.put(tables.proposal, id, proposal);
     return proposal;
   });
+}
+
+/** Call it after the request's dry run has passed. */
+export function proposedEffect(call: AuthorizedCall, request: RequestOf<"CreateProposal">) {
+  const batch = { ...request, changes: request.changes ?? [] };
+  return effectOfProposal(call, newProposal(call, request), batch, { unreadable: "skip" });
 }
 
 function newProposal(

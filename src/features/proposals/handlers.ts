@@ -6,7 +6,7 @@ import type { AuthorizedCall, HandlersFor } from "../../core/services/operation-
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { isMet } from "../../core/services/requirements.ts";
 import type { StoredProposal } from "../../generated/record-types.ts";
-import { createProposal } from "./create-proposal.ts";
+import { createProposal, proposedEffect } from "./create-proposal.ts";
 import { approve, decline, needProposal, outcomeNow } from "./decide.ts";
 import { linkTo } from "./events.ts";
 import { isByCaller, mayDecide, maySee, toCall } from "./requirements.ts";
@@ -27,16 +27,18 @@ export function proposalHandlers(consoleUrl?: string): HandlersFor<OperationOf<"
   return {
     async CreateProposal(call, request) {
       const proposal = await createProposal(call, request);
+      if (request.dryRun && request.withEffect)
+        return { effect: await proposedEffect(call, request) };
       return { proposal: proposal && view(call, proposal) };
     },
     async ListProposals(call, request) {
       const { found, nextToken } = await pageOf(call, request);
       return { proposals: found.map((each) => view(call, each)), nextToken };
     },
-    async GetProposal(call, { proposalId, withValues }) {
+    async GetProposal(call, { proposalId, ...wanted }) {
       const found = needProposal(call, proposalId);
       if (outcomeNow(call, found).status !== "pending") return { proposal: view(call, found) };
-      const review = await reviewOf(call, found, withValues === true ? "values" : "names");
+      const review = await reviewOf(call, found, wanted);
       const proposal = view(call, needProposal(call, proposalId));
       return proposal.status === "pending" ? { proposal, ...review } : { proposal };
     },

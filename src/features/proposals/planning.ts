@@ -13,7 +13,12 @@ import {
   isSessionRevoked,
   sessionsEndedOf,
 } from "../../core/services/authorization/effective-policies.ts";
-import type { Environments } from "../../core/services/extensions.ts";
+import type {
+  Environments,
+  Effect,
+  EffectOptions,
+  PlannedSecret,
+} from "../../core/services/extensions.ts";
 import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
 import { hasWayIn } from "../../core/services/prediction/callers.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
@@ -29,6 +34,8 @@ import type { Target } from "../environments/snapshot.ts";
 import { isDescribable } from "../environments/sources.ts";
 import { environmentAround, invalidChange, requireProposable, type Batch } from "./batch.ts";
 import { toPropose, writeGrant } from "./requirements.ts";
+import { effectOf } from "../environments/effect.ts";
+import { supports } from "../../core/machine/feature-level.ts";
 
 type Plan = readonly PlannedChange[];
 /** Whether a check may depend on values that the caller may not read. */
@@ -131,10 +138,11 @@ export async function planApproval(
  */
 export async function checkEnvironments(
   call: OperationCall,
-  { folder, changes, plainEnvironments = [] }: Batch & { readonly folder: string },
+  batch: Batch & { readonly folder: string },
   planned: Plan,
   unreadable: Unreadable,
 ): Promise<void> {
+  const { folder, changes } = batch;
   const actions = new Map(changes.map(({ name, action }) => [name, action]));
   for (const { source, hidden } of await overridesOf(call, folder, { changes }, unreadable)) {
     const isReviewed = actions.has(hidden.name) || actions.get(source.secret.name) === "delete";
@@ -146,13 +154,37 @@ export async function checkEnvironments(
         : ". Someone who may read that secret must set or propose the variable.";
     throw invalidChange(source.secret.name, `It would hide a variable of ${other}${rest}`);
   }
+  await checkBatch(call, secretsOf(planned), listsOf(call, folder, batch), unreadable);
+}
+
+function secretsOf(planned: Plan): ReadonlyMap<string, PlannedSecret> {
+  return new Map(planned.map(({ batched, secret }) => [batched.name, secret]));
+}
+
+/** A folder that belongs to no environment is checked as one of its own. */
+function listsOf(call: OperationCall, folder: string, { changes, plainEnvironments = [] }: Batch) {
   const lists = plainEnvironments.map(({ folders = [] }) => folders);
   const isCovered =
     environmentAround(call, folder) !== undefined ||
     changes.some(({ name }) => concernsDefinition(name)) ||
     lists.some((list) => list.includes(folder));
-  const secrets = new Map(planned.map(({ batched, secret }) => [batched.name, secret]));
-  await checkBatch(call, secrets, isCovered ? lists : [...lists, [folder]], unreadable);
+  return isCovered ? lists : [...lists, [folder]];
+}
+
+/** The batch is planned as its proposer, and its effect is what the caller may know of it. */
+export async function effectOfProposal(
+  call: OperationCall,
+  proposal: StoredProposal,
+  batch: Batch,
+  options: Omit<EffectOptions, "lists">,
+): Promise<Effect | undefined> {
+  const proposer = options.author === "proposer" ? proposerOf(call, proposal) : call;
+  if (proposer === undefined || !supports(call.deps.group.view, "effects")) return undefined;
+  const planned = await planAsProposer(silently(proposer), proposal, batch);
+  return effectOf(call, secretsOf(planned), {
+    ...options,
+    lists: listsOf(call, proposal.folder, batch),
+  });
 }
 
 /** The variables that a change sets. */

@@ -10,8 +10,8 @@ import { isReservedInProject, powerOf } from "../../contract/environment/guarded
 import { referencesIn } from "../../contract/environment/links.ts";
 import { isNamedByValue } from "../../contract/environment/variables.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
-import type { ResponseOf } from "../../contract/operations.ts";
-import { markIn, plainTag } from "../../contract/sensitive.ts";
+import type { ResponseOf, RequestOf } from "../../contract/operations.ts";
+import { markIn, plainTag, autoMark } from "../../contract/sensitive.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { openingMaterial, sealingMaterial } from "../../core/services/keys/key-of-secret.ts";
@@ -24,7 +24,7 @@ import { lookUpSecret } from "../../core/services/secrets/find-secret.ts";
 import { readVersion } from "../../core/services/secrets/read-secret.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import type { StoredProposal } from "../../generated/record-types.ts";
-import { reachedBy } from "../environments/check-batch.ts";
+import { reachedBy } from "../environments/planned-batch.ts";
 import { maySeeDefinition, readDefinition } from "../environments/definitions.ts";
 import { withSnapshot } from "../environments/resolution.ts";
 import { partialNotice } from "../../core/services/listing/visible-secrets.ts";
@@ -37,6 +37,7 @@ import {
   silently,
   sourcesOf,
   type Override,
+  effectOfProposal,
 } from "./planning.ts";
 import { needProposal, outcomeNow } from "./decide.ts";
 import { mayDecide } from "./requirements.ts";
@@ -52,7 +53,7 @@ const maxBeforeBytes = 2 * 1024 * 1024;
 export async function reviewOf(
   call: AuthorizedCall,
   proposal: StoredProposal,
-  wanted: "values" | "names",
+  { withValues, withEffect }: Omit<RequestOf<"GetProposal">, "proposalId">,
 ): Promise<Review> {
   const { id, folder, targets } = proposal;
   using batch = openBatch(call, id);
@@ -78,16 +79,29 @@ export async function reviewOf(
   const obstacle = mayDecide(call, proposal)
     ? await planApproval(silently(call), proposal, batch).then(() => undefined, messageOf)
     : undefined;
+  const options = {
+    author: "proposer",
+    unreadable: mayDecide(call, proposal) ? "peek" : "skip",
+  } as const;
+  const effect = withEffect
+    ? await effectOfProposal(call, proposal, batch, options).catch(
+        (error: unknown) => void messageOf(error),
+      )
+    : undefined;
   // The rest is one turn of the event loop, so each "before" is the pinned one.
-  if (outcomeNow(call, needProposal(call, proposal.id)).status !== "pending") return {};
+  if (outcomeNow(call, needProposal(call, proposal.id)).status !== "pending") {
+    delete call.subject.reads;
+    return {};
+  }
   const reviewer = new Reviewer(call, proposal, { overrides, ...around });
   const review = batch.changes.map((change, at) => ({
     name: change.name,
     action: targets[at]?.action,
-    ...reviewer.review(change, wanted),
+    ...reviewer.review(change, withValues ? "values" : "names"),
+    ...marksOf(change, lookUpSecret(call, change.name).secret),
   }));
   const hiddenEnvironments = reached.length - environments.length;
-  return { review, environments, hiddenEnvironments, obstacle };
+  return { review, environments, hiddenEnvironments, obstacle, effect };
 }
 
 function messageOf(error: unknown): string {
@@ -96,7 +110,13 @@ function messageOf(error: unknown): string {
 }
 
 function note(kind: Note["kind"], text: string): Note {
-  return { kind, text };
+  return { kind, text, isWarning: kind === "guarded" || kind === "source" };
+}
+
+function marksOf({ tags = [], removeTagKeys = [] }: Change, secret: SecretRecord | undefined) {
+  const markBefore = markIn(secret?.tags);
+  const kept = removeTagKeys.includes(plainTag) ? undefined : markBefore;
+  return { markBefore, markAfter: markIn(completeTags(tags)) ?? kept };
 }
 
 /** Each is undefined if the folder cannot be read. */
@@ -200,7 +220,10 @@ class Reviewer {
   /** The pipeline records each as a GetSecretValue before the response leaves. */
   #audit(arn: string, versionId: string): void {
     const { subject } = this.#call;
-    subject.reads = [...(subject.reads ?? []), { arn, versionId }];
+    const others = subject.reads?.filter(
+      (each) => each.arn !== arn || each.versionId !== versionId,
+    );
+    subject.reads = [...(others ?? []), { arn, versionId }];
   }
 
   *#notesOnUnlisted(): Generator<Note> {
@@ -265,10 +288,11 @@ function* notesOnMetadata(
     yield note("mark", "It will no longer be marked as a setting.");
   } else if (mark !== undefined) {
     const which = hasValue ? "The new value" : "The value stays, and";
-    yield note(
-      "mark",
-      `${which} is marked as a setting (${plainTag}=${mark}), which is not masked.`,
-    );
+    const text = `${which} is marked as a setting (${plainTag}=${mark}), which is not masked.`;
+    // The automatic mark reveals only a value that looks like a setting.
+    const isWarning =
+      mark !== autoMark || (secret !== undefined && markIn(secret.tags) === undefined);
+    yield { kind: "mark", text, isWarning };
   }
   if (kmsKeyId) yield note("key", `It is encrypted with the key ${kmsKeyId}.`);
   if (days !== undefined) yield note("restore", `It can be restored for ${days} days.`);

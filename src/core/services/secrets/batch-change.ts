@@ -6,7 +6,7 @@ import { decodeResponse, encodeRequest, encodeResponse } from "../../../contract
 import { aboutSecret, refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { receiptTable } from "../../machine/change-secrets.ts";
-import { requireSupport } from "../../machine/feature-level.ts";
+import { requireSupport, supports } from "../../machine/feature-level.ts";
 import { planUntilApplied } from "../change-records.ts";
 import { propose, requireToken, type Handler, type OperationCall } from "../operation-call.ts";
 import { activeRegion } from "../regions/new-secrets.ts";
@@ -67,6 +67,7 @@ async function checkEnvironments(
     plainEnvironments = [],
     dryRun,
     sourcesOf,
+    withEffect,
   }: RequestOf<"ChangeSecrets">,
   planned: readonly PlannedChange[],
 ): Promise<Omit<ResponseOf<"ChangeSecrets">, "results">> {
@@ -75,6 +76,11 @@ async function checkEnvironments(
   const lists = plainEnvironments.map(({ folders = [] }) => folders);
   return {
     ...(isWanted && { hiddenEnvironments: await environments?.checkBatch(call, secrets, lists) }),
+    ...(dryRun &&
+      withEffect &&
+      supports(call.deps.group.view, "effects") && {
+        effect: await environments?.effectOf(call, secrets, { lists }),
+      }),
     ...(dryRun &&
       sourcesOf && { sources: await environments?.plannedSources(call, secrets, sourcesOf) }),
   };
