@@ -50,6 +50,12 @@ function nameOf(row: Row, { added }: Draft): string {
   return typeof row === "string" ? row : (added[row] ?? "").trim();
 }
 
+/** Revocations go last, so that a holder whose grant moves is never without access. */
+function inSavingOrder(edits: readonly Edit[]): readonly Edit[] {
+  const isLast = ({ level }: Edit): number => Number(level === "revoke");
+  return edits.toSorted((one, other) => isLast(one) - isLast(other));
+}
+
 export function Matrix({ columns, grants }: Props): ReactNode {
   const [draft, setDraft] = useState(emptyDraft);
   const [alerts, onWarnings] = useWarnings();
@@ -63,9 +69,7 @@ export function Matrix({ columns, grants }: Props): ReactNode {
   };
   const save = async (): Promise<void> => {
     const warnings = new Set<string>();
-    // Revocations go last, so that a holder whose grant moves is never without access.
-    const isLast = ({ level }: Edit): number => Number(level === "revoke");
-    const ordered = edits.toSorted((one, other) => isLast(one) - isLast(other));
+    const ordered = inSavingOrder(edits);
     for (const [at, { row, prefix, level }] of ordered.entries()) {
       const holder = await holderNamed(nameOf(row, draft));
       const response = await (level === "revoke"
