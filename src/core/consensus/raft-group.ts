@@ -103,6 +103,7 @@ export type ForwardedResponse = {
   readonly subject?: {
     readonly secret?: string | undefined;
     readonly grantsAccessTo?: string | undefined;
+    readonly reads?: readonly Readonly<Record<"arn" | "versionId", string>>[] | undefined;
   };
 } & (
   | {

@@ -53,7 +53,7 @@ const maxBeforeBytes = 2 * 1024 * 1024;
 export async function reviewOf(
   call: AuthorizedCall,
   proposal: StoredProposal,
-  { withValues, withEffect }: Omit<RequestOf<"GetProposal">, "proposalId">,
+  { withValues, withEffect, withSettings }: Omit<RequestOf<"GetProposal">, "proposalId">,
 ): Promise<Review> {
   const { id, folder, targets } = proposal;
   using batch = openBatch(call, id);
@@ -94,12 +94,20 @@ export async function reviewOf(
     return {};
   }
   const reviewer = new Reviewer(call, proposal, { overrides, ...around });
-  const review = batch.changes.map((change, at) => ({
-    name: change.name,
-    action: targets[at]?.action,
-    ...reviewer.review(change, withValues ? "values" : "names"),
-    ...marksOf(change, lookUpSecret(call, change.name).secret),
-  }));
+  const review = batch.changes.map((change, at) => {
+    const { secret } = lookUpSecret(call, change.name);
+    const marks = marksOf(change, secret);
+    const isSetting = [marks.markAfter, secret ? marks.markBefore : autoMark].every(
+      (mark) => mark === autoMark || mark === "true",
+    );
+    const wanted = withValues === true || (withSettings && isSetting) ? "values" : "names";
+    return {
+      name: change.name,
+      action: targets[at]?.action,
+      ...marks,
+      ...reviewer.review(change, wanted),
+    };
+  });
   const hiddenEnvironments = reached.length - environments.length;
   return { review, environments, hiddenEnvironments, obstacle, effect };
 }

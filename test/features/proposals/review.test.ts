@@ -45,6 +45,23 @@ describe("a proposed change", () => {
     assert.deepEqual(await kinds(t.dana), ["mark", "key", "guarded"]);
   });
 
+  it("shows a setting without its secrets, and warns only of a mark that could reveal one", async () => {
+    const tags = [{ key: "holdfast:plain", value: "auto" }];
+    await t.node.call("ChangeSecrets", {
+      clientRequestToken: randomUUID(),
+      changes: [put("OLD", "hidden")],
+    });
+    const seen = async (change: SecretChange) => {
+      const request = { ...(await propose(change)), withSettings: true };
+      const [first] = (await t.node.call("GetProposal", request, t.lee)).review ?? [];
+      return [first?.after?.secretString, first?.notes?.some(({ isWarning }) => isWarning)];
+    };
+    assert.deepEqual(await seen(put("PORT", "80", { tags })), ["80", false]);
+    assert.deepEqual(await seen(put("NAME", "x", { tags: plain })), ["x", true]);
+    assert.deepEqual(await seen(put("OLD", "80", { tags })), [undefined, true]);
+    assert.deepEqual(await seen(put("KEY", "x")), [undefined, false]);
+  });
+
   it("has the default key pointed out where its neighbours have another", async () => {
     const id = await propose(put("KEY", "new"));
     assert.deepEqual((await reviewed(id))?.notes, []);

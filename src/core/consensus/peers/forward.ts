@@ -116,8 +116,12 @@ function responseFrom(reply: HandOverReply): ForwardedResponse {
     reply.secretArn ?? undefined,
     reply.grantsAccessTo ?? undefined,
   ];
-  const subject =
-    (secret ?? grantsAccessTo) === undefined ? {} : { subject: { secret, grantsAccessTo } };
+  const reads = reply.reads?.map(({ arn, versionId }) => ({
+    arn: arn ?? "",
+    versionId: versionId ?? "",
+  }));
+  const about = { secret, grantsAccessTo, ...(reads?.[0] && { reads }) };
+  const subject = (secret ?? grantsAccessTo ?? about.reads) === undefined ? {} : { subject: about };
   if (reply.refusal) return { ok: false, refusal: refusalFrom(reply.refusal), ...subject };
   // The leader responded, so it may have executed the request.
   if (!reply.body) throw refuseCall("outcome_unknown", { reason: "leader_unreachable" });

@@ -313,6 +313,7 @@ function replyOf(response: ForwardedResponse): HandOverReply {
   const subject = {
     secretArn: response.subject?.secret,
     grantsAccessTo: response.subject?.grantsAccessTo,
+    reads: [...(response.subject?.reads ?? [])],
   };
   return response.ok
     ? { body: response.body, logIndex: response.index, allowedBy: response.allowedBy, ...subject }

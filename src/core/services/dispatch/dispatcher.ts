@@ -218,7 +218,9 @@ export class Dispatcher {
 }
 
 function subjectField(subject: RequestSubject): Pick<ForwardedResponse, "subject"> {
-  return (subject.secret ?? subject.grantsAccessTo) === undefined ? {} : { subject };
+  return (subject.secret ?? subject.grantsAccessTo ?? subject.reads) === undefined
+    ? {}
+    : { subject };
 }
 
 class CallInHand implements OperationCall {
