@@ -157,26 +157,27 @@ export function parseDotenv(text: string, dialect?: Dialect | "ordinary" | "edit
     const problem = isNamed
       ? `is not valid in the ${dialect} dialect`
       : "is not NAME=VALUE, or its quotes do not match";
-    const other = dialect === "ordinary" ? "; correct it, or choose a --dialect" : "";
-    throw new TextError(`line ${reading.otherLines[0]} ${problem}${other}`);
+    const message = `line ${reading.otherLines[0]} ${problem}`;
+    throw dialect === "ordinary" ? malformed(message) : new TextError(message);
   }
   const unknown = reading.assignments.filter(({ value }) => value === undefined);
   const [open] = unknown;
   if (open === undefined) return resultOf(reading.assignments, reading.otherLines);
   if (!isNamed) throw ambiguity(unknown);
-  throw new TextError(
+  throw new DialectError(
     `in the ${dialect} dialect, line ${open.line}${open.isKey ? ` (${open.key})` : ""} depends on a ` +
       "variable that the file does not set, a command, or the reader's release; write the value " +
-      "out in quotes, or choose another --dialect",
+      "out in quotes",
+    ({ option }) => `, or choose another ${option}`,
   );
 }
 
 function ambiguity(assignments: readonly Assignment[]): TextError {
-  return new TextError(
+  return new DialectError(
     `programs read ${firstOf(assignments.map(({ key, line }) => `${key} on line ${line}`))} in ` +
       "different ways, because of a #, a backslash, a backtick, or a $ other than ${NAME} of an " +
-      "earlier line; write the value out in single quotes, or name the program that reads the " +
-      `whole file with --dialect ${dialects.join("|")}`,
+      "earlier line; write the value out in single quotes",
+    ({ naming }) => `, or name the program that reads the whole file ${naming}`,
   );
 }
 
@@ -241,7 +242,28 @@ export function parseOwnDotenv(text: string, dialect?: Dialect): Dotenv {
   return parseDotenv(text, "ordinary");
 }
 
-class Disagreement extends TextError {}
+/** Words the advice to choose a dialect, in the terms of the command line or of a form. */
+type DialectAdvice = (terms: Readonly<Record<"option" | "naming", string>>) => string;
+
+/** An error that the choice of a dialect may resolve. Its message is for the command line. */
+export class DialectError extends TextError {
+  readonly problem: string;
+  readonly advice: DialectAdvice;
+
+  constructor(problem: string, advice: DialectAdvice) {
+    super(
+      problem + advice({ option: "--dialect", naming: `with --dialect ${dialects.join("|")}` }),
+    );
+    this.problem = problem;
+    this.advice = advice;
+  }
+}
+
+class Disagreement extends DialectError {}
+
+function malformed(problem: string): DialectError {
+  return new DialectError(`${problem}; correct it`, ({ option }) => `, or choose a ${option}`);
+}
 
 function* likelyKeys(text: string): Generator<string> {
   for (const [key] of text.matchAll(/^\w+(?==)/gm)) yield key;
@@ -284,7 +306,7 @@ function agreed(all: readonly Reading[]): readonly Assignment[] {
     const first = votes.slice(0, 1).flatMap(({ own }) => own);
     const { key, value } = first[0] ?? {};
     if (key === undefined) {
-      throw new TextError(`line ${line} is not KEY=VALUE; correct it, or choose a --dialect`);
+      throw malformed(`line ${line} is not KEY=VALUE`);
     }
     lastLine = Math.max(...votes.map(({ own }) => own.at(-1)?.lastLine ?? 0));
     const camps = campsOf(votes);
@@ -304,8 +326,8 @@ function takeLine(reading: Reading & { next: number }, line: number): Assignment
 
 function disagreement(disputes: readonly string[]): TextError {
   return new Disagreement(
-    `the .env dialects disagree on ${firstOf(disputes)}; name the program that reads the file ` +
-      `with --dialect ${dialects.join("|")}`,
+    `the .env dialects disagree on ${firstOf(disputes)}`,
+    ({ naming }) => `; name the program that reads the file ${naming}`,
   );
 }
 

@@ -17,6 +17,8 @@ export interface CallErrorFacts {
   readonly decisionId?: string | undefined;
   /** For `access_denied`: what was denied, and which grant would allow it. */
   readonly denial?: Denial | undefined;
+  /** For a batch: the secret whose change failed. The server shortens a very long name. */
+  readonly secretName?: string | undefined;
 }
 
 /** A failed call. Branch on `code` or `awsType`, never on the message. */
@@ -27,6 +29,7 @@ export class HoldfastError extends Error {
   readonly requestId: string | undefined;
   readonly decisionId: string | undefined;
   readonly denial: Denial | undefined;
+  readonly secretName: string | undefined;
 
   constructor(message: string, facts: CallErrorFacts, options?: ErrorOptions) {
     super(message, options);
@@ -35,6 +38,7 @@ export class HoldfastError extends Error {
     this.requestId = facts.requestId;
     this.decisionId = facts.decisionId;
     this.denial = facts.denial;
+    this.secretName = facts.secretName;
   }
 }
 
@@ -172,17 +176,19 @@ function foreign(error: ServiceError): HoldfastError {
 }
 
 function detailsOf(error: ServiceError, code: CallErrorCode): CallErrorFacts {
+  const facts = detailOf(error, "ErrorInfo", factsIn);
   return {
     code,
     awsType: firstText(error, "holdfast-error") ?? "InternalServiceError",
     requestId: firstText(error, "holdfast-request-id"),
     // A call can continue after one denial and fail on another, so the last ID is the cause.
     decisionId: firstText(error, "holdfast-decision-id")?.split(", ").at(-1),
-    denial: code === "access_denied" ? detailOf(error, "ErrorInfo", denialIn) : undefined,
+    denial: code === "access_denied" ? facts : undefined,
+    secretName: facts?.secretName,
   };
 }
 
-function denialIn(bytes: Uint8Array): Denial {
+function factsIn(bytes: Uint8Array): Denial & Pick<CallErrorFacts, "secretName"> {
   const fields: object = google.rpc.ErrorInfo.decode(bytes).metadata;
   return fields as Denial;
 }

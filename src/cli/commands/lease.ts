@@ -7,7 +7,7 @@ import { command, secretArgument, wholeNumber } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, isCallError, unlessDenied, UsageError } from "../core/errors.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
-import { partialListWarning } from "../core/partial-list.ts";
+import { partialListNotice, warningOf } from "../core/partial-list.ts";
 import { seconds } from "../core/time.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -280,7 +280,8 @@ async function forEachLeased<Result>(
 ): Promise<{ results: Result[]; gaps: string[] }> {
   const secrets = await leasedSecrets(client, leaseId);
   const { region } = await client.status();
-  const partial = leaseId === undefined ? await partialListWarning(client, "") : undefined;
+  const partial =
+    leaseId === undefined ? warningOf(await partialListNotice(client, "")) : undefined;
   const gaps = partial === undefined ? [] : [partial];
   const results: Result[] = [];
   for (const { name = "", primaryRegion = region } of secrets) {

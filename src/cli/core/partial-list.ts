@@ -5,35 +5,48 @@ import { isCallError } from "./errors.ts";
 import { printWarning } from "./output.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
+export interface PartialNotice {
+  readonly message: string;
+  readonly advice: string;
+  /** True if the cause is known to be a missing grant, and not a Deny or a boundary. */
+  readonly lacksGrant: boolean;
+}
+
+export function warningOf(notice: PartialNotice | undefined): string | undefined {
+  return notice && `${notice.message} ${notice.advice}`.trimEnd();
+}
+
 /** Undefined if the caller sees every secret with the prefix. Call it after listing them. */
-export async function partialListWarning(
+export async function partialListNotice(
   client: HoldfastClient,
   prefix: string,
-): Promise<string | undefined> {
+): Promise<PartialNotice | undefined> {
   const where = prefix || "the region";
   try {
-    return partialWarning(where, await client.listFolder({ prefix, maxResults: 0 }));
+    return partialNotice(where, await client.listFolder({ prefix, maxResults: 0 }));
   } catch (error) {
     if (!isCallError(error)) throw error;
     // A release without the operation has no partial lists.
     if (error.code === "unknown_operation") return undefined;
-    return `It is not known whether you see all secrets in ${where}: ${error.message}`;
+    const message = `It is not known whether you see all secrets in ${where}: ${error.message}`;
+    return { message, advice: "", lacksGrant: false };
   }
 }
 
-export function partialWarning(
+export function partialNotice(
   where: string,
   {
     isPartial,
     requestablePrefix: folder,
   }: { readonly isPartial?: boolean; readonly requestablePrefix?: string | undefined },
-): string | undefined {
+): PartialNotice | undefined {
   if (isPartial !== true) return undefined;
   const advice =
     folder === undefined
       ? "Ask an administrator for access."
       : `You may request access: ${commandLine("access request", "read", folder, { for: "1h", reason: "TEXT" })}`;
-  return `You may not see all secrets in ${where}. ${advice}`;
+  const message = `You may not see all secrets in ${where}.`;
+  return { message, advice, lacksGrant: folder !== undefined };
 }
 
 /** Returns whether it has warned. */
@@ -42,7 +55,7 @@ export async function warnIfPartial(
   prefix: string | undefined,
   self: Command,
 ): Promise<boolean> {
-  const warning = await partialListWarning(client, prefix ?? "");
+  const warning = warningOf(await partialListNotice(client, prefix ?? ""));
   if (warning !== undefined) printWarning(warning, self);
   return warning !== undefined;
 }

@@ -17,18 +17,18 @@ import { readProblem } from "../changes/read-secrets.ts";
 import { CommandFailure } from "../core/errors.ts";
 import type { ProposeOptions } from "../core/input.ts";
 import { printWarning } from "../core/output.ts";
+import { warningOf, type PartialNotice } from "../core/partial-list.ts";
 import { referenceTo } from "../../contract/environment/binding.ts";
 import { emptyShared, resolveIn } from "../run/listed-variables.ts";
 import { Listing, type ListedFolder } from "../run/listing.ts";
 import type { Environment } from "../run/project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { unreadableAmong } from "../../contract/permissions.ts";
 
 export interface EnvironmentOptions extends ProposeOptions {
   readonly environment?: string | undefined;
   readonly force?: true;
 }
-
-const maxChecks = 100;
 
 export class Session implements Disposable {
   readonly client: HoldfastClient;
@@ -51,7 +51,8 @@ export class Session implements Disposable {
   static async open(client: HoldfastClient, environment: Environment): Promise<Session> {
     const session = new Session(client, environment);
     const folders = await session.#listing.load(environment);
-    for (const { prefix, warning } of folders) {
+    for (const { prefix, notice } of folders) {
+      const warning = warningOf(notice);
       if (warning !== undefined) session.partial.set(prefix, warning);
     }
     session.#update(folders);
@@ -118,7 +119,10 @@ export class Session implements Disposable {
         ),
       ),
     );
-    await this.#markDenied(Array.from(wanted, ({ name }) => name));
+    const names = Array.from(wanted, ({ name }) => name);
+    for (const name of await unreadableAmong(this.client, names)) {
+      this.unreadable.set(name, `You may not read ${name}.`);
+    }
     const withValue = async (secret: FolderSecret): Promise<FolderSecret> => {
       const { name: secretId } = secret;
       if (!wanted.has(secret) || this.unreadable.has(secretId)) return secret;
@@ -146,19 +150,6 @@ export class Session implements Disposable {
     resolveIn(folders, this.variables, { resolver: this.resolver, warn });
   }
 
-  /** Checks first, because a denied read is audited and could raise an alarm. */
-  async #markDenied(names: readonly string[]): Promise<void> {
-    for (let at = 0; at < names.length; at += maxChecks) {
-      const checks = names
-        .slice(at, at + maxChecks)
-        .map((resource) => ({ action: "holdfast:GetSecretValue", resource }));
-      const { allowed } = await this.client.checkPermissions({ checks });
-      for (const { resource } of checks.filter((_, each) => allowed[each] === false)) {
-        this.unreadable.set(resource, `You may not read ${resource}.`);
-      }
-    }
-  }
-
   /** As a program gets it. Rejects as the resolver does. */
   async resolve(variable: Variable): Promise<Buffer> {
     return this.resolver.render([referenceTo(variable)]);
@@ -177,9 +168,8 @@ export class Session implements Disposable {
 
   /** Why `variables` may lack some. Throws if the caller sees nothing of a required folder. */
   gaps(required: readonly ListedFolder[] = this.folders): readonly string[] {
-    for (const { prefix, secrets } of required) {
-      const warning = this.partial.get(prefix);
-      if (warning !== undefined && secrets.length === 0) throw noAccess(warning);
+    for (const { prefix, secrets, notice } of required) {
+      if (notice !== undefined && secrets.length === 0) throw noAccess(prefix, notice);
     }
     const unknown = this.folders.flatMap(({ prefix, secrets }) =>
       secrets.filter((each) => this.unreadable.has(each.name) && isNamedByValue(prefix, each)),
@@ -240,7 +230,7 @@ export class Session implements Disposable {
   }
 }
 
-function noAccess(warning: string): CommandFailure {
-  const [message = "", advice = ""] = warning.split(/(?<=\.) (.*)/s);
-  return new CommandFailure("access_denied", message, advice);
+function noAccess(prefix: string, { message, advice, lacksGrant }: PartialNotice): CommandFailure {
+  const reason = lacksGrant ? `You have no grant on ${prefix}.` : message;
+  return new CommandFailure("access_denied", reason, advice);
 }

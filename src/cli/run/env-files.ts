@@ -2,7 +2,7 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import type { Dialect } from "../../base/dotenv-dialects.ts";
-import { parseDotenv, parseOwnDotenv } from "../../base/dotenv.ts";
+import { DialectError, parseDotenv, parseOwnDotenv } from "../../base/dotenv.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { maxFileBytes, TextError } from "../../base/text-file.ts";
 import { withoutOwnCredentials } from "../../client/environment.ts";
@@ -77,8 +77,8 @@ function variablesIn(file: string, text: string, choices: FileChoices): Variable
       return (kind === "foreign" ? parseDotenv : parseOwnDotenv)(guarded, dialect);
     } catch (error) {
       // Several commands read a project's overrides, and only one has --dialect.
-      if (kind !== "project" || !(error instanceof TextError)) throw error;
-      throw new TextError(error.message.replace(/, or [^,]* --dialect.*/, ""));
+      if (kind !== "project" || !(error instanceof DialectError)) throw error;
+      throw new TextError(error.problem);
     }
   });
   const { variables: read, ignoredLines, notes } = parsed;

@@ -13,7 +13,7 @@ import {
   type Variable,
 } from "../../contract/environment/variables.ts";
 import { nameOf, ResolveError, type Reference } from "../../contract/references.ts";
-import { partialListWarning, siblingWarning } from "../core/partial-list.ts";
+import { partialListNotice, siblingWarning, warningOf } from "../core/partial-list.ts";
 import type { Listing } from "./listing.ts";
 import type { Environment } from "./project.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -38,7 +38,7 @@ export async function environmentVariables(
   const isDefined = loaded.at(-1)?.definition !== undefined;
   const folders: Folder[] = [];
   for (const [at, folder] of loaded.entries()) {
-    const { prefix, warning } = folder;
+    const [{ prefix }, warning] = [folder, warningOf(folder.notice)];
     warnOfLeased(folder.secrets, reader);
     const listed = isDefined
       ? folder.secrets
@@ -175,7 +175,9 @@ async function secretsWithPrefix(
   const secrets = await listing.list(prefix);
   warnOfLeased(secrets, reader);
   const isInDoubt = isFirst || !secrets.some(hasVariables);
-  const warning = isInDoubt ? await partialListWarning(listing.client, prefix) : undefined;
+  const warning = isInDoubt
+    ? warningOf(await partialListNotice(listing.client, prefix))
+    : undefined;
   return stillListed({ prefix, secrets }, reader, { warning, risk });
 }
 

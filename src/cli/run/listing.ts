@@ -22,7 +22,7 @@ import type {
   SecretValueEntry,
 } from "../../generated/public-contract.ts";
 import { isCallError } from "../core/errors.ts";
-import { partialListWarning, partialWarning } from "../core/partial-list.ts";
+import { partialListNotice, partialNotice, type PartialNotice } from "../core/partial-list.ts";
 import type { Environment } from "./project.ts";
 
 type Loader = (request: GetEnvironmentRequest) => Promise<GetEnvironmentResponse>;
@@ -34,7 +34,7 @@ const notServed = ["unknown_operation", "operation_unimplemented", "folders_not_
 
 export interface ListedFolder extends LoadedFolder {
   /** What to say if the caller may not see all of it. */
-  readonly warning: string | undefined;
+  readonly notice: PartialNotice | undefined;
 }
 
 /** Reads that are requested together go into one call, if their secrets have been listed. */
@@ -78,7 +78,7 @@ export class Listing implements SecretSource {
     const folders = foldersIn(response);
     this.#wasDefined = folders.at(-1)?.definition !== undefined;
     for (const { secrets } of folders) this.#note(secrets);
-    return folders.map((each) => ({ ...each, warning: partialWarning(each.prefix, each) }));
+    return folders.map((each) => ({ ...each, notice: partialNotice(each.prefix, each) }));
   }
 
   async #request({
@@ -114,8 +114,8 @@ export class Listing implements SecretSource {
     const folders: ListedFolder[] = [];
     for (const prefix of prefixes) {
       const secrets = await this.list(prefix, needs ? undefined : "with deleted");
-      const warning = await partialListWarning(this.client, prefix);
-      folders.push({ prefix, secrets, warning, isPartial: warning !== undefined });
+      const notice = await partialListNotice(this.client, prefix);
+      folders.push({ prefix, secrets, notice, isPartial: notice !== undefined });
     }
     return folders;
   }

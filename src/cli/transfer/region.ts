@@ -34,6 +34,7 @@ import {
   isMarkedAsDefinition,
   sourcesIn,
 } from "../../contract/environment/definition.ts";
+import { secretLabel } from "../../contract/errors/error-row.ts";
 
 type Stored = ReplyFrom<"GetSecretValue">;
 type Metadata = Pick<
@@ -174,13 +175,14 @@ export class RegionDestination implements Destination {
         const request = { changes, dryRun: true, earlierCreations };
         return (await this.#client.changeSecrets(request)).results;
       } catch (error) {
-        const message = isCallError(error) ? error.message : "";
-        const [, name = "", detail] = /^Secret "([^"]+)": ([^]*)/.exec(message) ?? [];
-        if (message.includes("holdfast:RecreateSecret")) {
+        if (!isCallError(error)) throw error;
+        const { message, denial, secretName } = error;
+        if (denial?.action === "holdfast:RecreateSecret") {
           throw new TransferError(message, "It keeps dates and ARNs; --current-only does without.");
         }
-        if (detail === undefined || rejected.length >= maxRejections) throw error;
-        rejected.push({ action: "invalid", name, detail });
+        const { name } = changes.find((change) => change.name === secretName) ?? {};
+        if (name === undefined || rejected.length >= maxRejections) throw error;
+        rejected.push({ action: "invalid", name, detail: message.replace(secretLabel(name), "") });
         changes = changes.filter((change) => change.name !== name);
       }
     }

@@ -10,6 +10,7 @@ import { Choice } from "../ui/fields.tsx";
 import { notify } from "../ui/notifications.tsx";
 import { ValueArea } from "../values/editor.tsx";
 import type { Sheet } from "./sheet.ts";
+import { DialectError } from "../../base/dotenv.ts";
 
 const dialects: Readonly<Record<Dialect | "", string>> = {
   "": "Any of the usual ones",
@@ -30,10 +31,11 @@ interface Props {
   readonly onDismiss: () => void;
 }
 
-/** The parser's messages are those of the command line. */
 function explained(error: unknown): Error {
   if (!(error instanceof TextError)) return error as Error;
-  const reason = error.message.replace(/with --dialect .*/, "as the dialect").replace("--", "");
+  const terms = { option: "dialect", naming: "as the dialect" };
+  const reason =
+    error instanceof DialectError ? error.problem + error.advice(terms) : error.message;
   return new Error(`Cannot import the file: ${reason}.`);
 }
 

@@ -2,15 +2,16 @@
 import { contentOf } from "../../contract/environment/evaluator.ts";
 import type { Content } from "../../contract/environment/variables.ts";
 import { call } from "../api.ts";
-import { read } from "../ui/calls.ts";
+import { reader } from "../ui/reader.ts";
 import { can } from "../ui/can.ts";
 import { readValue, type Value } from "../values/reveal.ts";
+import { maxChecks, unreadableAmong } from "../../contract/permissions.ts";
 
 export type Outcome =
   | { readonly versionId: string | undefined; readonly value: Content }
   | { readonly problem: string };
 
-const [maxChecks, maxInBatch] = [100, 20];
+const maxInBatch = 20;
 
 function outcomeOf({ versionId, secretString, secretBinary = new Uint8Array() }: Value): Outcome {
   return { versionId, value: secretString ?? contentOf(secretBinary) };
@@ -37,15 +38,15 @@ async function readBatch(names: readonly string[]): Promise<[string, Outcome][]>
 export async function* readValues(names: readonly string[]): AsyncGenerator<[string, Outcome][]> {
   for (let at = 0; at < names.length; at += maxChecks) {
     const some = names.slice(at, at + maxChecks);
-    const checks = some.map((resource) => ({ action: "holdfast:GetSecretValue", resource }));
-    const { allowed } = await read("CheckPermissions", { checks });
-    const readable = some.filter((_, each) => allowed[each]);
+    const unreadable = await unreadableAmong(reader, some);
+    const readable = some.filter((name) => !unreadable.includes(name));
     const batches = Array.from({ length: Math.ceil(readable.length / maxInBatch) }, (_, each) =>
       readBatch(readable.slice(each * maxInBatch, (each + 1) * maxInBatch)),
     );
-    const denied = some
-      .filter((_, each) => allowed[each] !== true)
-      .map((name): [string, Outcome] => [name, { problem: "You may not read this value." }]);
+    const denied = unreadable.map((name): [string, Outcome] => [
+      name,
+      { problem: "You may not read this value." },
+    ]);
     yield [...denied, ...(await Promise.all(batches)).flat()];
   }
 }

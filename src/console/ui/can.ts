@@ -1,5 +1,5 @@
 // What the signed-in user may do. It only decides what is shown: the server authorizes every call.
-// The checks of one render go out as one CheckPermissions request.
+// The checks of one render go out together.
 import {
   useQueries,
   useQuery,
@@ -7,8 +7,10 @@ import {
   type UseQueryResult,
 } from "@tanstack/react-query";
 import { operations } from "../../contract/operations.ts";
-import type { Operation, RequestOf } from "../api.ts";
-import { queryClient, read } from "./calls.ts";
+import type { Operation } from "../api.ts";
+import { queryClient } from "./calls.ts";
+import { checkAll, type PermissionCheck } from "../../contract/permissions.ts";
+import { reader } from "./reader.ts";
 
 /** Choosing a rotation function needs the second, which has no operation. */
 type Action = Operation | "lambda:InvokeFunction";
@@ -25,29 +27,28 @@ export type Check = readonly [
 ];
 
 interface Batch {
-  readonly checks: NonNullable<RequestOf<"CheckPermissions">["checks"]>[number][];
-  readonly response: Promise<{ readonly allowed?: readonly boolean[] | undefined }>;
+  readonly checks: PermissionCheck[];
+  readonly allowed: Promise<readonly boolean[]>;
 }
 
-const maxChecks = 100;
 let open: Batch | undefined;
 
 function openBatch(): Batch {
   const checks: Batch["checks"] = [];
-  const response = new Promise((resolve) => setTimeout(resolve)).then(() => {
-    if (open?.checks === checks) open = undefined;
-    return read("CheckPermissions", { checks });
+  const allowed = new Promise((resolve) => setTimeout(resolve)).then(() => {
+    open = undefined;
+    return checkAll(reader, checks);
   });
-  return { checks, response };
+  return { checks, allowed };
 }
 
 async function check([name, resource, fields]: Check): Promise<boolean> {
   const isOperation = name !== "lambda:InvokeFunction";
   if (isOperation && operations[name].on === "anyone") return true;
-  if (open === undefined || open.checks.length === maxChecks) open = openBatch();
+  open ??= openBatch();
   const action = isOperation ? `holdfast:${name}` : name;
   const at = open.checks.push({ action, resource, request: fields && JSON.stringify(fields) }) - 1;
-  return (await open.response).allowed?.[at] === true;
+  return (await open.allowed)[at] === true;
 }
 
 function queryOf(each: Check): UseQueryOptions<boolean> {

@@ -39,7 +39,7 @@ export const emptyDefinition: Definition = { include: [], uses: [], allow: [] };
 
 /** Those that the caller may describe, by folder. */
 export async function definitionsOf(
-  client: Reader,
+  client: Pick<Reader, "listEnvironments">,
   filter: { readonly prefix?: string | undefined; readonly source?: string },
 ): Promise<Map<string, Definition>> {
   const found = new Map<string, Definition>();

@@ -40,3 +40,8 @@ export const limitExceeded: ErrorStatus = ["RESOURCE_EXHAUSTED", "LimitExceededE
 export const accessDenied: ErrorStatus = ["PERMISSION_DENIED", "AccessDeniedException"];
 /** Nothing was changed, and every SDK retries. */
 export const unavailable: ErrorStatus = ["UNAVAILABLE", "ServiceUnavailableException"];
+
+/** The start of a message about one secret of a batch. */
+export function secretLabel(name: string): string {
+  return `Secret "${name}": `;
+}

@@ -2,7 +2,7 @@
 // declared once, in the table of its feature.
 import { accessErrors } from "./access.ts";
 import { clusterErrors } from "./cluster.ts";
-import type { ErrorRow } from "./error-row.ts";
+import { secretLabel, type ErrorRow } from "./error-row.ts";
 import { keyErrors } from "./keys.ts";
 import { regionErrors } from "./regions.ts";
 import { requestErrors } from "./requests.ts";
@@ -86,7 +86,7 @@ export function refuseCall<Code extends RefusalCode>(
 export function describeRefusal({ code, facts }: Refusal): string {
   const message = (errorTable[code] as ErrorRow<Refusal["facts"]>).message(facts);
   const { secretName }: { secretName?: string } = facts as object;
-  return secretName === undefined ? message : `Secret "${secretName}": ${message}`;
+  return secretName === undefined ? message : secretLabel(secretName) + message;
 }
 
 /** Adds to an error the name of the secret whose change failed in a batch. */

@@ -19,7 +19,6 @@ import { converted, replacementsFor } from "./conversion.ts";
 import { Evaluation, unknownText, type Sources } from "./evaluation.ts";
 import { prove, type Proof, type Proposal } from "./proof.ts";
 import {
-  environmentsWith,
   protectionOf,
   readSources,
   requireNoPolicy,
@@ -31,6 +30,8 @@ import { nameOf } from "../references.ts";
 import { changesFor, type Plan, type Step, type Wanted } from "../environment/changes.ts";
 import { engineOf, stemOf, type Engine } from "../environment/engines.ts";
 import { hasVariables, type FolderSecret } from "../environment/variables.ts";
+import { definitionsOf } from "../environment/defined.ts";
+import { reachedAmong } from "../environment/reach.ts";
 
 export interface RotationChoices {
   /** Default: 30, or the schedule that the login has. */
@@ -301,7 +302,10 @@ async function proofsAround(
     proofs.push({ notes: [`Not checked: ${what}.`], explained: [] });
   };
   const names = [proposal.rotation, ...proposal.changes].map(({ name }) => name);
-  const defined = await environmentsWith(reader, names).catch(() => undefined);
+  const defined = await definitionsOf(reader, {}).then(
+    (all) => reachedAmong(all, names),
+    () => undefined,
+  );
   if (defined === undefined) skip("other environments, which could not be listed");
   const targets: Target[] = [
     ...(defined ?? []).filter((name) => name !== home).map((name) => ({ name })),

@@ -1,15 +1,15 @@
-// What a rotation set-up asks the server before it writes: which other environments it reaches,
+// What a rotation set-up asks the server before it writes: the values of other environments,
 // and how the secrets that hold the password are protected.
 import type {
-  CheckPermissionsResponse,
   GetEnvironmentResponse,
+  ListEnvironmentsRequest,
   ListEnvironmentsResponse,
 } from "../../generated/public-contract.ts";
 import { foldersIn, secretIn } from "../environment/load.ts";
 import type { Protection } from "../environment/changes.ts";
 import { commonProtection, type Describer } from "../environment/protection.ts";
 import { hasVariables } from "../environment/variables.ts";
-import { pagesOf } from "../pages.ts";
+import { unreadableAmong, type PermissionChecker } from "../permissions.ts";
 import { SetupRejected } from "./account.ts";
 import type { Sources } from "./evaluation.ts";
 
@@ -18,59 +18,28 @@ export interface Target {
   readonly folders?: readonly string[];
 }
 
-export interface Reader extends Describer {
+export interface Reader extends Describer, PermissionChecker {
   getEnvironment(
     request: Target & { view: "secrets" | "sources" },
   ): Promise<GetEnvironmentResponse>;
-  listEnvironments(request: { nextToken: string | undefined }): Promise<ListEnvironmentsResponse>;
-  checkPermissions(request: {
-    checks: { action: string; resource: string }[];
-  }): Promise<CheckPermissionsResponse>;
+  listEnvironments(request: ListEnvironmentsRequest): Promise<ListEnvironmentsResponse>;
 }
-
-const maxChecks = 100;
 
 /** Undefined unless the caller may read it all. It asks first: a denied read can raise an alarm. */
 export async function readSources(reader: Reader, target: Target): Promise<Sources | undefined> {
   const listed = foldersIn(await reader.getEnvironment({ ...target, view: "secrets" }));
   if (listed.some(({ isPartial }) => isPartial)) return undefined;
-  const checks = listed
-    .flatMap(({ secrets, definition }) => [
-      ...secrets.filter(hasVariables).map(({ name }) => name),
-      ...(definition?.uses ?? []),
-    ])
-    .map((resource) => ({ action: "holdfast:GetSecretValue", resource }));
-  while (checks.length > 0) {
-    const { allowed } = await reader.checkPermissions({ checks: checks.splice(0, maxChecks) });
-    if (allowed.includes(false)) return undefined;
-  }
+  const names = listed.flatMap(({ secrets, definition }) => [
+    ...secrets.filter(hasVariables).map(({ name }) => name),
+    ...(definition?.uses ?? []),
+  ]);
+  if ((await unreadableAmong(reader, names)).length > 0) return undefined;
   const response = await reader.getEnvironment({ ...target, view: "sources" });
   const folders = foldersIn(response).map((folder, at) => {
     const deleted = listed[at]?.secrets.filter(({ isDeleted }) => isDeleted) ?? [];
     return { ...folder, secrets: [...folder.secrets, ...deleted] };
   });
   return { folders, used: response.used.map(secretIn) };
-}
-
-/** The environments that have, include or use one of the secrets, if the caller may see them. */
-export async function environmentsWith(
-  reader: Reader,
-  names: readonly string[],
-): Promise<string[]> {
-  const all = [];
-  for await (const page of pagesOf((nextToken) => reader.listEnvironments({ nextToken }))) {
-    all.push(...page.environments);
-  }
-  const users = new Set(
-    all
-      .filter(({ definition }) => names.some((name) => definition?.uses.includes(name)))
-      .map(({ prefix }) => prefix),
-  );
-  const isReached = (folder: string): boolean =>
-    users.has(folder) || names.some((name) => name.startsWith(folder));
-  return all.flatMap(({ prefix = "", definition }) =>
-    [prefix, ...(definition?.include ?? [])].some(isReached) ? [prefix] : [],
-  );
 }
 
 export async function requireNoPolicy(reader: Reader, names: Iterable<string>): Promise<void> {

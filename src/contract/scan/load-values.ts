@@ -13,6 +13,7 @@ import {
 } from "./values.ts";
 import { absoluteId, folderOf, type Reference } from "../references.ts";
 import { pagesOf } from "../pages.ts";
+import { checkAll } from "../permissions.ts";
 
 export interface LoadDeps {
   readonly client: Pick<
@@ -51,7 +52,6 @@ export interface Coverage {
 /** A filter would read a leading "!" as a negation. */
 export const prefixForm = /^(?!!)[\w/+=.@!-]{0,512}$/;
 const labels = ["AWSCURRENT", "AWSPREVIOUS", "AWSPENDING"];
-const maxChecks = 100;
 const maxReferenced = 10_000;
 /** A reference that gives a program no value leaves nothing to look for. */
 const unresolved = ["secret_not_found", "secret_deleted", "version_not_found"];
@@ -176,11 +176,7 @@ export class ValueLoader {
       resource: origin.secret,
       request: JSON.stringify(versionOf(origin)),
     }));
-    const allowed: boolean[] = [];
-    for (let at = 0; at < checks.length; at += maxChecks) {
-      const request = { checks: checks.slice(at, at + maxChecks) };
-      allowed.push(...(await this.#deps.client.checkPermissions(request)).allowed);
-    }
+    const allowed = await checkAll(this.#deps.client, checks);
     for (const origin of origins.filter((_, at) => allowed[at] === false)) this.#deny(origin);
     return origins.filter((_, at) => allowed[at] !== false);
   }

@@ -5,7 +5,7 @@ import { clusterId, epochMs, logIndex, nodeId, type LogIndex } from "../../base/
 import { votersOnly } from "../raft/configuration.ts";
 import type { LogPosition } from "../raft/log-terms.ts";
 import { CorruptionError } from "./codecs/corruption.ts";
-import { openDatabase, type Database } from "./leveldb/database.ts";
+import { DatabaseInUseError, openDatabase, type Database } from "./leveldb/database.ts";
 import { checkFiles } from "./file-check.ts";
 import { WatermarkFile } from "./watermark-file.ts";
 import { unframe } from "./codecs/frame.ts";
@@ -124,9 +124,7 @@ async function openUnused(path: string): Promise<Database> {
   try {
     return await openDatabase(path);
   } catch (cause) {
-    if (!(cause instanceof Error) || !cause.message.endsWith("another process has it open")) {
-      throw cause;
-    }
+    if (!(cause instanceof DatabaseInUseError)) throw cause;
     throw new DataAtRestError(`${cause.message}: stop the node first`, { cause });
   }
 }

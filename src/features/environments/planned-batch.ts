@@ -6,11 +6,13 @@ import { sourceTerm } from "../../core/secrets/queries/index-entries.ts";
 import type { PlannedSecret } from "../../core/services/extensions.ts";
 import { partialNotice } from "../../core/services/listing/visible-secrets.ts";
 import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
+import type { CallerInState } from "../../core/services/requirements.ts";
 import { overriding } from "../../core/services/secrets/batch-steps.ts";
 import { plannedValue } from "./accept-definitions.ts";
 import { findDefinition, indexedDefinitions, maySeeDefinition } from "./definitions.ts";
 import { takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
 import { SourceCache, Sources } from "./sources.ts";
+import { reachedFolders } from "../../contract/environment/reach.ts";
 
 export class State {
   readonly call: OperationCall;
@@ -100,22 +102,18 @@ const maxCachedPages = 64;
 
 /** The environments that have, include or use one of the secrets. No other secret is looked at. */
 export async function reachedBy(
-  call: OperationCall,
+  call: CallerInState,
   names: readonly string[],
 ): Promise<readonly string[]> {
-  const dependents = async (sources: readonly string[]): Promise<readonly string[]> => {
+  const dependents = async (sources: ReadonlySet<string>): Promise<readonly string[]> => {
     const found: string[] = [];
-    for (const source of new Set(sources)) {
+    for (const source of sources) {
       for await (const { name } of indexedDefinitions(call.deps.group.view, sourceTerm(source))) {
         found.push(folderOf(name));
       }
     }
     return found;
   };
-  const around = names.flatMap((name) =>
-    Array.from(name.matchAll(/\//g), ({ index }) => name.slice(0, index + 1)),
-  );
-  const direct = [...around, ...(await dependents(names))];
-  const all = new Set([...direct, ...(await dependents(direct))]);
+  const all = await reachedFolders(names, dependents);
   return [...all].filter((folder) => findDefinition(call, folder) !== undefined);
 }

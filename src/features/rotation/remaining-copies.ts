@@ -13,6 +13,7 @@ import { mayRead, valueOf, type OpenedValue } from "../../core/services/exposure
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { loginsOfFolder, type FolderLogin } from "./folder-logins.ts";
 import type { Finding } from "./functions/rotation-function.ts";
+import { reachedAmong } from "../../contract/environment/reach.ts";
 
 export interface CopyFinding extends Finding {
   /** The secret that has the copy. */
@@ -180,11 +181,11 @@ class Search {
 
   async #readLogins(): Promise<void> {
     const isLate = this.#timer();
-    const heirs = [...this.#definitions]
-      .filter(([, { include, uses }]) =>
-        [...include, ...uses.map(folderOf)].some((each) => this.#folders.has(each)),
-      )
-      .map(([folder]) => folder);
+    // Any secret of these folders may refer to a holder.
+    const used = [...this.#definitions.values()]
+      .flatMap(({ uses }) => uses)
+      .filter((name) => this.#folders.has(folderOf(name)));
+    const heirs = await reachedAmong(this.#definitions, [...this.#folders, ...used]);
     for (const folder of new Set([...this.#folders, ...heirs])) {
       const logins = isLate()
         ? undefined

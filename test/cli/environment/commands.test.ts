@@ -81,6 +81,7 @@ describe("an environment on the command line", () => {
     for (const line of ["list -e prod", "get -e prod A", "diff dev prod", "run -e prod true"]) {
       await dev.fails(line, /You may request access: holdfast access request read APP\/prod\//);
     }
+    await dev.fails("list -e prod", /You have no grant on APP\/prod\//);
   });
 
   it("says before it prompts that an environment may only be requested", async () => {

@@ -260,13 +260,15 @@ class LevelDatabase implements Database {
   }
 }
 
+export class DatabaseInUseError extends Error {}
+
 async function openLevel(level: Level<Uint8Array, Uint8Array>, path: string): Promise<void> {
   try {
     await level.open();
   } catch (cause) {
     const reason = causeOf(cause);
     if (reason.code === "LEVEL_LOCKED") {
-      throw new Error(`Cannot open ${path}: another process has it open`, { cause });
+      throw new DatabaseInUseError(`Cannot open ${path}: another process has it open`, { cause });
     }
     // A missing file is corruption; other I/O errors, such as a full disk, are not.
     const isRefused = reason.code === "LEVEL_IO_ERROR" && !reason.message.includes("No such file");
