@@ -56,6 +56,8 @@ export const since = {
   regionPast: 17,
   /** Grants to the readers of a folder. */
   shares: 17,
+  /** The environment for which a proposal was made. */
+  proposalEnvironment: 17,
   /** The effect of a batch, whose reads the forwarding node must audit. */
   effects: 17,
 } as const;

@@ -14,12 +14,13 @@ import { encodePrincipal, storedPrincipal } from "../../core/services/principal-
 import { activeRegion } from "../../core/services/regions/new-secrets.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import type { ProposalReceipt, StoredProposal } from "../../generated/record-types.ts";
-import { requireProposable, targetOf } from "./batch.ts";
+import { environmentAround, requireProposable, targetOf } from "./batch.ts";
 import { epochsOf } from "./cancellation.ts";
 import { checkEnvironments, planAsProposer, effectOfProposal } from "./planning.ts";
-import { closeIfStale, idAt, proposalLimits } from "./records.ts";
+import { closeIfStale, environmentPin, idAt, proposalLimits } from "./records.ts";
 import { stepOf } from "./requirements.ts";
 import { proposalTables as tables } from "./tables.ts";
+import { supports } from "../../core/machine/feature-level.ts";
 
 /** Undefined for a dry run. */
 export async function createProposal(
@@ -81,7 +82,8 @@ function newProposal(
   call: AuthorizedCall,
   { folder, reason = "", changes = [] }: RequestOf<"CreateProposal">,
 ): StoredProposal {
-  const { entropy, access } = call.deps;
+  const { entropy, access, group } = call.deps;
+  const home = supports(group.view, "proposalEnvironment") && environmentAround(call, folder);
   const [proposed, principal] = [stepOf(call), storedPrincipal(call.caller.principal)];
   return {
     id: `${idAt(proposed.at)}-${hex(entropy.bytes(4))}`,
@@ -92,6 +94,7 @@ function newProposal(
     expiresAt: proposed.at + proposalLimits.pendingMs,
     targets: changes.map((change) => targetOf(call, change)),
     epochs: epochsOf(call.deps.group.view, call.deps.identity.region, changes),
+    environment: home ? environmentPin(group.view, home) : undefined,
     versionId: entropy.uuid(),
     proposer: encodePrincipal(principal, call.caller),
     sessionsEnded: sessionsEndedOf(principal, access.known),

@@ -5,9 +5,16 @@ import { dayMs } from "../../core/secrets/limits.ts";
 import { isHiddenTombstone } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
-import type { ProposalStep, StoredProposal } from "../../generated/record-types.ts";
+import type {
+  ProposalEnvironment,
+  ProposalStep,
+  StoredProposal,
+} from "../../generated/record-types.ts";
 import { cancellationOf } from "./cancellation.ts";
 import { proposalTables } from "./tables.ts";
+import { definitionName } from "../../contract/environment/definition.ts";
+import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
+import { historyOf } from "../../core/machine/history-records.ts";
 
 /** Listed in docs/reference/limits.md. */
 export const proposalLimits = {
@@ -40,13 +47,33 @@ export function pinOf(secret: SecretRecord | undefined): string {
   return digestOf(JSON.stringify(facts)).slice(0, 32);
 }
 
+/** Creating a deleted environment again restores its definition, so only the history tells. */
+export function environmentPin(view: QueryView, folder: string): ProposalEnvironment | undefined {
+  const secret = view.secret(definitionName(folder));
+  if (secret === undefined || !definesEnvironment(secret)) return undefined;
+  const deletions = historyOf(view, secret).entries.filter(({ changes }) =>
+    changes.includes("deleted"),
+  );
+  const deletedAt = Math.max(0, ...deletions.map(({ at, latest = at }) => latest));
+  return { folder, arn: secret.arn, deletedAt };
+}
+
+function wasDeleted(view: QueryView, { folder, arn, deletedAt }: ProposalEnvironment): boolean {
+  const present = environmentPin(view, folder);
+  return present?.arn !== arn || present.deletedAt > deletedAt;
+}
+
 /** What is true now, although the record may still say `pending`. */
 export function outcomeOf(view: QueryView, proposal: StoredProposal, now: number): Outcome {
-  const { status, decided, decisionReason, expiresAt, targets } = proposal;
+  const { status, decided, decisionReason, expiresAt, targets, environment } = proposal;
   if (status !== "pending") return { status, decided, decisionReason };
   const cancellation = cancellationOf(view, proposal);
   if (cancellation !== undefined) return { status: "cancelled", decisionReason: cancellation };
   if (expiresAt <= now) return { status: "expired" };
+  if (environment && wasDeleted(view, environment)) {
+    const reason = `The environment ${environment.folder} was deleted after the proposal.`;
+    return { status: "outdated", decisionReason: reason };
+  }
   const changed = targets.find(({ name, pin }) => pinOf(view.secret(name)) !== pin);
   if (changed === undefined) return { status };
   return { status: "outdated", decisionReason: `${changed.name} has changed since the proposal.` };

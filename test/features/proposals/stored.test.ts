@@ -14,10 +14,11 @@ import { encodePrincipal } from "../../../src/core/services/principal-codec.ts";
 import type { Webhook } from "../../../src/generated/record-types.ts";
 import { policyText } from "../../core/access/example-policy.ts";
 import { callOn } from "../../core/services/access/known-user.ts";
-import { callerOf } from "../../core/services/service-node.ts";
+import { assertRefused, callerOf } from "../../core/services/service-node.ts";
 import { SetTimers } from "../../support/set-timers.ts";
-import { denyOn, openShop, put, times, type Shop } from "../environments/shop.ts";
+import { define, denyOn, openShop, put, times, type Shop } from "../environments/shop.ts";
 import { allow } from "../replication/protected-fleet.ts";
+import { announceOn } from "../../core/services/announced-members.ts";
 
 const [secretId, dayMs] = ["dev/KEY", 86_400_000];
 
@@ -68,6 +69,27 @@ describe("a stored proposal", () => {
       assert.equal((await shop.call("ListProposals", {}, by)).proposals?.length, count);
       assert.equal(new Subscription(shop.parts, webhook).maySee(event), count === 1);
     }
+  });
+
+  for (const ending of [{}, { forceDeleteWithoutRecovery: true }]) {
+    it(`is outdated once its environment is deleted with ${JSON.stringify(ending)}`, async () => {
+      const proposalId = await propose();
+      await shop.store(define("dev/"));
+      assert.equal(await statusOf(proposalId), "pending");
+
+      await shop.call("DeleteSecret", { secretId: "dev/.environment", ...ending });
+      assert.equal(await statusOf(proposalId), "outdated");
+      await shop.store({ ...define("dev/"), restore: true });
+
+      await assertRefused(shop.call("ApproveProposal", { proposalId }), "proposal_outdated");
+      assert.equal(await statusOf(await propose()), "pending");
+    });
+  }
+
+  it("does not record its environment during an upgrade", async () => {
+    await announceOn(shop, 16);
+    await propose();
+    assert.equal((await firstRecord()).environment, undefined);
   });
 
   it("is listed in pages of at most 100 proposals or 2,000 secrets", async () => {
