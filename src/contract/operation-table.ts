@@ -491,7 +491,9 @@ export const publicRows: {
   CreateWebhook: {
     kind: "write",
     on: "arn",
-    audit: ["name", "format", "eventTypes", "secretPrefixes"],
+    audit: ["name", "format", "eventTypes", "secretPrefixes", "inherited"],
+    since: 17,
+    newFields: ["inherited"],
   },
   ListWebhooks: { kind: "read", on: "*", audit: [] },
   DescribeWebhook: { kind: "lead", on: "arn", audit: ["name"] },

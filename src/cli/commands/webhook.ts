@@ -12,6 +12,7 @@ interface CreateOptions {
   readonly format?: "eventbridge" | "slack";
   readonly event?: string[];
   readonly prefix?: string[];
+  readonly inherited?: true;
   readonly trust?: string;
   readonly signingKeyFile?: string;
 }
@@ -45,26 +46,28 @@ The webhook receives only what you are allowed to see.`,
     )
     .option("--event <type>", "an event type, or a group such as rotation.*; repeatable", collect)
     .option("--prefix <prefix>", "only secrets whose name has this prefix; repeatable", collect)
+    .option("--inherited", "also changes of what the environments under --prefix include or use")
     .option("--trust <file>", "the CA certificates for the receiver, in PEM")
     .option("--signing-key-file <file>", "use this key, as in another region; - for stdin")
     .call(async (client, name: string, options: CreateOptions) => {
-      const { format, event: eventTypes, prefix: secretPrefixes, trust } = options;
+      const { format, event: eventTypes, prefix: secretPrefixes, inherited, trust } = options;
       const url = await urlOf(options);
       const input = { what: "certificates", limitBytes: 65_536 };
       const caCertificates = trust === undefined ? undefined : await readText(trust, input);
       const request = { name, url, format, eventTypes, secretPrefixes, caCertificates };
       const signingKey = await signingKeyOf(options);
-      const message = await client.createWebhook({ ...request, signingKey });
-      if (signingKey !== undefined) {
-        if (message.signingKey === signingKey) {
-          return reply("CreateWebhookResponse", { webhook: message.webhook });
-        }
+      const message = await client.createWebhook({ ...request, inherited, signingKey });
+      const isKeyIgnored = signingKey !== undefined && message.signingKey !== signingKey;
+      if (isKeyIgnored || message.webhook?.inherited !== inherited) {
         await client.deleteWebhook({ name });
         throw new CommandFailure(
           "upgrade_under_way",
-          "The webhook was not kept, because a node of an earlier release ignored its signing key.",
+          `The webhook was not kept, because a node of an earlier release ignored ${isKeyIgnored ? "its signing key" : "--inherited"}.`,
           "Upgrade every node of this region, and try again.",
         );
+      }
+      if (signingKey !== undefined) {
+        return reply("CreateWebhookResponse", { webhook: message.webhook });
       }
       if (format !== "slack") printErr("Store the signing key now: it is not shown again.\n");
       return reply("CreateWebhookResponse", message);

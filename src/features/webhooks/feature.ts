@@ -1,6 +1,7 @@
 // Webhooks: the leader sends the changes of secrets, and every feature's conditions.
 import { type NodeParts, defineFeature } from "../../core/feature/feature.ts";
 import type { ExpiringCertificates } from "../../generated/record-types.ts";
+import { environments } from "../environments/feature.ts";
 import { grants } from "../grants/feature.ts";
 import { rotation } from "../rotation/feature.ts";
 import { replication } from "../replication/feature.ts";
@@ -17,7 +18,7 @@ interface Node extends NodeParts {
 
 export const webhooks = defineFeature({
   name: "webhooks",
-  needs: [grants, rotation, replication],
+  needs: [environments, grants, rotation, replication],
   requirements: webhookRequirements,
   tables: webhookTables,
   conditions: expiries,

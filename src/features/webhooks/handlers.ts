@@ -65,6 +65,7 @@ const createWebhook: Handler<"CreateWebhook"> = async (call, request) => {
     format: request.format ?? "eventbridge",
     eventTypes: [...(request.eventTypes ?? [])],
     secretPrefixes: [...(request.secretPrefixes ?? [])],
+    inherited: request.inherited,
     caCertificates: request.caCertificates,
     creator: encodePrincipal(storedPrincipal(caller.principal), caller),
     createdAt: deps.group.stateTime(),
@@ -117,6 +118,7 @@ const describeWebhook: Handler<"DescribeWebhook"> = async (call, { name }) => {
   while (examined < maxExamined) {
     const { page } = await pageAfter(deps.group.view, cursor);
     if (page.events.length === 0) break;
+    await subscription.beginPage(page);
     const pending = changeEvents(page).filter(isPending);
     oldest ??= pending[0]?.at;
     backlog += pending.length;
@@ -201,6 +203,7 @@ function summaryOf(deps: ServiceDeps, webhook: Webhook): WebhookSummary {
     format,
     eventTypes: types,
     secretPrefixes,
+    inherited: webhook.inherited,
     createdBy: decodePrincipal(webhook.creator).arn,
     createdDate: epochMs(webhook.createdAt),
     state: isOnHold(deps.group.view) ? "on_hold" : state,

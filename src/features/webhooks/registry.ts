@@ -1,6 +1,6 @@
 // The stored webhooks, and which events each one may receive.
 import type { Webhook } from "../../generated/record-types.ts";
-import type { StateView } from "../../core/machine/state-view.ts";
+import type { EventPage, StateView } from "../../core/machine/state-view.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
@@ -15,6 +15,8 @@ import type { WebhookEvent } from "../../core/services/conditions.ts";
 import { webhookNames } from "../../core/services/cluster/webhook-names.ts";
 import { webhookRequirements } from "./requirements.ts";
 import { regionRequirements } from "../replication/operations/requirements.ts";
+import { maySeeDefinition } from "../environments/definitions.ts";
+import { reachedBy } from "../environments/planned-batch.ts";
 
 export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[] {
   return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);
@@ -26,6 +28,8 @@ type Subject = Pick<WebhookEvent, "type" | "secret" | "folder" | "isVisibleTo">;
 export class Subscription {
   readonly #webhook: Webhook;
   readonly #creator;
+  /** For each secret of the page outside the prefixes, the environments inside that it reaches. */
+  readonly #reached = new Map<string, readonly string[]>();
 
   constructor(services: ServiceDeps, webhook: Webhook) {
     this.#webhook = webhook;
@@ -39,13 +43,30 @@ export class Subscription {
     return `Its creator, ${this.#creator.caller.principal.arn}, is disabled, deleted or no longer allowed holdfast:CreateWebhook. Restore the permission, or create the webhook again.`;
   }
 
+  /** Call it before matching the page's changes. Throws `index_rebuilding`. */
+  async beginPage({ events }: EventPage): Promise<void> {
+    this.#reached.clear();
+    if (this.#webhook.inherited !== true) return;
+    for (const name of new Set(events.map(({ event }) => event.name))) {
+      if (this.#covers(name)) continue;
+      const folders = (await reachedBy(this.#creator, [name])).filter((each) => this.#covers(each));
+      if (folders.length > 0) this.#reached.set(name, folders);
+    }
+  }
+
+  #covers(name: string): boolean {
+    const { secretPrefixes } = this.#webhook;
+    return secretPrefixes.length === 0 || secretPrefixes.some((prefix) => name.startsWith(prefix));
+  }
+
   matches({ type, secret, folder }: Subject): boolean {
     const { eventTypes, secretPrefixes } = this.#webhook;
     if (type.startsWith("webhook.")) return true;
     if (eventTypes.length > 0 && !eventTypes.some((each) => isOfType(type, each))) return false;
     if (secretPrefixes.length === 0) return true;
     if (folder !== undefined) return secretPrefixes.some((prefix) => overlaps(prefix, folder));
-    return secret === undefined || secretPrefixes.some((prefix) => secret.name.startsWith(prefix));
+    if (secret === undefined || this.#covers(secret.name)) return true;
+    return changeTypes.includes(type) && this.#reached.has(secret.name);
   }
 
   /** Whether the webhook may receive any kind of change event for the secret. */
@@ -63,6 +84,9 @@ export class Subscription {
     if (folder !== undefined) return mayOnFolder(this.#creator, "ListAccessRequests", folder);
     if (type === "region.lagging") return this.#may("ListRegions", {});
     if (secret === undefined) return true;
+    // An inherited change reveals a source of the environment.
+    const reached = this.#reached.get(secret.name);
+    if (reached?.some((each) => maySeeDefinition(this.#creator, each)) === false) return false;
     const resource = resourceOfEvent(this.#creator.deps.group.view, secret);
     return isMet(this.#creator, [toList(this.#creator), toSeeEvent(resource)]);
   }

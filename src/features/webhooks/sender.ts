@@ -20,6 +20,7 @@ import { batchedTypes, batchMessage, inBatches } from "./slack-changes.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { webhookTables } from "./tables.ts";
 import type { Condition, WebhookEvent } from "../../core/services/conditions.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 
 export interface SenderDeps {
   readonly services: ServiceDeps;
@@ -108,6 +109,12 @@ export class Sender {
   async #sendChanges(): Promise<boolean> {
     const { services, log } = this.#deps;
     const { page, hasGap } = await pageAfter(services.group.view, this.progress.cursor);
+    try {
+      await this.#subscription.beginPage(page);
+    } catch (error) {
+      if (error instanceof RefusedError && error.refusal.code === "index_rebuilding") return false;
+      throw error;
+    }
     if (hasGap) {
       const cursor = (page.events[0]?.index ?? page.through + 1) - 1;
       this.#update({ cursor, gaps: this.progress.gaps + 1 });
