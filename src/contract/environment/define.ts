@@ -87,7 +87,7 @@ export async function firstDefinitions(
   return changes;
 }
 
-/** Each added folder goes last, after the folders that it includes itself. */
+/** Each added folder goes last, after the folders that it includes itself, in their order. */
 export async function extended(
   { client, home }: Subject,
   before: Definition,
@@ -95,8 +95,12 @@ export async function extended(
 ): Promise<Definition> {
   const include = new Set(before.include);
   for (const name of added.include) {
-    for (const folder of await includesOf(client, name)) {
-      if (folder !== home) include.add(folder);
+    const inherited = (await includesOf(client, name)).filter((folder) => folder !== home);
+    // A folder that is already in order stays, so that it does not override one that follows it.
+    let previous = -1;
+    for (const folder of inherited) {
+      if ([...include].indexOf(folder) < previous) include.delete(folder);
+      previous = [...include.add(folder)].indexOf(folder);
     }
     include.delete(name);
     include.add(name);

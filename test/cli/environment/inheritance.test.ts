@@ -43,6 +43,20 @@ describe("inherited variables on the command line", () => {
     assert.match(stderr, /comes from APP\/base\/HOST[^]*secret history APP\/dev\/HOST/);
   });
 
+  it("keeps the order of an included environment's includes", async () => {
+    const space = await defined();
+    await space.ok("env create APP/staging/ --include APP/base/ --include APP/live/");
+    await space.ok("env update APP/prod/ --include APP/staging/ --yes");
+    assert.match(await space.ok("get -e APP/prod/ HOST"), /^live/);
+  });
+
+  it("creates a webhook for inherited changes", async () => {
+    const space = new Workspace(node);
+    await space.ok("webhook create hook --url https://127.0.0.1:1/ --prefix APP/ --inherited");
+    assert.equal((await node.client.describeWebhook({ name: "hook" })).webhook?.inherited, true);
+    await space.ok("webhook delete hook");
+  });
+
   it("names a break in another environment, and only counts a hidden one", async () => {
     const space = await defined({
       "base/A": "1",
