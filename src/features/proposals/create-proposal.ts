@@ -73,7 +73,10 @@ export async function createProposal(
 }
 
 /** Call it after the request's dry run has passed. */
-export function proposedEffect(call: AuthorizedCall, request: RequestOf<"CreateProposal">) {
+export function proposedEffect(
+  call: AuthorizedCall,
+  request: RequestOf<"CreateProposal">,
+): ReturnType<typeof effectOfProposal> {
   const batch = { ...request, changes: request.changes ?? [] };
   return effectOfProposal(call, newProposal(call, request), batch, { unreadable: "skip" });
 }

@@ -8,7 +8,7 @@ import {
 import { contentOf } from "../../contract/environment/evaluator.ts";
 import { isReservedInProject, powerOf } from "../../contract/environment/guarded-names.ts";
 import { referencesIn } from "../../contract/environment/links.ts";
-import { isNamedByValue } from "../../contract/environment/variables.ts";
+import { isNamedByValue, markFor } from "../../contract/environment/variables.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { ResponseOf, RequestOf } from "../../contract/operations.ts";
 import { markIn, plainTag, autoMark } from "../../contract/sensitive.ts";
@@ -25,7 +25,7 @@ import { readVersion } from "../../core/services/secrets/read-secret.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import type { StoredProposal } from "../../generated/record-types.ts";
 import { reachedBy } from "../environments/planned-batch.ts";
-import { maySeeDefinition, readDefinition } from "../environments/definitions.ts";
+import { maySeeDefinition, readDefinition, decrypted } from "../environments/definitions.ts";
 import { withSnapshot } from "../environments/resolution.ts";
 import { partialNotice } from "../../core/services/listing/visible-secrets.ts";
 import { isDescribable, versionIdOf } from "../environments/sources.ts";
@@ -90,22 +90,19 @@ export async function reviewOf(
     : undefined;
   // The rest is one turn of the event loop, so each "before" is the pinned one.
   if (outcomeNow(call, needProposal(call, proposal.id)).status !== "pending") {
-    delete call.subject.reads;
+    if (call.subject.reads) call.subject.reads = [];
     return {};
   }
   const reviewer = new Reviewer(call, proposal, { overrides, ...around });
+  const wanted = withSettings ? "settings" : "names";
   const review = batch.changes.map((change, at) => {
     const { secret } = lookUpSecret(call, change.name);
     const marks = marksOf(change, secret);
-    const isSetting = [marks.markAfter, secret ? marks.markBefore : autoMark].every(
-      (mark) => mark === autoMark || mark === "true",
-    );
-    const wanted = withValues === true || (withSettings && isSetting) ? "values" : "names";
     return {
       name: change.name,
       action: targets[at]?.action,
       ...marks,
-      ...reviewer.review(change, wanted),
+      ...reviewer.review(change, withValues ? "values" : wanted),
     };
   });
   const hiddenEnvironments = reached.length - environments.length;
@@ -150,7 +147,7 @@ class Reviewer {
     this.#home = environmentAround(call, proposal.folder) ?? proposal.folder;
   }
 
-  review(change: Change, wanted: "values" | "names"): Reviewed {
+  review(change: Change, wanted: "values" | "settings" | "names"): Reviewed {
     const { secret } = lookUpSecret(this.#call, change.name);
     const notes = [...notesOnMetadata(this.#home, change, secret)];
     if (concernsDefinition(change.name)) return this.#definition(change, secret, notes);
@@ -161,7 +158,9 @@ class Reviewer {
       notes.push(...this.#notesOnUnlisted());
     }
     const isWithheld = !isMet(this.#call, this.#toRead(change, secret));
-    const isShown = wanted === "values" && !isWithheld;
+    const isShown =
+      !isWithheld &&
+      (wanted === "values" || (wanted === "settings" && this.#isSetting(change, secret)));
     if (isShown || !isNamedByValue(this.#home, change)) notes.push(...this.#notesOnNames(change));
     if (!isShown) return { isWithheld, notes };
     const references = sourcesOf(this.#home, change)
@@ -173,6 +172,18 @@ class Reviewer {
     }
     const before = secret && this.#before(secret, notes);
     return { isWithheld, notes, before, after: this.#after(change, secret) };
+  }
+
+  /** The automatic mark outlives a value, so both values are inspected too. */
+  #isSetting(change: Change, secret: SecretRecord | undefined): boolean {
+    const [{ markBefore, markAfter }, { name }] = [marksOf(change, secret), change];
+    const versionId = secret && versionIdOf(secret);
+    const value = secret && versionId ? decrypted(this.#call, secret, versionId) : undefined;
+    if (value !== undefined && markFor({ name, mark: markBefore, value }) !== "true") return false;
+    const [version] = change.versions ?? [];
+    return (
+      markFor({ name, mark: markAfter, value: version ? version.secretString : value }) === "true"
+    );
   }
 
   #arnOf({ name }: Change, secret: SecretRecord | undefined): string {

@@ -59,6 +59,7 @@ describe("a proposed change", () => {
     assert.deepEqual(await seen(put("PORT", "80", { tags })), ["80", false]);
     assert.deepEqual(await seen(put("NAME", "x", { tags: plain })), ["x", true]);
     assert.deepEqual(await seen(put("OLD", "80", { tags })), [undefined, true]);
+    assert.deepEqual(await seen(put("TOKEN", "9f8e7d6c5b4a", { tags })), [undefined, false]);
     assert.deepEqual(await seen(put("KEY", "x")), [undefined, false]);
   });
 
