@@ -1,14 +1,18 @@
 // What `apply`, `copy`, `restore` and `secret rollback` share: show a plan, confirm it, apply it.
 import type { Command } from "commander";
-import { oneLine, printErr } from "../../base/terminal.ts";
+import { oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { applyChanges, splitIntoBatches, type Change } from "../core/batches.ts";
-import { isCallError, UsageError } from "../core/errors.ts";
-import { confirm, type PlanOptions } from "../core/input.ts";
-import { printWarning, showProgress, type Output } from "../core/output.ts";
+import { UsageError } from "../core/errors.ts";
+import type { PlanOptions } from "../core/input.ts";
+import { showProgress, type Output } from "../core/output.ts";
+import { withShares } from "../../contract/environment/shares.ts";
+import { unless } from "../../contract/environment/defined.ts";
+import { breakIn, consentTo, effectJson, effectOf } from "./effect.ts";
 
 export interface ApplyPlanOptions extends PlanOptions {
   readonly atomic?: true;
+  readonly skipsEffect?: boolean;
 }
 
 /** One line of a plan. Only `change` may hold a value. */
@@ -29,18 +33,29 @@ export async function applyPlan(
   self: Command,
 ): Promise<Output> {
   const changes = items.flatMap(({ change }) => change ?? []);
-  const batches = await check(client, changes, options, self);
-  const lines = planLines(items);
+  const { batches, effect, broken } = await check(client, changes, options);
   const isDryRun = options.dryRun === true;
   const prompts = !isDryRun && options.yes !== true && batches > 0;
-  if (prompts) printErr(`${[...lines, summary("Would change", changes, batches)].join("\n")}\n`);
-  warn(items, self);
-  if (prompts) await confirm(options, "yes");
+  const warnings = [broken, ...items.map(({ warning }) => warning)];
+  const { shares, lines } = await consentTo(
+    client,
+    {
+      effect,
+      warnings,
+      changed: changes,
+      lines: planLines(items),
+      summary: summary("Would change", changes, batches),
+      mustConfirm: prompts,
+    },
+    self,
+  );
   using progress = showProgress("Applying", changes.length);
   const onProgress = (done: number): void => {
     progress.update(done);
   };
-  const results = isDryRun ? [] : await applyChanges(client, changes, { onProgress });
+  const results = isDryRun
+    ? []
+    : await withShares(client, shares, () => applyChanges(client, changes, { onProgress }));
   const versions = new Map(results.map(({ name, versionId }) => [name, versionId]));
   const Plan = items.map(({ name, action, detail, change, warning }) => ({
     Name: name,
@@ -51,23 +66,17 @@ export async function applyPlan(
   }));
   const outcome = summary(isDryRun ? "Would change" : "Changed", changes, batches);
   return {
-    json: { Plan, Batches: batches, DryRun: isDryRun },
-    text: (prompts ? [outcome] : [...lines, outcome]).join("\n"),
+    json: { Plan, Batches: batches, DryRun: isDryRun, ...effectJson(effect) },
+    text: [...lines, outcome].join("\n"),
     isFailure: items.some(({ action }) => action === "cannot"),
   };
 }
 
-function warn(items: readonly PlanItem[], self: Command): void {
-  for (const { warning } of items) if (warning !== undefined) printWarning(warning, self);
-}
-
-/** Returns the number of batches. */
 async function check(
   client: HoldfastClient,
   changes: readonly Change[],
-  { atomic }: ApplyPlanOptions,
-  self: Command,
-): Promise<number> {
+  { atomic, skipsEffect }: ApplyPlanOptions,
+) {
   const { length } = splitIntoBatches(changes);
   if (length > 1 && atomic === true) {
     throw new UsageError(
@@ -75,19 +84,14 @@ async function check(
     );
   }
   // The server checks environments last, and only one batch shows it the final state.
-  const environments = length === 1 ? { lists: [], onHidden: () => undefined } : undefined;
+  const environments = length === 1 ? { lists: [] } : undefined;
   using progress = showProgress("Checking", changes.length);
   const onProgress = (done: number): void => {
     progress.update(done);
   };
-  await applyChanges(client, changes, { dryRun: true, check: environments, onProgress }).catch(
-    (error: unknown) => {
-      if (!isCallError(error)) throw error;
-      if (error.code === "environments_broken") printWarning(error.message, self);
-      else if (error.code !== "index_rebuilding") throw error;
-    },
-  );
-  return length;
+  const effect = skipsEffect ? undefined : await effectOf(client, changes);
+  const checking = breakIn(client, changes, effect, { check: environments, onProgress });
+  return { batches: length, effect, broken: await unless(["index_rebuilding"], checking) };
 }
 
 export function planLines(

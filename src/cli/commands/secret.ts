@@ -17,7 +17,7 @@ import {
 } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, unlessDenied, UsageError } from "../core/errors.ts";
-import { readBytes } from "../core/input.ts";
+import { mayPrompt, readBytes, yesOption } from "../core/input.ts";
 import { isStructured, printWarning, reply, type Output } from "../core/output.ts";
 import { newlineWarning } from "../core/typed-values.ts";
 import { days } from "../core/time.ts";
@@ -28,6 +28,8 @@ import { collectReplica, settingsCommands, tokenOption } from "./secret-settings
 import { valueInJson } from "../../base/json-value.ts";
 import { readersCommand } from "./incidents.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { secretNameIn } from "../../base/arn.ts";
+import type { withConsent } from "../changes/effect.ts";
 
 interface WriteOptions {
   readonly valueFile?: string;
@@ -52,6 +54,12 @@ const valueOptions = (): Option[] => [
   new Option("--value [text]").hideHelp(),
   tokenOption(),
 ];
+
+/** A script makes only the call that it names. */
+const checkedOnTerminal: typeof withConsent = async (client, change, call, self) =>
+  mayPrompt(self)
+    ? (await import("../changes/effect.ts")).withConsent(client, change, call, self)
+    : call();
 
 export const commands = [
   command(
@@ -131,6 +139,7 @@ export const commands = [
     .argument(...secretArgument)
     .addOptions(valueOptions())
     .option("--stage <label>", "a staging label; AWSCURRENT by default; repeatable", collect)
+    .addOption(yesOption)
     .call(async (client, secretId: string, options: WriteOptions, self: Command) => {
       const value = await readValue(options, self);
       if (value === undefined) {
@@ -138,7 +147,10 @@ export const commands = [
       }
       const { stage: versionStages, token: clientRequestToken } = options;
       const request = { secretId, versionStages, clientRequestToken, ...value };
-      return reply("PutSecretValueResponse", await client.putSecretValue(request));
+      const versions = [{ ...value, versionStages }];
+      const change = { name: secretNameIn(secretId), action: "update", versions };
+      const put = () => client.putSecretValue(request);
+      return reply("PutSecretValueResponse", await checkedOnTerminal(client, change, put, self));
     }),
 
   command(
@@ -233,8 +245,14 @@ export const commands = [
     .argument(...secretArgument)
     .option("--window <days>", "the recovery window, 7 to 30 days; 30 by default", days)
     .option("--force", "delete immediately and permanently")
+    .addOption(yesOption)
     .call(
-      async (client, secretId: string, { window, force }: { window?: number; force?: true }) => {
+      async (
+        client,
+        secretId: string,
+        { window, force }: { window?: number; force?: true },
+        self: Command,
+      ) => {
         if (window !== undefined && force !== undefined) {
           throw new UsageError("A forced deletion has no window: use --window or --force");
         }
@@ -249,7 +267,9 @@ export const commands = [
             `You may not check that ${oneLine(secretId)} exists. It is deleted if it does.\n`,
           );
         }
-        return reply("DeleteSecretResponse", await client.deleteSecret(request));
+        const change = { name: secretNameIn(secretId), action: "delete" };
+        const remove = () => client.deleteSecret(request);
+        return reply("DeleteSecretResponse", await checkedOnTerminal(client, change, remove, self));
       },
     ),
 

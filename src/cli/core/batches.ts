@@ -21,7 +21,7 @@ interface EnvironmentCheck {
   /** Lists of folders to check, besides the environments that have a definition. */
   readonly lists: readonly (readonly string[])[];
   /** Called with the number of environments that the caller may not describe, if there are any. */
-  readonly onHidden: (count: number) => void;
+  readonly onHidden?: (count: number) => void;
 }
 
 /**
@@ -63,7 +63,7 @@ export async function applyChanges(
       results.set(result.name, { ...result, steps });
     });
     const { hiddenEnvironments = 0 } = response;
-    if (hiddenEnvironments > 0) check?.onHidden(hiddenEnvironments);
+    if (hiddenEnvironments > 0) check?.onHidden?.(hiddenEnvironments);
     earlierCreations += creationsIn(response.results);
     onProgress?.(results.size, changes.length);
   }

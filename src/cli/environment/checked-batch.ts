@@ -3,36 +3,38 @@ import type { Command } from "commander";
 import type { Plan } from "../../contract/environment/changes.ts";
 import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
 import { applyChanges, splitIntoBatches, type ApplyOptions } from "../core/batches.ts";
-import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
+import { CommandFailure, UsageError } from "../core/errors.ts";
 import { printWarning } from "../core/output.ts";
 import { findProject } from "../run/project.ts";
 import { lockedOutBy } from "../../contract/environment/locked-out.ts";
 import type { Session } from "./session.ts";
 import { missingDefinition, unusedSources } from "./side-effects.ts";
-import { sharesNeededBy, withShares } from "../../contract/environment/shares.ts";
-import { offerShares } from "./sharing.ts";
+import { withShares, type PossibleShare } from "../../contract/environment/shares.ts";
+import type { BatchEffect } from "../../generated/public-contract.ts";
+import { breakIn, breakOf, effectOf } from "../changes/effect.ts";
 
-/** Returns a function that applies the plan. `isEarly`: report the server's rejection now. */
+interface Prepared {
+  readonly effect: BatchEffect | undefined;
+  /** What a forced change breaks. */
+  readonly broken: string | undefined;
+  readonly apply: (shares: readonly PossibleShare[]) => Promise<void>;
+}
+
+/** Dry-runs the plan. `isEarly`: a server that returns no effect also reports its rejection now. */
 export async function prepared(
   session: Session,
   plan: Plan,
   { force, isEarly }: { readonly force: true | undefined; readonly isEarly: boolean },
   self: Command,
-): Promise<() => Promise<void>> {
+): Promise<Prepared> {
   const [{ client, home, definition }, { changes }] = [session, plan];
-  const check = await checkFor(session, changes, self);
+  const usual = await checkFor(session, changes, self);
+  const effect = usual && (await effectOf(client, changes, usual.lists));
+  // An effect counts the hidden environments itself.
+  const check = usual && effect ? { lists: usual.lists } : usual;
   const warn = (warning: string): void => {
     printWarning(warning, self);
   };
-  const send = (
-    batch: Plan["changes"],
-    mode: "dry run" | "apply",
-    onBreak: (message: string) => void,
-  ): Promise<unknown> =>
-    applyChanges(client, batch, { dryRun: mode === "dry run", check }).catch((error: unknown) => {
-      if (!isCallError(error) || error.code !== "environments_broken") throw error;
-      onBreak(error.message);
-    });
   // A guarded variable needs a confirmation, as it does without a definition, and not --force too.
   const unguarded = changes.filter(({ name, action }) => {
     const variable = name.slice(home.length);
@@ -43,23 +45,28 @@ export async function prepared(
     );
   });
   const isForced = force ?? unguarded.length < changes.length;
-  if (isForced && !force) await send(unguarded, "dry run", rejectBreak);
-  if (isForced || isEarly) await send(changes, "dry run", isForced ? warn : rejectBreak);
-  const { missing = [] } =
-    plan.definition && check ? await sharesNeededBy(client, home, changes) : {};
-  const shares = await offerShares(client, missing, self);
-  const shared = shares.map(({ source }) => source);
-  if (plan.definition) (await lockedOutBy(session, plan.definition, shared)).notes.forEach(warn);
+  if (isForced && !force) {
+    const rest = effect && (await effectOf(client, unguarded, check?.lists));
+    rejectBreak(await breakIn(client, unguarded, rest, { check }));
+  }
+  const broken =
+    effect || isForced || isEarly ? await breakIn(client, changes, effect, { check }) : undefined;
+  if (!isForced) rejectBreak(broken);
+  if (plan.definition && !effect) (await lockedOutBy(session, plan.definition)).notes.forEach(warn);
   (await missingDefinition(session)).forEach(warn);
-  return async () => {
+  const apply: Prepared["apply"] = async (shares) => {
     await withShares(client, shares, () =>
-      isForced ? applyChanges(client, changes) : send(changes, "apply", rejectBreak),
-    );
+      applyChanges(client, changes, isForced ? {} : { check }),
+    ).catch((error: unknown) => {
+      rejectBreak(breakOf(error));
+    });
     (await unusedSources(session, plan)).forEach(warn);
   };
+  return { effect, broken, apply };
 }
 
-function rejectBreak(message: string): never {
+function rejectBreak(message: string | undefined): void {
+  if (message === undefined) return;
   const hint = "Correct that first, or add --force to save it anyway.";
   throw new CommandFailure("variable_rejected", `Nothing was changed. ${message}`, hint);
 }

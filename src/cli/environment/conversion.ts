@@ -14,6 +14,8 @@ import type { FolderProject } from "../run/project-file.ts";
 import { firstDefinitions } from "../../contract/environment/define.ts";
 import { definitionsOf, emptyDefinition } from "../../contract/environment/defined.ts";
 import { Session } from "./session.ts";
+import type { BatchEffect } from "../../generated/public-contract.ts";
+import { effectOf } from "../changes/effect.ts";
 
 type Definitions = ReadonlyMap<string, Definition>;
 
@@ -24,17 +26,23 @@ export interface Application {
   readonly defined: Definitions | undefined;
 }
 
+interface Batch {
+  readonly changes: readonly Change[];
+  readonly effect: BatchEffect | undefined;
+}
+
 /** A batch that the server accepts, or else a message that says why there is none. */
 export async function planDefinitions(
   { client, defined }: Application,
   wanted: Definitions,
-): Promise<readonly Change[] | string> {
+): Promise<Batch | string> {
   if (defined === undefined) return "The region runs an earlier release.";
   try {
     const changes = await firstDefinitions(client, wanted);
     if (typeof changes === "string") return changes;
-    await applyChanges(client, changes, { dryRun: true });
-    return changes;
+    const effect = await effectOf(client, changes);
+    if (!effect) await applyChanges(client, changes, { dryRun: true });
+    return { changes, effect };
   } catch (error) {
     if (!isCallError(error) || isOutage(error.code)) throw error;
     return error.message;
@@ -55,8 +63,7 @@ export async function olderRegionWarnings(client: HoldfastClient): Promise<reado
 
 type ChangedValue = Readonly<Record<"Environment" | "Name" | "Detail", string>>;
 
-interface Conversion {
-  readonly changes: readonly Change[];
+interface Conversion extends Batch {
   readonly changedValues: readonly ChangedValue[];
   /** They never hold a value. */
   readonly lines: readonly string[];
@@ -83,8 +90,8 @@ export async function planConversion(
       include,
     });
   }
-  const changes = await planDefinitions(application, wanted);
-  if (typeof changes === "string") return changes;
+  const batch = await planDefinitions(application, wanted);
+  if (typeof batch === "string") return batch;
   const all = new Map([...(await definitionsOf(client, {})), ...wanted]);
   const [changedValues, warnings] = [[] as ChangedValue[], new Set<string>()];
   for (const [name, folders] of Object.entries(project.environments)) {
@@ -106,7 +113,7 @@ export async function planConversion(
     })),
   ]);
   const summary = `Values that version 3 changes: ${changedValues.length || "none"}.`;
-  return { changes, changedValues, lines: [...rows, ...warnings, summary] };
+  return { ...batch, changedValues, lines: [...rows, ...warnings, summary] };
 }
 
 /** Evaluates the environment as it is, and as it would be with the definitions. */

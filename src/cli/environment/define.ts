@@ -17,15 +17,15 @@ import {
   definitionChange,
 } from "../../contract/environment/define.ts";
 import { planLines } from "../changes/plan.ts";
-import type { Change } from "../core/batches.ts";
-import { CommandFailure, unlessDenied, UsageError } from "../core/errors.ts";
+import { applyChanges, type Change } from "../core/batches.ts";
+import { CommandFailure, isCallError, unlessDenied, UsageError } from "../core/errors.ts";
 import { confirmPlan, type ProposeOptions, mayPrompt } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
 import { emptyDefinition } from "../../contract/environment/defined.ts";
 import { olderRegionWarnings } from "./conversion.ts";
 import { definable, viewOf } from "./definitions.ts";
-import { offerProposal, propose } from "./propose.ts";
+import { offerProposal, propose, sendProposal } from "./propose.ts";
 import { deleteOfflineCopies, openEnvironment } from "./regions.ts";
 import type { Session } from "./session.ts";
 import {
@@ -34,7 +34,11 @@ import {
   withShares,
   type PossibleShare,
 } from "../../contract/environment/shares.ts";
-import { offerShares, offerToUnshare, requireShares, shareLines, adviseShare } from "./sharing.ts";
+import { offerToUnshare, requireShares, shareLines, adviseShare } from "./sharing.ts";
+import type { BatchEffect } from "../../generated/public-contract.ts";
+import { breakMessage, lockedOutIn } from "../../contract/environment/effect.ts";
+import { lockedOutBy } from "../../contract/environment/locked-out.ts";
+import { consentTo, effectJson, effectOf } from "../changes/effect.ts";
 
 type Flag = "include" | "use" | "allow";
 
@@ -122,39 +126,70 @@ async function define(
     const text = await shareOnly(session, shares, options, self);
     return { json: { ...json, Changed: false, LockedOut: [] }, text };
   }
-  const { changes, readers, remarks, needsConsent } = await planDefinition(session, wanted, Shared);
+  const { changes, remarks, needsConsent } = await planDefinition(session, wanted);
   const { client } = session;
   const warnings = before
     ? []
     : [...(await olderRegionWarnings(client)), ...(await sharesAround(client, home))];
-  const plan: Plan = {
-    changes,
-    lines: [
-      ...differences(before ?? emptyDefinition, wanted),
-      ...remarks.map(oneLine),
-      ...warnings,
-    ],
-    verbs: before ? ["Would update", "Updated"] : ["Would create", "Created"],
-    needsConsent: needsConsent || (options.share === true && shares.length > 0 && mayPrompt(self)),
-    shares,
+  const submit = async (choices: DefineOptions): Promise<Output> => {
+    const { effect } = choices.propose
+      ? await sendProposal(session, changes, { dryRun: true, withEffect: true })
+      : { effect: await effectOf(client, changes) };
+    const locked = await lockOutsOf(session, wanted, { effect, shares }, self);
+    const plan: Plan = {
+      changes,
+      effect,
+      lines: [
+        ...differences(before ?? emptyDefinition, wanted),
+        ...[...locked.notes, ...remarks].map(oneLine),
+        ...warnings,
+      ],
+      verbs: before ? ["Would update", "Updated"] : ["Would create", "Created"],
+      needsConsent: needsConsent || locked.needsYes || (shares.length > 0 && mayPrompt(self)),
+      shares: options.share && shares,
+    };
+    const result = {
+      ...json,
+      Changed: !choices.propose,
+      LockedOut: locked.readers,
+      ...effectJson(effect),
+    };
+    if (!choices.propose) return { json: result, text: await apply(session, plan, choices, self) };
+    const consent = plan.needsConsent ? choices : ({ ...choices, yes: true } as const);
+    return propose(session, { ...plan, json: result }, consent, self);
   };
-  const proposed = { ...plan, json: { ...json, Changed: false, LockedOut: readers } };
-  const consent = needsConsent ? options : ({ ...options, yes: true } as const);
-  if (options.propose) return propose(session, proposed, consent);
-  let text: string;
+  if (options.propose) return submit(options);
+  let output: Output;
   try {
-    text = await apply(session, plan, options, self);
+    output = await submit(options);
   } catch (error) {
-    const offer = await offerProposal(error, session, changes, self);
-    return propose(session, proposed, { ...consent, ...offer });
+    return submit({ ...options, ...(await offerProposal(error, session, changes, self)) });
   }
-  if (offlineMs(wanted) < offlineMs(before) && options.dryRun !== true) {
-    await deleteOfflineCopies(session.environment, self);
-  }
-  if (hasMoreSources(before, wanted) && !options.dryRun) {
-    await offerToUnshare(session, wanted, self);
-  }
-  return { json: { ...json, Changed: true, LockedOut: readers }, text };
+  if (!options.dryRun) await cleanUp(session, wanted, self);
+  return output;
+}
+
+async function cleanUp(session: Session, wanted: Definition, self: Command): Promise<void> {
+  const { definition: before, environment } = session;
+  if (offlineMs(wanted) < offlineMs(before)) await deleteOfflineCopies(environment, self);
+  if (hasMoreSources(before, wanted)) await offerToUnshare(session, wanted, self);
+}
+
+/** Scripts rely on the exit code, so the check of 0.6.0 decides whether one needs --yes. */
+async function lockOutsOf(
+  session: Session,
+  wanted: Definition,
+  { effect, shares = [] }: Pick<Plan, "effect" | "shares">,
+  self: Command,
+): Promise<Record<"readers" | "notes", readonly string[]> & { readonly needsYes: boolean }> {
+  const { yes, dryRun } = self.opts<DefineOptions>();
+  const found = { readers: effect ? lockedOutIn(effect, { shares }) : [], notes: [] };
+  if (shares.length > 0) return { ...found, needsYes: found.readers.length > 0 };
+  if (effect && (yes ?? dryRun ?? mayPrompt(self))) return { ...found, needsYes: false };
+  const older = await lockedOutBy(session, wanted);
+  const needsYes = older.readers.length > 0;
+  const isExplained = effect && (!needsYes || found.readers.length > 0);
+  return { ...(isExplained ? found : older), needsYes };
 }
 
 function hasMoreSources(
@@ -164,22 +199,19 @@ function hasMoreSources(
   return [...one.include, ...one.uses].some((each) => ![...include, ...uses].includes(each));
 }
 
-/** The shares to make before the change: those of `--share`, or those that a person accepts. */
+/** The shares that `--share` makes before the change. */
 async function sharesFor(
   session: Session,
   wanted: Definition,
   options: DefineOptions,
   self: Command,
 ): Promise<readonly PossibleShare[]> {
-  const { client, home, definition } = session;
+  const { client, home } = session;
   if (options.propose && options.share) {
     printWarning("A proposal shares nothing. Its approver is offered the share.", self);
   }
-  if (options.propose ?? !(options.share ?? hasMoreSources(wanted, definition))) return [];
+  if (options.propose ?? !options.share) return [];
   const finding = sharesNeededBy(client, home, [await definitionChange(session, wanted)]);
-  if (!options.share) {
-    return offerShares(client, (await unlessDenied(finding))?.missing ?? [], self);
-  }
   const { missing, unused, isSupported } = await finding.catch(adviseShare(session));
   if (!isSupported) {
     const message = "Nothing was changed: the region cannot share sources yet";
@@ -234,7 +266,14 @@ export async function remove(name: string, options: DefineOptions, self: Command
     ...changes.map((each) => ({ ...each, detail: "" })),
     ...leased.map((each) => ({ action: "keep", name: each, detail: "it is leased" })),
   ]);
-  const plan: Plan = { changes, lines, verbs: ["Would delete", "Deleted"], needsConsent: true };
+  const effect = await effectOf(session.client, changes);
+  const plan: Plan = {
+    changes,
+    effect,
+    lines,
+    verbs: ["Would delete", "Deleted"],
+    needsConsent: true,
+  };
   const text = await apply(session, plan, options, self);
   const DryRun = options.dryRun === true;
   if (!DryRun) {
@@ -242,7 +281,12 @@ export async function remove(name: string, options: DefineOptions, self: Command
     await offerToUnshare(session, undefined, self);
   }
   return {
-    json: { Folder: home, Deleted: changes.map((each) => each.name), DryRun },
+    json: {
+      Folder: home,
+      Deleted: changes.map((each) => each.name),
+      DryRun,
+      ...effectJson(effect),
+    },
     text: DryRun ? text : `${text} ${await undoAdvice(session)}`,
   };
 }
@@ -256,34 +300,47 @@ async function undoAdvice({ client, home }: Session): Promise<string> {
 
 interface Plan {
   readonly changes: readonly Change[];
+  readonly effect: BatchEffect | undefined;
   readonly lines: readonly string[];
   readonly verbs: readonly [planned: string, done: string];
   readonly needsConsent: boolean;
-  readonly shares?: readonly PossibleShare[];
+  readonly shares?: readonly PossibleShare[] | undefined;
 }
 
 /** Returns what to print. Throws before the prompt if the server would reject the batch. */
 async function apply(
-  { client, environment }: Session,
-  { changes, lines, verbs: [planned, done], needsConsent, shares = [] }: Plan,
+  { client, environment, home }: Session,
+  { changes, verbs: [planned, done], needsConsent, ...plan }: Plan,
   options: DefineOptions,
   self: Command,
 ): Promise<string> {
   const { dryRun = false, yes = false, force = false } = options;
-  const summary = (verb: string): string =>
+  const summary = (verb: string, shares = plan.shares ?? []): string =>
     [
       ...shareLines(shares, verb === done ? "Shared" : "Would share"),
       `${verb} the environment ${labelOf(environment)}.`,
     ].join("\n");
-  const prompts = needsConsent && !dryRun && !yes;
-  const request = { changes, checkEnvironments: !force };
-  const isTried = dryRun || prompts || shares.length > 0;
-  const first = await client.changeSecrets({ ...request, dryRun: isTried });
-  const { hiddenEnvironments: hidden = 0 } = first;
-  if (hidden > 0) {
+  const onHidden = (hidden: number): void => {
     printWarning(`Environments that this affects, and that you may not see: ${hidden}.`, self);
+  };
+  const broken = plan.effect && breakMessage(plan.effect);
+  if (!force && (broken !== undefined || plan.effect?.omittedEnvironments !== 0)) {
+    // The server's error has the type and the request ID, but names only a few environments.
+    const check = { lists: [], onHidden };
+    await applyChanges(client, changes, { dryRun: true, check }).catch((error: unknown) => {
+      if (isCallError(error) && error.code === "environments_broken") {
+        error.message = broken ?? error.message;
+      }
+      throw error;
+    });
   }
-  if (prompts) await confirmPlan([...lines, summary(planned)].join("\n"), options);
-  if (isTried && !dryRun) await withShares(client, shares, () => client.changeSecrets(request));
-  return [...(prompts ? [] : lines), summary(dryRun ? planned : done)].join("\n");
+  const mustConfirm = needsConsent && !dryRun && !yes;
+  const { shares, lines } = await consentTo(
+    client,
+    { ...plan, changed: home, summary: summary(planned), mustConfirm },
+    self,
+  );
+  const request = { changes, checkEnvironments: !force };
+  if (!dryRun) await withShares(client, shares, () => client.changeSecrets(request));
+  return [...lines, summary(dryRun ? planned : done, shares)].join("\n");
 }

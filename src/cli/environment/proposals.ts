@@ -12,13 +12,15 @@ import type {
 } from "../../generated/public-contract.ts";
 import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, UsageError } from "../core/errors.ts";
-import { confirmPlan, mayPrompt } from "../core/input.ts";
+import { mayPrompt } from "../core/input.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
 import { rethrowExplained } from "./propose.ts";
 import { openEnvironment } from "./regions.ts";
 import { reviewOf } from "./review.ts";
 import type { EnvironmentOptions } from "./session.ts";
+import { withShares } from "../../contract/environment/shares.ts";
+import { consentTo, effectJson } from "../changes/effect.ts";
 
 interface Options extends EnvironmentOptions {
   readonly all?: true;
@@ -88,7 +90,8 @@ async function reviewed(
   request: GetProposalRequest,
   self: Command,
 ): Promise<GetProposalResponse> {
-  const response = await client.getProposal(request);
+  const response = await client.getProposal({ ...request, withEffect: true });
+  if (response.effect) return response;
   for (const note of await lockedOutByProposal(client, response)) printWarning(note, self);
   return response;
 }
@@ -107,12 +110,25 @@ export function approve(proposalId: string, options: Options, self: Command): Pr
   }
   return inItsRegion(self, async (client) => {
     const response = await reviewed(client, { proposalId, withValues: prompts }, self);
-    const { isOwn = false, decidedDate } = response.proposal ?? {};
-    // Otherwise the call below cannot apply anything, and its error says why.
-    if (prompts && !isOwn && decidedDate === undefined) {
-      await confirmPlan(reviewOf(response, options).text, {});
-    }
-    return decided(await client.approveProposal({ proposalId }));
+    const { effect, ...review } = response;
+    const { isOwn = false, decidedDate, folder = "" } = response.proposal ?? {};
+    const apply = async (): Promise<Output> =>
+      decided(await client.approveProposal({ proposalId }));
+    // In these cases the call cannot apply anything, and its error says why.
+    if (isOwn || decidedDate !== undefined) return apply();
+    const { shares, lines } = await consentTo(
+      client,
+      {
+        effect,
+        changed: folder,
+        lines: prompts ? [reviewOf(review, options).text] : [],
+        mustConfirm: prompts,
+        shares: review.obstacle === undefined ? undefined : [],
+      },
+      self,
+    );
+    const { json, text } = await withShares(client, shares, apply);
+    return { json: { ...json, ...effectJson(effect) }, text: [...lines, text].join("\n") };
   });
 }
 

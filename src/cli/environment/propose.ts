@@ -3,38 +3,44 @@ import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import { plainTag } from "../../contract/sensitive.ts";
-import type { Proposal } from "../../generated/public-contract.ts";
+import type { BatchEffect, CreateProposalResponse } from "../../generated/public-contract.ts";
 import { splitIntoBatches, type Change } from "../core/batches.ts";
 import { CommandFailure, firstRemedies, isCallError } from "../core/errors.ts";
-import { confirmPlan, maxReasonLength, promptForLine, mayPrompt } from "../core/input.ts";
+import { maxReasonLength, promptForLine, mayPrompt } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
 import { listsAround } from "./checked-batch.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
+import { consentTo, effectJson } from "../changes/effect.ts";
 
 interface Planned {
   readonly changes: readonly Change[];
+  /** The effect that the dry run of the proposal returned. */
+  readonly effect: BatchEffect | undefined;
   readonly lines: readonly string[];
   readonly json: object;
 }
 
-/** Throws before the prompt if the server would reject the proposal. */
 export async function propose(
   session: Session,
-  { changes, lines, json }: Planned,
+  plan: Planned,
   options: EnvironmentOptions,
+  self: Command,
 ): Promise<Output> {
   const { dryRun = false, yes = false, reason } = options;
   const label = labelOf(session.environment);
-  if (dryRun || !yes) {
-    await sendProposal(session, changes, { dryRun: true });
-    const text = [...lines, `Would propose this for ${label}.`].join("\n");
-    if (dryRun) return { json: { ...json }, text };
-    await confirmPlan(text, options);
-  }
-  const { proposalId = "", link } = (await sendProposal(session, changes, { reason })) ?? {};
+  const json = { ...plan.json, ...effectJson(plan.effect) };
+  const summary = `Would propose this for ${label}.`;
+  const { lines } = await consentTo(
+    session.client,
+    { ...plan, changed: session.home, summary, mustConfirm: !dryRun && !yes, shares: [] },
+    self,
+  );
+  if (dryRun) return { json, text: [...lines, summary].join("\n") };
+  const { proposal } = await sendProposal(session, plan.changes, { reason });
+  const { proposalId = "", link } = proposal ?? {};
   const text = [
-    ...(yes ? lines : []),
+    ...lines,
     `Proposed for ${label}. Nothing has changed yet: another person must approve it.`,
     ...(link === undefined ? [] : [`  ${link}`]),
     `  ${commandLine("proposal approve", proposalId)}`,
@@ -45,14 +51,13 @@ export async function propose(
 export async function sendProposal(
   session: Session,
   changes: readonly Change[],
-  request: Pick<EnvironmentOptions, "dryRun" | "reason">,
-): Promise<Proposal | undefined> {
+  request: Pick<EnvironmentOptions, "dryRun" | "reason"> & { readonly withEffect?: true },
+): Promise<CreateProposalResponse> {
   requireProposable(changes);
   const plainEnvironments = (await listsAround(session)).map((folders) => ({ folders }));
-  const { proposal } = await session.client
+  return session.client
     .createProposal({ ...request, folder: session.home, changes, plainEnvironments })
     .catch(rethrowExplained);
-  return proposal;
 }
 
 function requireProposable(changes: readonly Change[]): void {

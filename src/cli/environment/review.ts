@@ -8,6 +8,8 @@ import type { Content } from "../../contract/environment/variables.ts";
 import { looksLikeSetting } from "../../contract/obvious-settings.ts";
 import type { GetProposalResponse, ReviewedChange } from "../../generated/public-contract.ts";
 import { isoDate, reply, type Output } from "../core/output.ts";
+import { effectLines, effectRows } from "../../contract/environment/effect.ts";
+import { effectJson } from "../changes/effect.ts";
 
 interface Choices {
   readonly showValues?: true;
@@ -17,13 +19,15 @@ export function reviewOf(
   response: GetProposalResponse,
   choices: Choices,
 ): Output & { readonly text: string } {
-  const { proposal = { changes: [] }, review, obstacle } = response;
+  const { proposal = { changes: [] }, review, obstacle, effect } = response;
   const { proposalId = "", folder = "" } = proposal;
   // A closed proposal has no review, but still names its secrets.
   const changes: readonly ReviewedChange[] =
     review.length > 0 ? review : proposal.changes.map((each) => ({ ...each, notes: [] }));
   const shown = changes.map((change) => shownChange(folder, change, choices));
   const lines = [...headOf(response), "", ...shown.flatMap((each) => each.lines)];
+  const rows = effect ? effectRows(effect, { own: [folder] }) : [];
+  if (rows.length > 0) lines.push("", ...effectLines(rows));
   if (shown.some(({ isMasked }) => isMasked)) {
     const command = quotedCommand("proposal show", proposalId, { showValues: true });
     lines.push("", `To see the masked values, run ${command}.`);
@@ -35,6 +39,7 @@ export function reviewOf(
     Environments: response.environments,
     HiddenEnvironments: response.hiddenEnvironments,
     Obstacle: obstacle,
+    ...effectJson(effect),
   };
   return { json, text: lines.map(oneLine).join("\n") };
 }
@@ -89,7 +94,7 @@ function shownChange(folder: string, change: ReviewedChange, { showValues }: Cho
     lines: [
       ...rows.flatMap(({ lines }) => lines),
       ...(IsWithheld ? ["  You may not read its values."] : []),
-      ...notes.map(({ text }) => `  Note: ${text}`),
+      ...notes.map(({ text, isWarning }) => `  ${isWarning ? "Warning" : "Note"}: ${text}`),
     ],
     json: { Name, IsWithheld, Variables: rows.map(({ json }) => json), Notes },
     isMasked: rows.some(({ isMasked }) => isMasked),

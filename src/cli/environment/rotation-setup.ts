@@ -15,13 +15,15 @@ import { readSources } from "../../contract/logins/surroundings.ts";
 import { planLines } from "../changes/plan.ts";
 import { applyChanges } from "../core/batches.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
-import { CommandFailure, isCallError } from "../core/errors.ts";
-import { confirm } from "../core/input.ts";
+import { CommandFailure } from "../core/errors.ts";
 import { isoDate, type Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
 import { checkFor, listsAround } from "./checked-batch.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
+import { withShares } from "../../contract/environment/shares.ts";
+import type { BatchEffect } from "../../generated/public-contract.ts";
+import { breakIn, consentTo, effectJson, effectOf } from "../changes/effect.ts";
 
 /** A function may wait 30 seconds for a database. */
 const checkTimeout = { deadlineMs: 45_000 };
@@ -35,16 +37,24 @@ export async function setUpRotation(
   const { client } = session;
   for (const each of [name, ...(options.sameServer ?? [])]) session.require(each);
   if (options.superuser !== undefined) await client.describeSecret({ secretId: options.superuser });
-  const plan = await planOf(session, name, options, self);
+  const { plan, effect } = await planOf(session, name, options, self);
   const rows = plan.steps.map((step) => ({ ...step, detail: step.notes.join("; ") }));
-  const lines = [...planLines(rows), ...plan.notes.map(oneLine)];
+  const planned = [...planLines(rows), ...plan.notes.map(oneLine)];
   const json = {
     Login: plan.login,
     Function: plan.functionName,
     Plan: rows.map(({ name: Name, action: Action, detail: Detail }) => ({ Name, Action, Detail })),
     Notes: plan.notes,
+    ...effectJson(effect),
   };
   await requireRights(session, plan);
+  const mustConfirm =
+    !options.yes && !options.dryRun && (plan.days !== undefined || rows.length > 0);
+  const { shares, lines } = await consentTo(
+    client,
+    { effect, changed: session.home, lines: planned, mustConfirm },
+    self,
+  );
   if (options.dryRun === true) {
     return {
       json: { ...json, DryRun: true },
@@ -52,14 +62,13 @@ export async function setUpRotation(
     };
   }
   if (lines.length > 0) printErr(`${lines.join("\n")}\n`);
-  if (plan.days !== undefined || rows.length > 0) {
-    await confirm(options, "yes");
-  }
   using patient = await connect({ ...clientOptionsOf(self), ...checkTimeout });
   let before = "";
   const result = await setUp(plan, {
     async change(changes) {
-      await applyChanges(client, changes);
+      await withShares(client, changes === plan.ofVariables ? shares : [], () =>
+        applyChanges(client, changes),
+      );
       if (changes === plan.ofVariables) before = await timeBefore(session, changes[0]?.name);
     },
     check: (request) => patient.checkRotation(request),
@@ -97,23 +106,21 @@ async function planOf(
   name: string,
   choices: RotationChoices,
   self: Command,
-): Promise<RotationPlan> {
+): Promise<{ readonly plan: RotationPlan; readonly effect: BatchEffect | undefined }> {
+  let effect: BatchEffect | undefined;
   const own = session.folders.map(({ prefix }) => prefix).join();
-  return rotationPlan(await sourcesOf(session), name, choices, {
+  const plan = await rotationPlan(await sourcesOf(session), name, choices, {
     reader: session.client,
     lists: (await listsAround(session)).filter((list) => list.join() !== own),
     async dryRun(changes, login) {
       let hidden = 0;
       const usual = await checkFor(session, changes, self);
       const check = usual && { ...usual, onHidden: (count: number) => void (hidden = count) };
-      await applyChanges(session.client, changes, { dryRun: true, check }).catch(
-        (error: unknown) => {
-          if (!isCallError(error) || error.code !== "environments_broken") throw error;
-          const advice = `An environment that uses one of these variables must use the login too: run ${quotedCommand("env update", "ENVIRONMENT", { use: login })}.`;
-          throw new SetupRejected(error.message, advice);
-        },
-      );
-      return hidden;
+      effect = check && (await effectOf(session.client, changes, check.lists));
+      const broken = await breakIn(session.client, changes, effect, { check });
+      if (broken === undefined) return effect?.hiddenEnvironments ?? hidden;
+      const advice = `An environment that uses one of these variables must use the login too: run ${quotedCommand("env update", "ENVIRONMENT", { use: login })}.`;
+      throw new SetupRejected(broken, advice);
     },
   }).catch((error: unknown) => {
     if (!(error instanceof SetupRejected)) throw error;
@@ -124,6 +131,7 @@ async function planOf(
     const hint = error.missing ? hints[error.missing] : error.advice;
     throw new CommandFailure("variable_rejected", `Nothing was changed. ${error.message}`, hint);
   });
+  return { plan, effect };
 }
 
 /** Before anything changes, so that the set-up does not stop halfway. */

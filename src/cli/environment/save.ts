@@ -17,20 +17,21 @@ import {
   withUses,
   type Presence,
 } from "../../contract/environment/outside.ts";
-import { originOf } from "../../contract/environment/variables.ts";
+import { isSetting as holdsSetting, originOf } from "../../contract/environment/variables.ts";
 import { absoluteId, folderOf } from "../../contract/references.ts";
 import { planLines } from "../changes/plan.ts";
 import { splitIntoBatches } from "../core/batches.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
-import { confirm } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
 import { attempt } from "../core/attempt.ts";
 import { labelOf } from "../run/project.ts";
 import { prepared } from "./checked-batch.ts";
-import { offerProposal, propose } from "./propose.ts";
+import { offerProposal, propose, sendProposal } from "./propose.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import type { BatchEffect } from "../../generated/public-contract.ts";
+import { consentTo, effectJson } from "../changes/effect.ts";
 
 export type Wishes = ReadonlyMap<string, Wanted>;
 
@@ -41,6 +42,7 @@ interface Choices extends Pick<EnvironmentOptions, "force" | "propose"> {
 }
 
 export interface SavablePlan extends Plan {
+  readonly wanted: Wishes;
   /** Plans it again with a writer's marks, which the caller may be unable to set directly. */
   readonly asProposal: () => Promise<Plan>;
 }
@@ -51,7 +53,7 @@ export async function planFor(
   choices: Choices,
 ): Promise<SavablePlan> {
   const asProposal = (): Promise<Plan> => planned(session, wanted, { ...choices, propose: true });
-  return { ...(await planned(session, wanted, choices)), asProposal };
+  return { ...(await planned(session, wanted, choices)), wanted, asProposal };
 }
 
 async function planned(
@@ -161,11 +163,14 @@ export async function save(
   self: Command,
 ): Promise<Output> {
   const isBroken = plan.steps.some(({ obstacle }) => obstacle === "reference");
-  if (session.definition && isBroken && !options.propose) {
+  if (session.isUpgraded && isBroken && !options.propose) {
     // The rejection advises --force, so a dry run first names every environment that would break.
-    await prepared(session, plan, { force: true, isEarly: true }, self).catch((error: unknown) => {
-      if (!isCallError(error)) throw error;
-    });
+    const forced = await prepared(session, plan, { force: true, isEarly: true }, self).catch(
+      (error: unknown) => {
+        if (!isCallError(error)) throw error;
+      },
+    );
+    if (forced?.broken !== undefined) printWarning(forced.broken, self);
   }
   requirePossible(session, plan.steps, options);
   if (session.isBareFolder && session.folders.at(-1)?.secrets.length === 0) {
@@ -176,13 +181,18 @@ export async function save(
   } catch (error) {
     if (options.propose) throw error;
     const offer = await offerProposal(error, session, plan.changes, self);
-    return submit(session, await plan.asProposal(), { ...options, ...offer }, self);
+    return submit(
+      session,
+      { ...(await plan.asProposal()), wanted: plan.wanted },
+      { ...options, ...offer },
+      self,
+    );
   }
 }
 
 async function submit(
   session: Session,
-  plan: Plan,
+  plan: Omit<SavablePlan, "asProposal">,
   options: SaveOptions,
   self: Command,
 ): Promise<Output> {
@@ -192,7 +202,16 @@ async function submit(
     rowOf(options.propose ? withUnreadNoted(session, step) : step),
   );
   const made = steps.filter(({ action }) => action !== "unchanged");
-  const lines = planLines(rows.filter(({ action }) => action !== "unchanged"));
+  const linesFor = (effect: BatchEffect | undefined): readonly string[] => {
+    const shown = reachesOthers(session, effect)
+      ? steps.map((step) => settingChange(session, step, plan.wanted))
+      : [];
+    return planLines(
+      rows
+        .map((row, at) => ({ ...row, detail: (shown[at] ?? "") + row.detail }))
+        .filter(({ action }) => action !== "unchanged"),
+    );
+  };
   const prompts = !dryRun && !yes && changes.length > 0;
   const Batches = splitIntoBatches(changes).length;
   const json = {
@@ -202,24 +221,47 @@ async function submit(
     Batches,
     DryRun: dryRun,
   };
-  if (options.propose && Batches > 0) return propose(session, { changes, lines, json }, options);
-  const apply = await prepared(
+  if (options.propose && Batches > 0) {
+    const { effect } = await sendProposal(session, changes, { dryRun: true, withEffect: true });
+    return propose(session, { changes, effect, lines: linesFor(effect), json }, options, self);
+  }
+  const { effect, broken, apply } = await prepared(
     session,
     plan,
     { force: options.force, isEarly: prompts || dryRun || Batches > 1 },
     self,
   );
   const summary = (verb: string): string => summaryOf(verb, session, made.length, steps.length);
-  if (prompts) {
-    printErr(`${[...lines, summary("Would change")].join("\n")}\n`);
-    await confirm(options, "yes");
-  }
-  if (!dryRun) await apply();
+  const { shares, lines } = await consentTo(
+    session.client,
+    {
+      effect,
+      warnings: [broken],
+      changed: session.home,
+      lines: linesFor(effect),
+      summary: summary("Would change"),
+      mustConfirm: prompts,
+    },
+    self,
+  );
+  if (!dryRun) await apply(shares);
   warnOfOverrides(session, made, self);
   return {
-    json,
-    text: [...(prompts ? [] : lines), summary(dryRun ? "Would change" : "Changed")].join("\n"),
+    json: { ...json, ...effectJson(effect) },
+    text: [...lines, summary(dryRun ? "Would change" : "Changed")].join("\n"),
   };
+}
+
+function reachesOthers({ home }: Session, effect: BatchEffect | undefined): boolean {
+  const { environments = [], hiddenEnvironments = 0 } = effect ?? {};
+  return hiddenEnvironments > 0 || environments.some(({ folders }) => folders.at(-1) !== home);
+}
+
+/** The session has the old value only if the caller may read it. */
+function settingChange({ variables }: Session, { name, isSetting }: Step, wanted: Wishes): string {
+  const [old, value] = [variables.get(name), wanted.get(name)?.value];
+  if (typeof old?.value !== "string" || typeof value !== "string") return "";
+  return isSetting && holdsSetting(old) ? `${old.value} → ${value}; ` : "";
 }
 
 export function isConflict(error: unknown): boolean {

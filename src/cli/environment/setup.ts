@@ -2,6 +2,7 @@
 import { lstatSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Command } from "commander";
+import { printErr } from "../../base/terminal.ts";
 import { readFailure, TextError } from "../../base/text-file.ts";
 import { writeWholeFile } from "../../base/whole-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
@@ -17,7 +18,7 @@ import { pagesOf } from "../../contract/pages.ts";
 import { applyChanges } from "../core/batches.ts";
 import { loginAddress } from "../core/connection.ts";
 import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
-import { confirmPlan, type PlanOptions } from "../core/input.ts";
+import type { PlanOptions } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
 import {
   applicationProjectText,
@@ -35,6 +36,9 @@ import {
 } from "./conversion.ts";
 import { definitionsOf, emptyDefinition } from "../../contract/environment/defined.ts";
 import { namesIn } from "../core/list-definitions.ts";
+import { withShares } from "../../contract/environment/shares.ts";
+import type { BatchEffect } from "../../generated/public-contract.ts";
+import { consentTo, effectJson } from "../changes/effect.ts";
 
 export interface SetupOptions extends PlanOptions {
   readonly force?: true;
@@ -44,6 +48,7 @@ interface Setup extends Application, SetupOptions {
   /** The environments that the caller can see or request, with or without a definition. */
   readonly found: readonly string[];
   readonly server: string | undefined;
+  readonly self: Command;
 }
 
 export async function setup(
@@ -61,7 +66,7 @@ export async function setup(
     return undefined;
   });
   const found = await environmentsIn({ client, prefix, defined });
-  const task = { ...options, client, prefix, defined, found, server: loginAddress(self) };
+  const task = { ...options, client, prefix, defined, found, server: loginAddress(self), self };
   if (options.force || !lstatSync(projectFileName, { throwIfNoEntry: false })) return fresh(task);
   const { project } = (await findProject().catch(() => undefined)) ?? {};
   if (project?.version === 3 && project.application === prefix) return completed(task, project);
@@ -98,6 +103,7 @@ interface Defined {
   /** Empty if no environment has a definition now. */
   readonly names: readonly string[];
   readonly notes: readonly string[];
+  readonly effect?: BatchEffect | undefined;
 }
 
 /** Once an application has definitions, a folder with an unusual name was left out on purpose. */
@@ -115,16 +121,26 @@ async function defineMissing(task: Setup): Promise<Defined> {
       { ...emptyDefinition, offline: defaultOffline(name) },
     ]),
   );
-  const changes = await planDefinitions(task, wanted);
-  if (typeof changes === "string") {
-    const notes = [`No definition was made for ${missing.join(", ")}. ${changes}`];
+  const batch = await planDefinitions(task, wanted);
+  if (typeof batch === "string") {
+    const notes = [`No definition was made for ${missing.join(", ")}. ${batch}`];
     return { names: present.length > 0 ? names : [], notes };
   }
-  if (!dryRun) await applyChanges(client, changes);
+  const { changes, effect } = batch;
+  const folders = [...wanted.keys()].join(", ");
+  const summary = `Would define ${folders}.`;
+  const { shares, lines } = await consentTo(
+    client,
+    { effect, changed: changes, summary },
+    task.self,
+  );
+  if (!dryRun) await withShares(client, shares, () => applyChanges(client, changes));
   return {
     names,
+    effect,
     notes: [
-      `${dryRun ? "Would define" : "Defined"} ${[...wanted.keys()].join(", ")}.`,
+      dryRun ? summary : `Defined ${folders}.`,
+      ...lines,
       ...(await olderRegionWarnings(client)),
     ],
   };
@@ -152,7 +168,7 @@ async function fresh(task: Setup): Promise<Output> {
         ),
   );
   const next = `Next, run ${quotedCommand("import", ".env")} or ${quotedCommand("set", "NAME=VALUE")}.`;
-  return result({ version: isDefined ? 3 : 2, default: development }, names, [
+  const lines = [
     `${dryRun ? "Would write" : "Wrote"} ${projectFileName} for ${found.length > 0 ? "" : "the new application "}${prefix}, with ${names.join(", ")}.`,
     ...defined.notes,
     ...(isDefined ? [] : ["The file has version 2, which needs no definitions."]),
@@ -160,7 +176,9 @@ async function fresh(task: Setup): Promise<Output> {
       ? "It has no default, so name an environment with -e."
       : `Commands use ${used} unless -e names another.`,
     ...(found.length > 0 ? [] : [next]),
-  ]);
+  ];
+  const project = { version: isDefined ? 3 : 2, default: development } as const;
+  return result(project, names, lines, effectJson(defined.effect));
 }
 
 function soleOf(names: readonly string[]): string | undefined {
@@ -169,8 +187,8 @@ function soleOf(names: readonly string[]): string | undefined {
 
 /** The file stays as it is, but this region may lack definitions. */
 async function completed(task: Setup, project: ApplicationProject): Promise<Output> {
-  const { names, notes } = await defineMissing(task);
-  return result(project, names, [alreadySetUp(names), ...notes]);
+  const { names, notes, effect } = await defineMissing(task);
+  return result(project, names, [alreadySetUp(names), ...notes], effectJson(effect));
 }
 
 function alreadySetUp(names: readonly string[]): string {
@@ -195,10 +213,16 @@ async function converted(task: Setup, project: FolderProject): Promise<Output> {
     "Version 3 needs this release of Holdfast on every machine.",
     ...(await olderRegionWarnings(client)),
   ];
-  const changed = { ChangedValues: plan.changedValues };
-  if (dryRun) return result(project, names, lines, changed);
-  await confirmPlan(lines.join("\n"), task);
-  await applyChanges(client, plan.changes);
+  const { changes, effect } = plan;
+  const changed = { ChangedValues: plan.changedValues, ...effectJson(effect) };
+  const consent = await consentTo(
+    client,
+    { effect, changed: changes, lines, mustConfirm: !yes && !dryRun },
+    task.self,
+  );
+  if (dryRun) return result(project, names, consent.lines, changed);
+  for (const line of consent.lines) printErr(`${line}\n`);
+  await withShares(client, consent.shares, () => applyChanges(client, changes));
   const next = {
     ...project,
     application: prefix,

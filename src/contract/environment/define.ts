@@ -5,7 +5,6 @@ import { folderOf } from "../references.ts";
 import { labelsOf } from "../undo/values.ts";
 import { foldersWith, unless, type Reader, type Subject, type Change } from "./defined.ts";
 import { definitionName, definitionTag, definitionText, type Definition } from "./definition.ts";
-import { lockedOutBy } from "./locked-out.ts";
 import { hasVariables } from "./variables.ts";
 import { someOf } from "../../base/text.ts";
 
@@ -13,8 +12,6 @@ const missing = ["secret_not_found", "unknown_operation"];
 
 export interface DefinitionPlan {
   readonly changes: readonly Change[];
-  /** The principals that it locks out. */
-  readonly readers: readonly string[];
   /** What it does that its author may not expect. */
   readonly remarks: readonly string[];
   readonly needsConsent: boolean;
@@ -27,17 +24,14 @@ export async function definitionChange(subject: Subject, wanted: Definition): Pr
     : firstDefinition(subject.client, subject.home, wanted);
 }
 
-/** `shared` has the sources that are about to be shared. */
 export async function planDefinition(
   subject: Subject,
   wanted: Definition,
-  shared: readonly string[] = [],
 ): Promise<DefinitionPlan> {
   const change = await definitionChange(subject, wanted);
-  const { readers, notes } = await lockedOutBy(subject, wanted, shared);
   const losses = await lossesAround(subject);
-  const remarks = [...notes, ...losses, ...(await copiedIncludes(subject, wanted))];
-  return { changes: [change], readers, remarks, needsConsent: readers.length + losses.length > 0 };
+  const remarks = [...losses, ...(await copiedIncludes(subject, wanted))];
+  return { changes: [change], remarks, needsConsent: losses.length > 0 };
 }
 
 type Deletion =

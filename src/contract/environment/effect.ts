@@ -44,13 +44,13 @@ function homeOf({ folders }: EnvironmentEffect): string {
 }
 
 export function effectRows(effect: BatchEffect, context: EffectContext = {}): readonly EffectRow[] {
-  const { environments, hiddenEnvironments: hidden = 0, omittedEnvironments: omitted = 0 } = effect;
+  const { hiddenEnvironments: hidden = 0, omittedEnvironments: omitted = 0 } = effect;
   const isOwn = (each: EnvironmentEffect): boolean => context.own?.includes(homeOf(each)) === true;
   const groups = new Map<
     string,
     Finding & { readonly labels: string[]; readonly folder: string }
   >();
-  for (const each of environments) {
+  for (const each of afterSharing(effect, context)) {
     const changes = [...changesIn(each)].filter(
       ({ kind }) => kind !== "change" || !isOwn(each) || each.definition === "updated",
     );
@@ -98,6 +98,24 @@ export function needsConsent(rows: readonly EffectRow[]): boolean {
   return rows.some(({ kind }) => kind === "break" || kind === "lock-out");
 }
 
+/** Like the message of `environments_broken`, but it names every environment in the effect. */
+export function breakMessage({
+  environments,
+  omittedEnvironments: omitted = 0,
+}: BatchEffect): string | undefined {
+  const broken = environments.filter(({ problems }) => problems.length > 0);
+  if (broken.length === 0) return undefined;
+  return [
+    `With this change, ${broken.length > 1 ? `${broken.length} environments` : "an environment"} would no longer resolve.`,
+    ...broken.flatMap(({ folders, problems }) =>
+      problems
+        .slice(0, broken.length > 2 ? 1 : undefined)
+        .map((each) => `In ${folders.join(" + ")}: ${each}.`),
+    ),
+    ...(omitted > 0 ? [`Not checked: ${counted(omitted, "more environment")}.`] : []),
+  ].join(" ");
+}
+
 /** The shares to offer with the change. */
 export function sharesToOffer({ environments }: BatchEffect): readonly Share[] {
   const shares = environments.flatMap((each) => {
@@ -111,8 +129,8 @@ export function sharesToOffer({ environments }: BatchEffect): readonly Share[] {
 }
 
 /** The principals that stay locked out in spite of the shares. */
-export function lockedOutIn({ environments }: BatchEffect, context: EffectContext = {}): string[] {
-  const all = environments.flatMap((each) => remainingLockOuts(each, context));
+export function lockedOutIn(effect: BatchEffect, context: EffectContext = {}): string[] {
+  const all = afterSharing(effect, context).flatMap(({ lockedOut }) => lockedOut);
   return [...new Set(all.map(({ principal = "" }) => principal))];
 }
 
@@ -125,10 +143,23 @@ function willShare(
   return shares.some((each) => each.folder === folder && each.source === source);
 }
 
-function remainingLockOuts(environment: EnvironmentEffect, context: EffectContext): LockOut[] {
-  return environment.lockedOut.filter(
-    ({ isLiftedByShare, source }) => !(isLiftedByShare && willShare(environment, context, source)),
+/** A reader who gets a source through one environment's share has it in the others too. */
+function afterSharing({ environments }: BatchEffect, context: EffectContext): EnvironmentEffect[] {
+  const keyOf = ({ principal, source, secret }: LockOut): string =>
+    [principal, source, secret].join(" ");
+  const lifted = new Set(
+    environments.flatMap((each) =>
+      each.lockedOut
+        .filter(
+          ({ isLiftedByShare, source }) => isLiftedByShare && willShare(each, context, source),
+        )
+        .map(keyOf),
+    ),
   );
+  return environments.map((each) => ({
+    ...each,
+    lockedOut: each.lockedOut.filter((one) => !lifted.has(keyOf(one))),
+  }));
 }
 
 function* breaksIn({ problems, omittedProblems: more = 0 }: EnvironmentEffect): Generator<Finding> {
@@ -137,8 +168,12 @@ function* breaksIn({ problems, omittedProblems: more = 0 }: EnvironmentEffect): 
 }
 
 function* lockOutsIn(environment: EnvironmentEffect, context: EffectContext): Generator<Finding> {
-  const { newSources, hasUncheckedReaders, omittedLockOuts: more = 0 } = environment;
-  const locked = remainingLockOuts(environment, context);
+  const {
+    lockedOut: locked,
+    newSources,
+    hasUncheckedReaders,
+    omittedLockOuts: more = 0,
+  } = environment;
   for (const needed of new Set(locked.map(({ secret, source = "" }) => secret ?? source))) {
     const lacking = locked.filter(({ secret, source }) => (secret ?? source) === needed);
     const [{ principal = "", source = "" } = {}, other] = lacking;
@@ -151,8 +186,9 @@ function* lockOutsIn(environment: EnvironmentEffect, context: EffectContext): Ge
       text: `${who} locked out without a right to read ${needed}, such as ${grant}`,
     };
   }
-  if (more > 0)
+  if (more > 0) {
     yield { kind: "lock-out", text: `${counted(more, "more reader")} may be locked out` };
+  }
   for (const { source = "", isShared } of newSources) {
     const text = `readers now also need ${source}`;
     if (isShared === true || willShare(environment, context, source)) {
@@ -160,11 +196,16 @@ function* lockOutsIn(environment: EnvironmentEffect, context: EffectContext): Ge
         sharedFolderOf(homeOf(environment)) === homeOf(environment)
           ? "by policy"
           : "by policy or of a single preview";
-      if (hasUncheckedReaders)
+      if (hasUncheckedReaders) {
         yield { kind: "change", text: `${source} is shared; readers ${others} were not checked` };
+      }
     } else if (hasUncheckedReaders) yield { kind: "lock-out", text };
-    else if (environment.definition !== "created" && !locked.some((each) => each.source === source))
+    else if (
+      environment.definition !== "created" &&
+      !locked.some((each) => each.source === source)
+    ) {
       yield { kind: "warning", text };
+    }
   }
 }
 
@@ -184,8 +225,9 @@ function* changesIn(environment: EnvironmentEffect): Generator<Finding> {
   const plain = variables.filter((each) => detailsOf(each).length === 0);
   for (const [change, [one, many]] of Object.entries(verbs)) {
     const names = plain.flatMap((each) => (each.change === change ? (each.name ?? "") : []));
-    if (names.length > 0)
+    if (names.length > 0) {
       yield { kind: "change", text: `${listed(names)} ${names.length > 1 ? many : one}` };
+    }
   }
   for (const each of variables.filter((variable) => !plain.includes(variable))) {
     const { name = "", change, cut, staysWith } = each;
@@ -196,13 +238,15 @@ function* changesIn(environment: EnvironmentEffect): Generator<Finding> {
       text: `${name} ${[...verb, ...detailsOf(each)].join(", and ")}`,
     };
   }
-  if (omitted > 0)
+  if (omitted > 0) {
     yield { kind: "change", text: `${counted(omitted, "more variable")} may change` };
-  if (unchecked > 0)
+  }
+  if (unchecked > 0) {
     yield {
       kind: "change",
       text: `not checked: ${counted(unchecked, "value")} that you cannot read in full`,
     };
+  }
 }
 
 function detailsOf(variable: VariableEffect): readonly string[] {

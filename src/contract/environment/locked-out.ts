@@ -1,5 +1,6 @@
 // Who reads an environment now, and may not read a source that is to be added. An environment is
 // served whole or not at all, so that reader would lose all of it.
+// This is the check of 0.6.0, whose servers return no effect.
 import type { GetProposalResponse } from "../../generated/public-contract.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 import { definitionName, parseDefinition, type Definition } from "./definition.ts";
@@ -16,11 +17,9 @@ interface Readers {
   readonly isPartial: boolean;
 }
 
-/** `shared` has the sources that are about to be shared. */
 export async function lockedOutBy(
   subject: Subject,
   wanted: Definition,
-  shared: readonly string[] = [],
 ): Promise<Record<"readers" | "notes", readonly string[]>> {
   const { client, home, definition, folders } = subject;
   const had = definition ? [...definition.include, ...definition.uses] : [];
@@ -31,10 +30,6 @@ export async function lockedOutBy(
   const present = await readersOf(client, own);
   const [readers, notes] = [new Set<string>(), [] as string[]];
   for (const source of added) {
-    if (shared.includes(source)) {
-      notes.push(`A reader by policy also needs ${source}. Those were not checked.`);
-      continue;
-    }
     const { names, isPartial } = await lacking(subject, present, source);
     for (const name of names) {
       readers.add(name);

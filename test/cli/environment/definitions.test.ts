@@ -73,11 +73,11 @@ describe("a defined environment on the command line", () => {
   it("names the readers whom a new source locks out, before it adds one", async () => {
     const admin = await withStaging();
     await admin.store({ "mail/KEY": "hunter2" });
-    await admin.as("web", "read APP/staging/");
+    await admin.as("web", "read APP/staging/ APP/shared/");
     await admin.as("wide", "read APP/");
 
     const { stderr, exitCode } = await admin.type("env update staging --include mail");
-    assert.deepEqual(stderr.match(/^\S+(?= is locked out)/gm), ["user/web-APP"]);
+    assert.deepEqual(stderr.match(/\S+(?= is locked out)/gm), ["user/web-APP"]);
     assert.equal(exitCode, 2);
     await admin.ok("env update staging --include mail --remove-include shared --yes");
 
@@ -99,7 +99,7 @@ describe("a defined environment on the command line", () => {
   it("names who lacks a secret that it begins to use, and one that it no longer needs", async () => {
     const admin = await withStaging();
     await admin.store({ "keys/K": "k" });
-    await admin.as("web", "read APP/staging/");
+    await admin.as("web", "read APP/staging/ APP/shared/");
 
     const { stderr } = await admin.type("set A={{holdfast:APP/keys/K}} B={{holdfast:APP/keys/K}}");
 

@@ -72,7 +72,7 @@ describe("inherited variables on the command line", () => {
 
     assert.deepEqual([forced.exitCode, blind.exitCode], [0, 0]);
     assert.match(forced.stderr, /In APP\/dev\/: X/);
-    assert.match(blind.stderr, /1 environment that you may not describe/);
+    assert.match(blind.stdout, /1 environment .* may not describe/);
     assert.doesNotMatch(blind.stderr, /APP\/dev/);
     await assert.rejects(space.stored("base/A"));
     const { records } = await node.client.searchAudit({

@@ -1,0 +1,148 @@
+// What the commands show of a change's effect, and when they ask, against a whole node.
+import assert from "node:assert/strict";
+import { after, before, beforeEach, describe, it } from "mocha";
+import { holdfast } from "../background.ts";
+import { startDevNode, type DevNode } from "../dev-node.ts";
+import { runInProcess } from "../in-process.ts";
+import { baseEnvironment } from "../run-holdfast.ts";
+import { TerminalSession } from "../terminal-session.ts";
+import { Workspace } from "./workspace.ts";
+
+describe("the effect in a command's plan", () => {
+  let node: DevNode;
+  let admin: Workspace;
+  const include = "env update APP/prod/ --include APP/keys/";
+  const refer = "K={{holdfast:APP/keys/KEY}}";
+
+  /** Returns both streams and the exit code. With `typed`, the command runs on a terminal. */
+  async function run(line: string, by = admin, typed?: string): Promise<string> {
+    const { stderr, stdout, exitCode } = await runInProcess(
+      by.named(line).split(" "),
+      { ...baseEnvironment, ...by.environment },
+      `${typed ?? ""}\n`,
+      typed === undefined ? "pipes" : "terminal",
+    );
+    return `${stderr}${stdout}exit ${exitCode}`.replaceAll(by.app, "APP");
+  }
+  const ok = (line: string, by = admin) => by.ok(line, { cwd: undefined });
+
+  before(async () => {
+    node = await startDevNode({
+      settings: { limits: { requestsPerSecond: { batchChange: 1_000 } } },
+    });
+  });
+  after(() => node[Symbol.asyncDispose]());
+  beforeEach(async () => {
+    admin = new Workspace(node);
+    await admin.store({ "keys/KEY": "key", "prod/URL": "//{{holdfast:./HOST}}" });
+    await ok("set -e APP/shared/ HOST=db1 --plain");
+    await ok("env create APP/shared/");
+    await ok("env create APP/prod/ --include APP/shared/ --share");
+  });
+
+  it("shows a setting's values to its readers if it reaches other environments", async () => {
+    const set = "set -e APP/shared/ HOST=db2 --plain --dry-run";
+    assert.match(await run(set), /HOST +db1 → db2.*\nAPP\/prod\/ +HOST and URL change/);
+    assert.match(await run(`${set} --output json`), /"Effect"[^]*"URL"/);
+    assert.doesNotMatch(
+      await ok(`${set} --propose --reason Why`, await admin.as("dev", "list APP/")),
+      /db1/,
+    );
+    await ok("set -e APP/shared/ TOKEN=hunter2");
+    assert.doesNotMatch(await ok("set -e APP/shared/ TOKEN=none --plain"), /hunter2/);
+    await ok("set -e APP/prod/ PORT=1");
+    assert.match(
+      await run("set -e APP/prod/ PORT=2"),
+      /^update +PORT +setting\nChanged.*\nexit 0$/,
+    );
+  });
+
+  it("names every environment that --force would break", async () => {
+    for (const name of "abcdef") await ok(`env create APP/${name}/ --include APP/prod/`);
+    for (const line of ["unset -e APP/shared/ HOST", "env delete APP/shared/ --yes"]) {
+      const text = await run(line);
+      assert.equal(new Set(text.match(/In APP\/\w+\//g)).size, 7, text);
+      assert.match(text, /--force.*\nexit 1$/);
+    }
+  });
+
+  it("names the readers whom --share does not help", async () => {
+    await ok("env create APP/previews/1/ --include APP/shared/ --share");
+    await admin.as("all", "read APP/previews/");
+    await admin.as("guest", "read APP/previews/1/ APP/shared/");
+    const Resource = ["previews", "shared"].map(
+      (each) => `arn:aws:secretsmanager:*:*:secret:APP/${each}/*`,
+    );
+    const Statement = [{ Effect: "Allow", Action: "secretsmanager:*", Resource }];
+    admin.write("policy.json", JSON.stringify({ Version: "2012-10-17", Statement }));
+    await ok(`access policy put APP --file ${admin.root}/policy.json`);
+    await ok("access create user/policy-APP --policy APP");
+    const line = "env update APP/previews/1/ --include APP/keys/ --share";
+
+    assert.match(await run(line), /are locked out[^]*exit 2$/);
+    const { LockedOut } = JSON.parse(await ok(`${line} --yes --output json`)) as {
+      LockedOut: string[];
+    };
+    assert.deepEqual(LockedOut.sort(), ["user/guest-APP", "user/policy-APP"]);
+  });
+
+  it("offers a share to the environments that inherit a new reference", async () => {
+    const web = await admin.as("web", "read APP/prod/");
+    assert.match(
+      await run(`set -e APP/shared/ ${refer}`, admin, "y"),
+      /readers of APP\/prod\/ need APP\/keys\/KEY[^]*exit 0$/,
+    );
+    assert.match(await ok("secret get APP/prod/", web), /key/);
+  });
+
+  it("offers a share when a value first needs a used secret", async () => {
+    const web = await admin.as("web", "read APP/prod/");
+    const use = "env update APP/prod/ --use APP/keys/KEY";
+    assert.match(await run(use), /exit 2$/);
+    assert.match(await run(use, admin, ""), /exit 0$/);
+    assert.match(await run(`set -e APP/prod/ ${refer}`, admin, "y"), /Share now[^]*exit 0$/);
+    assert.match(await ok("secret get APP/prod/", web), /key/);
+  });
+
+  it("asks a lead about an unshared include, but only on a terminal", async () => {
+    const lead = await admin.as("lead", "write APP/prod/", "read APP/keys/");
+    assert.match(await run(include, lead, "no"), /also need APP\/keys\/[^]*exit 2$/);
+    assert.match(await run(include, lead), /also need APP\/keys\/[^]*exit 0$/);
+  });
+
+  it("does not ask a lead about a shared include", async () => {
+    await ok("access grant readers/APP/prod/ read APP/keys/");
+    assert.match(
+      await run(include, await admin.as("lead", "write APP/prod/"), "no"),
+      /KEY is added[^]*exit 0$/,
+    );
+  });
+
+  it("offers the share to a proposal's approver", async () => {
+    const web = await admin.as("web", "read APP/prod/");
+    const proposed = await ok(
+      `${include} --propose --reason Why`,
+      await admin.as("dev", "read APP/"),
+    );
+    const words = proposed.trim().split(" ").slice(-3);
+    await using session = new TerminalSession([...holdfast, ...words], admin.environment);
+    await session.shows(/KEY is added[^]*Share now/);
+    session.type("y\n");
+    await session.shows(/Type yes/);
+    session.type("yes\n");
+    assert.equal(await session.exitCode, 0);
+    assert.match(await ok("secret get APP/prod/", web), /key/);
+  });
+
+  it("asks before a secret command breaks an environment, but only on a terminal", async () => {
+    const asked = /In APP\/prod\/[^]*exit 2$/;
+    admin.write("value", "{{holdfast:./ABSENT}}");
+    const put = `secret put APP/shared/HOST --value-file ${admin.root}/value`;
+    assert.match(await run(put, admin, "no"), asked);
+    await ok(put);
+    assert.match(await run("secret rollback APP/shared/HOST", admin, "no"), /exit 0$/);
+    assert.match(await run("secret delete APP/shared/HOST", admin, "no"), asked);
+    assert.match(await run("secret delete APP/shared/HOST --yes", admin, "no"), /exit 0$/);
+    assert.match(await run("secret delete APP/shared/HOST --force", admin, "no"), /exit 0$/);
+  });
+});
