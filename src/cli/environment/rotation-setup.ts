@@ -150,15 +150,14 @@ async function timeBefore({ client }: Session, secretId = ""): Promise<string> {
 }
 
 function outcomeLines(
-  { outcome, findings }: SetupResult,
+  { outcome }: SetupResult,
   { login, prefix, before }: Readonly<Record<"login" | "prefix" | "before", string>>,
 ): string[] {
   if (outcome === "unchanged") {
-    const isOfTls = findings.some(({ sentence = "" }) => /TLS|SSL|certificate/i.test(sentence));
-    const advice = isOfTls
-      ? " For a private CA, add --trust FILE; without TLS, add --no-tls. Neither applies to a superuser's secret: give it the field sslrootcert with the CA's PEM text, or ssl with false."
-      : "";
-    return [`The check failed, so no variable was changed.${advice}`];
+    return [
+      "The check failed, so no variable was changed.",
+      "If the cause is TLS, add --trust FILE for a private CA, or --no-tls. Neither applies to a superuser's secret: give it the field sslrootcert with the CA's PEM text, or ssl with false.",
+    ];
   }
   if (outcome === "has copies") {
     return ["No rotation is scheduled while a copy is left, and nothing was changed."];
