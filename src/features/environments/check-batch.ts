@@ -29,8 +29,9 @@ export async function checkBatch(
   const broken: string[][] = [];
   for (const target of targets) {
     const found = [...(await newProblems(batch, target, unreadable)).values()].slice(0, maxNamed);
-    if (found.length > 0)
+    if (found.length > 0) {
       broken.push(found.map((each) => `In ${[target].flat().join(" + ")}: ${each}.`));
+    }
   }
   if (broken.length === 0) return hidden;
   const perEnvironment = Math.max(1, Math.floor(maxNamed / broken.length));

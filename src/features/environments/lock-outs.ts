@@ -12,11 +12,12 @@ import { predicting } from "../../core/services/prediction/predict.ts";
 import { isMet, required, type CallerInState } from "../../core/services/requirements.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
-import type { LockOut } from "../../generated/public-contract.ts";
+import type { EnvironmentEffect, LockOut } from "../../generated/public-contract.ts";
 import { toReadEnvironment } from "./definitions.ts";
 import { isShared, visibleUses } from "./needs.ts";
 import type { Outline } from "./outline.ts";
 import type { PlannedBatch } from "./planned-batch.ts";
+import type { Link } from "./resolution.ts";
 import { toRead, type Version } from "./sources.ts";
 
 /** `ms` is for a whole batch. Listed in docs/reference/limits.md. */
@@ -29,10 +30,15 @@ interface Need {
   readonly source: string;
 }
 
+type Findings = Pick<
+  EnvironmentEffect,
+  "newSources" | "lockedOut" | "omittedLockOuts" | "hasUncheckedReaders"
+> & { readonly quoted: readonly Link[] };
+
 export class LockOuts {
   readonly #callersAround: CallersAround | undefined;
   readonly #call: PlannedBatch["before"]["call"];
-  /** For each principal, a secret that it may not read now. Other environments often need it too. */
+  /** Each principal is denied this secret now, and other environments often need it too. */
   readonly #denied = new Map<Principal, string>();
   #spentMs = 0;
 
@@ -41,7 +47,7 @@ export class LockOuts {
     this.#callersAround = call.deps.extensions.knownCallers?.(call);
   }
 
-  async find(before: Outline, after: Outline) {
+  async find(before: Outline, after: Outline): Promise<Findings> {
     const { home } = after;
     const [had, has] = [needsIn(before), needsIn(after)];
     const declared = new Set([
@@ -49,10 +55,10 @@ export class LockOuts {
       ...before.snapshot.used.keys(),
     ]);
     // An unreadable value may refer to any of the new `uses`.
-    const isUnknown = [...after.links.values()].some(({ isOpen }) => !isOpen);
-    for (const name of isUnknown ? visibleUses(after.state.call, after.snapshot) : []) {
-      if (!declared.has(name)) has.set(name, { name, version: {}, source: name });
-    }
+    const isUnknown = [...after.links.values()].some((each) => after.isWithheld(each));
+    const possible = (isUnknown ? visibleUses(after.state.call, after.snapshot) : []).filter(
+      (name) => !declared.has(name) && !has.has(name),
+    );
     // `run` needs no right on a first definition that has no sources.
     const hasSources =
       (after.snapshot.folders.at(-1)?.definedBy?.definition?.sources.length ?? 0) > 0;
@@ -64,9 +70,9 @@ export class LockOuts {
     const included = after.snapshot.folders
       .map(({ prefix }) => prefix)
       .filter((each) => !declared.has(each));
-    const sources = [...new Set([...included, ...added.map(({ source }) => source)])].filter(
-      (each) => !known.has(each) && !each.startsWith(home),
-    );
+    const sources = [
+      ...new Set([...included, ...possible, ...added.map(({ source }) => source)]),
+    ].filter((each) => !known.has(each) && !each.startsWith(home));
     const isNew = (id: string): boolean => sources.includes(after.links.get(id)?.name ?? "");
     const found =
       added.length > 0 && had.size > 0
@@ -79,7 +85,7 @@ export class LockOuts {
       })),
       lockedOut: found.all.slice(0, limits.lockOuts),
       omittedLockOuts: Math.max(0, found.all.length - limits.lockOuts),
-      hasUncheckedReaders: !found.isWhole,
+      hasUncheckedReaders: !found.isWhole || possible.length > 0,
       quoted: [...after.links.values()].filter(({ refersTo }) => [...refersTo].some(isNew)),
     };
   }
@@ -156,7 +162,7 @@ function mayRead(call: CallerInState, { name, version, source }: Need): boolean 
   );
 }
 
-/** The reader's call as if the source were shared. Undefined if none of its grants would qualify. */
+/** Returns the reader's call as if the source were shared, if one of its grants would qualify. */
 function withShare(
   { deps, caller }: CallerInState,
   home: string,

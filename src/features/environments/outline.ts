@@ -81,6 +81,11 @@ export class Outline {
     return [...this.chainOf(name).values()].filter(({ refersTo }) => refersTo.size > 0);
   }
 
+  /** A missing secret hides nothing. Without a definition, it may be an outside one instead. */
+  isWithheld({ isOpen, versionId }: Link): boolean {
+    return !isOpen && (versionId !== undefined || !this.snapshot.folders.at(-1)?.definition);
+  }
+
   /** Returns undefined unless the secret exists and the caller may know that. */
   visible(name: string): SecretRecord | undefined {
     const { call } = this.state;

@@ -32,8 +32,9 @@ export class State {
   }
 
   snapshot(target: Target): Promise<Snapshot> {
-    if (this.#last?.target !== target)
+    if (this.#last?.target !== target) {
       this.#last = { target, snapshot: takeSnapshot(this.call, target, this.#planned) };
+    }
     return this.#last.snapshot;
   }
 }

@@ -1,5 +1,5 @@
 // Compares two outlines of an environment by their versions and references, never by their values.
-import { isNamedByValue, originOf, type Variable } from "../../contract/environment/variables.ts";
+import { originOf, type Variable } from "../../contract/environment/variables.ts";
 import type { Effect } from "../../core/services/extensions.ts";
 import type { Outline } from "./outline.ts";
 import type { Link } from "./resolution.ts";
@@ -20,7 +20,10 @@ interface Side {
   readonly chain: ReadonlyMap<string, Link>;
 }
 
-export function variableEffects(before: Outline, after: Outline) {
+export function variableEffects(
+  before: Outline,
+  after: Outline,
+): { named: readonly Named[]; hidden: number; unchecked: number } {
   const named: Named[] = [];
   let [hidden, unchecked] = [0, new Set([...before.closed, ...after.closed]).size];
   // An unreadable object could hold any variable, and so hide another or be hidden by it.
@@ -28,18 +31,23 @@ export function variableEffects(before: Outline, after: Outline) {
   for (const name of [...new Set([...before.variables.keys(), ...after.variables.keys()])].sort()) {
     const [was, is] = [sideOf(before, name), sideOf(after, name)];
     const change = changeOf(was, is);
-    const [cut, staysWith] = [change ? cutOf(was, is) : [], stayingOf(was, is)];
+    // A rotated login is often that very object, and its loss is an outage.
+    const cut = (change ? cutOf(was, is) : []).filter(
+      ({ isRotated }) => isRotated === true || !isUncertain,
+    );
+    const staysWith = isUncertain ? [] : stayingOf(was, is);
     const deletedInherited = deletedInheritedOf(was, is);
-    if (change === undefined && !isOpen(is)) unchecked += 1;
+    if (!isOpen(is)) unchecked += 1;
     if ((change ?? deletedInherited ?? staysWith[0]) === undefined) continue;
     const [originBefore, originAfter] = [was, is].map(visibleOrigin);
     if ((originBefore ?? originAfter) === undefined) {
       hidden += 1;
       continue;
     }
-    const claim = isUncertain
-      ? { change: change && ("may_change" as const) }
-      : { change, ...(change === "moved" && { originBefore, originAfter }) };
+    const claim =
+      isUncertain || (change === undefined && !isOpen(is))
+        ? { change: "may_change" as const }
+        : { change, ...(change === "moved" && { originBefore, originAfter }) };
     const quoted = [
       ...[was, is].flatMap(namingLink),
       ...(cut.length > 0 ? before.referrersOf(name) : []),
@@ -54,19 +62,17 @@ function sideOf(outline: Outline, name: string): Side {
   return { outline, variable: outline.variables.get(name), chain: outline.chainOf(name) };
 }
 
-function isOpen({ chain }: Side): boolean {
-  return [...chain.values()].every((each) => each.isOpen);
+function isOpen({ chain, outline }: Side): boolean {
+  return [...chain.values()].every((each) => !outline.isWithheld(each));
 }
 
 function visibleOrigin({ outline, variable }: Side): string | undefined {
   return variable && outline.visible(variable.secret.name) && originOf(variable);
 }
 
-/** The link of a secret whose value gives the variable its name. */
+/** Returns the link of the JSON key that gives the variable its name, if one does. */
 function namingLink({ variable, chain }: Side): readonly Link[] {
-  return variable && isNamedByValue(variable.prefix, variable.secret)
-    ? [...chain.values()].slice(0, 1)
-    : [];
+  return variable?.key === undefined ? [] : [...chain.values()].slice(0, 1);
 }
 
 function changeOf(was: Side, is: Side): VariableEffect["change"] {
@@ -83,7 +89,7 @@ function changeOf(was: Side, is: Side): VariableEffect["change"] {
   if (differing.length === 0) return undefined;
   // A new version may leave one of its keys as it is, and other references may give the same text.
   const isNewText = ([id, link]: [string, Link]): boolean =>
-    was.chain.has(id) &&
+    was.chain.get(id)?.isOpen === true &&
     link.isOpen &&
     link.reference.key === undefined &&
     link.refersTo.size === 0;
@@ -93,7 +99,9 @@ function changeOf(was: Side, is: Side): VariableEffect["change"] {
 /** An unreadable value could still lead to the secret, so nothing is claimed of it. */
 function cutOf(was: Side, is: Side): NonNullable<VariableEffect["cut"]> {
   const links = [...is.chain.values()];
-  if (links[0]?.isOpen !== true) return [];
+  if (links.length === 0) return [];
+  const rotates = (name: string): boolean =>
+    was.outline.visible(name)?.rotation?.isEnabled === true;
   const keeps = ({ name, reference }: Link): boolean =>
     links.some(
       (each) =>
@@ -101,13 +109,18 @@ function cutOf(was: Side, is: Side): NonNullable<VariableEffect["cut"]> {
         (each.reference.versionId === undefined ||
           each.reference.versionId === reference.versionId) &&
         // A URL that keeps the login's user name has still lost its password.
-        (reference.key !== "password" || (each.reference.key ?? "password") === "password"),
+        (reference.key !== "password" ||
+          !rotates(name) ||
+          (each.reference.key ?? "password") === "password"),
     );
-  const lost = [...was.chain.values()].filter((each) => !keeps(each));
+  const lost = [...was.chain.values()].filter(
+    (each) => !keeps(each) && was.outline.visible(each.name),
+  );
   return [...new Set(lost.map(({ name }) => name))].flatMap((name) => {
-    const isRotated = was.outline.visible(name)?.rotation?.isEnabled === true;
+    if (links.some((each) => !each.isOpen && each.name !== name)) return [];
+    const isRotated = rotates(name);
     const isOrigin = name === was.variable?.secret.name;
-    const isReplaced = is.outline.winners.has(name) || !isOpen(is);
+    const isReplaced = is.outline.winners.has(name);
     return isRotated || !(isOrigin || isReplaced) ? { name, isRotated } : [];
   });
 }
@@ -125,8 +138,8 @@ function stayingOf(was: Side, is: Side): readonly string[] {
 
 function deletedInheritedOf({ variable, outline }: Side, is: Side): string | undefined {
   const inherited = variable?.covered.find(({ prefix }) => prefix !== variable.prefix)?.secret.name;
-  if (inherited === undefined || is.variable?.secret.name !== variable?.secret.name)
-    return undefined;
+  const isKept = is.variable?.secret.name === variable?.secret.name;
+  if (inherited === undefined || !isKept) return undefined;
   const left = is.outline.state.call.deps.group.view.secret(inherited);
   return left && givesVariables(left) ? undefined : outline.visible(inherited)?.name;
 }

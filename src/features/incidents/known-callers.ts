@@ -28,8 +28,9 @@ export function knownCallers(call: OperationCall): CallersAround {
   const byRights = new Map<string, ReturnType<CallersAround>>();
   return async (folder) => {
     const request = { secretId: definitionName(folder) };
-    if (!isMet(call, required(incidentRequirements, call, "ListSecretAccess", request)))
+    if (!isMet(call, required(incidentRequirements, call, "ListSecretAccess", request))) {
       return undefined;
+    }
     const rights = [
       manageGrantOf(call, folder, 0) !== undefined,
       mayOnFolder(call, "ListGrants", folder) && mayOnFolder(call, "ListApprovalRules", folder),
