@@ -1,7 +1,7 @@
 // Random applications. They have few names, so that variables often hide and refer to each other.
 import assert from "node:assert/strict";
 import { Random } from "../../../nemesis/random.ts";
-import { definedFolders, Reading, type Rights, type Store } from "./model.ts";
+import { definedFolders, definitionOf, Reading, type Rights, type Store } from "./model.ts";
 
 export const variableNames = ["HOST", "URL", "DB_HOST", "DB_PASSWORD", "API_KEY", "TOKEN"];
 const secretNames = [...variableNames, "db", "db", "api-key", "FLAGS", "log_level"];
@@ -89,6 +89,29 @@ export class Generator extends Random {
       if (brokenIn(larger).length === 0) store = larger;
     }
     return store;
+  }
+
+  /** Another value for an existing secret, which may have other keys and references. */
+  otherValue(name: string): string {
+    const value = this.value() || this.word();
+    const key = this.pick(["host", "password", "TOKEN"]);
+    return name.endsWith("/db") ? JSON.stringify({ [key]: value }) : value;
+  }
+
+  /** These rights just suffice to read `folder`, so a new source locks their holder out. */
+  leastRights(store: Store, folder: string): Rights {
+    const { sources } = new Reading(store, folder);
+    const others = [...store.keys()].filter(
+      (name) => !sources.has(name) && !name.endsWith(".environment"),
+    );
+    return {
+      granted: [
+        folder,
+        ...definitionOf(store, folder).include,
+        ...this.outside.filter((name) => sources.has(name)),
+      ],
+      denied: this.some(others, 0.1),
+    };
   }
 
   rights(store: Store): Rights {

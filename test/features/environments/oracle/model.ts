@@ -94,6 +94,8 @@ export class Reading {
   readonly causes = new Set<Cause>();
   /** The secrets whose values it needed. */
   readonly sources = new Set<string>();
+  /** The secrets from which the value of each origin was built. */
+  readonly follows: Record<string, Set<string>> = {};
   readonly seesDefinition: boolean;
   readonly #store: Store;
   readonly #rights: Rights;
@@ -150,6 +152,7 @@ export class Reading {
 
   #value(place: Place, outer: readonly Place[]): string {
     this.#read(place.secret);
+    (this.follows[originOf(outer[0] ?? place)] ??= new Set()).add(place.secret);
     const stored = storedAt(this.#store, place);
     if (stored === undefined || outer.map(originOf).includes(originOf(place))) return this.#fail();
     const chain = [...outer, place];
@@ -169,7 +172,9 @@ export class Reading {
 
   #relative(from: string, name: string, key: string | undefined): Place {
     const beside = folderOf(from) + name;
-    if (this.#layerOf(from) === undefined) return { secret: beside, key };
+    if (this.causes.has("undefined") || this.#layerOf(from) === undefined) {
+      return { secret: beside, key };
+    }
     const variable = this.#store.has(beside) ? undefined : this.#winner(name);
     if (variable !== undefined) return variable;
     const others = this.#folders.map((folder) => folder + name);

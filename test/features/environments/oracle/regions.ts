@@ -11,17 +11,19 @@ export interface Snapshot {
   readonly versions: ReadonlyMap<string, string>;
 }
 
-/** One batch. A secret without a value is deleted. */
-export async function write(
-  client: HoldfastClient,
-  secrets: Iterable<readonly [string, string | undefined]>,
-): Promise<void> {
-  const changes = [...secrets].map(([name, secretString]) => {
+/** A secret without a value is deleted. */
+export type Writes = Iterable<readonly [string, string | undefined]>;
+
+export function changesOf(secrets: Writes) {
+  return [...secrets].map(([name, secretString]) => {
     if (secretString === undefined) return { name, action: "delete" };
     const tags = name.endsWith("/.environment") ? [{ key: "holdfast:environment", value: "" }] : [];
     return { name, action: "put", restore: true, versions: [{ secretString }], tags };
   });
-  await client.changeSecrets({ changes });
+}
+
+export async function write(client: HoldfastClient, secrets: Writes): Promise<void> {
+  await client.changeSecrets({ changes: changesOf(secrets) });
 }
 
 /** Returns its credentials. The access key is created last. */
@@ -52,7 +54,7 @@ export async function createUser(
   };
 }
 
-async function snapshotOf({ grpc }: Caller, app: string, folders: readonly string[]) {
+export async function snapshotOf({ grpc }: Caller, app: string, folders: readonly string[]) {
   const filters = [{ key: "name", values: [app] }];
   const { secretList } = await grpc.listSecrets({ filters, maxResults: 100 });
   const listed = secretList.map(({ name = "" }) => name);
