@@ -165,7 +165,7 @@ describeConsole(
         await page.keyboard.type("third\n".repeat(4));
         await page.keyboard.type("third");
         await page.keyboard.press("Control+Enter");
-        await button(page, "Save 5 changes").waitFor();
+        await button(page, "Save 5 changes").and(page.locator(":enabled")).waitFor();
         await tabTo("button[form]");
         await page.keyboard.press("Enter");
         await shown(page, "Saved 5 changes.");

@@ -75,7 +75,7 @@ describeConsole("environments in the grid", function (harness) {
         .last()
         .fill(name === "dev" ? "" : "12h");
       await button(dialogOf(page), "Save").click();
-      await shown(dialogOf(page), "also needs to read mill/shared/");
+      await shown(dialogOf(page), "readers now also need mill/shared/");
       await checkAccessibility(page);
       await screenshot(page, "environment-settings");
       await confirm(page, "Confirm");
@@ -156,17 +156,19 @@ describeConsole("environments in the grid", function (harness) {
     const page = await open();
     await pick(page, "Manage mill/shared/", "Delete environment");
     await enter(page, "shared");
-    await shown(dialogOf(page), "In mill/dev/");
+    await shown(dialogOf(page), /mill\/dev\/would no longer resolve/);
     await checkAccessibility(page);
     assert.deepEqual(await read("staging/"), { DB_HOST: "common" });
 
     await page.getByLabel("Break these environments").check();
-    await confirm(page, "Delete environment");
+    await confirm(page, "Confirm");
     await assert.rejects(read("staging/"), { code: "environment_unresolved" });
 
     await page.getByRole("tab", { name: "Activity" }).click();
     await page.getByText("Undo 2 changes").first().click();
     await button(dialogOf(page), "Preview").click();
+    await shown(dialogOf(page), "readers now also need mill/shared/");
+    await page.getByLabel("Accept that readers may be locked out").check();
     await confirm(page, "Change 2 secrets");
     assert.deepEqual(await read("shared/"), { DB_HOST: "common" });
   });

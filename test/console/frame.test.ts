@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
 import { it } from "mocha";
 import { button, link } from "./actions.ts";
 import { checkAccessibility, describeConsole, trafficOf } from "./browser.ts";
@@ -32,6 +33,24 @@ describeConsole("the console's frame", (harness) => {
     await page.getByRole("heading", { name: "Deleted secrets" }).waitFor();
     const loads = (await trafficOf(page)).filter(({ url }) => url.endsWith("/api/session"));
     assert.equal(loads.length, 1, "the page was loaded once");
+  });
+
+  it("lets no late permission move a link or undo a navigation", async () => {
+    const page = await harness.open("/secrets", { token: await harness.createUser("hasty") });
+    const gate = new EventEmitter();
+    const [permissions, code] = [once(gate, "permissions"), once(gate, "code")];
+    await page.route("**/CheckPermissions", (route) => permissions.then(() => route.continue()));
+    await page.goto(await harness.url("/"));
+    await page.locator("main").getByText("Loading").waitFor();
+    assert.equal(await link(page, "Secrets").count(), 0);
+
+    await page.route("**/assets/*.js", (route) => code.then(() => route.continue()));
+    await page.evaluate(`history.pushState({ ...history.state }, "", "/console/keys");
+      dispatchEvent(new PopStateEvent("popstate"));`);
+    gate.emit("permissions");
+    await link(page, "Secrets").waitFor();
+    gate.emit("code");
+    await page.getByRole("heading", { level: 1, name: "Keys" }).waitFor();
   });
 
   it("shows a restricted user only what they may do", async () => {

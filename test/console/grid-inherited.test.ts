@@ -46,7 +46,7 @@ describeConsole("the grid of defined environments", (harness) => {
     await shown(rowOf(page, "HOST"), "from own-base/");
     await shown(rowOf(page, "URL"), "pg://common/");
     await button(page, "Edit own/dev/HOST").focus();
-    await shown(page, "reaches own/dev/, own/prod/");
+    await shown(page, "Inherited from own-base/HOST");
     assert.equal(await page.getByLabel("Value of own/dev/HOST").isEditable(), false);
     await checkAccessibility(page);
     await screenshot(page, "inherited-cell");
@@ -70,7 +70,8 @@ describeConsole("the grid of defined environments", (harness) => {
     await button(page, "Edit at the source").click();
     await typeInto(page, "own-base/HOST", "moved");
     await review(page);
-    await shown(dialogOf(page), "reaches own/dev/, own/prod/");
+    for (const name of ["dev", "prod"])
+      await shown(dialogOf(page), `own/${name}/HOST and URL change`);
     await save(page, 1);
     assert.match(String(await storedValue(harness, "own/dev/")), /pg:\/\/moved\//);
   });

@@ -78,12 +78,10 @@ describeConsole("the grid", (harness) => {
     await page.getByLabel("Select GONE").check();
     await button(page, "Remove").click();
     await review(page);
+    await shown(page, /would no longer resolve: USER_KEY.*rows\/GONE/);
     assert.ok(await button(page, "Save 4 changes").isDisabled());
-    await button(page, "Read and check").click();
-    await shown(page, "it refers to rows/GONE, which would not exist");
     await checkAccessibility(page);
     await button(page, "Leave out rows/GONE").click();
-    await page.getByLabel("Save without checking").check();
     await save(page, 3);
 
     assert.equal(await storedValue(harness, "rows/NEW"), "kept");
@@ -138,7 +136,7 @@ describeConsole("the grid", (harness) => {
     assert.equal(await storedValue(harness, "both/db"), '{"host":"b","password":"mine"}');
     assert.equal(await storedValue(harness, "both/KEY"), "mine");
     const batches = (await trafficOf(page)).filter(({ url }) => url.endsWith("ChangeSecrets"));
-    assert.equal(batches.length, 1);
+    assert.equal(batches.filter(({ requestBody }) => !/dryRun/i.test(requestBody)).length, 1);
   });
 
   it("replaces a value that arrives after the click, and points out what was pasted", async () => {

@@ -90,7 +90,7 @@ describeConsole(
       const clicks = await clicksOf(lee, async () => {
         await button(lee, "Reveal values").click();
         for (const text of ['"maps-1"', '"pay-live"', '"pay\\u200b-live "']) await shown(lee, text);
-        await shown(lee.getByRole("region", { name: "shop/prod/PAY_URL" }), /refer.*PAY_KEY/);
+        await shown(lee.getByRole("rowgroup", { name: "shop/prod/PAY_URL" }), /refer.*PAY_KEY/);
         await inspect(lee, "proposal");
         await button(lee, "Approve").click();
         await shown(lee, "Approved by lee@example.com");
@@ -111,6 +111,7 @@ describeConsole(
       const dana = await as("dana", `${grid}prod/`);
       await importFile(dana, "MAIL_KEY=mail-1");
       await dialogOf(dana).getByLabel("Reason").fill("Send receipts");
+      await button(dialogOf(dana), "Propose 1 change").click({ trial: true });
       harness.expectErrors(/ERR_FAILED/);
       // The server stores it, and its response is lost.
       await dana.route("**/CreateProposal", (route) => route.fetch().then(() => route.abort()), {

@@ -1,7 +1,6 @@
 // What a user does with the console's dialogs, selections and wizards.
 import type { Locator, Page, Request } from "playwright-core";
 import { button } from "./actions.ts";
-import { until } from "../support/waiting.ts";
 
 /** The one that is open. */
 export function dialogOf(page: Page): Locator {
@@ -43,12 +42,8 @@ export async function navigate(page: Page, path: string): Promise<void> {
     page.evaluate(`history.pushState({ ...history.state }, "", "/console${to}");
       dispatchEvent(new PopStateEvent("popstate"));`);
   const between = page.getByRole("heading", { level: 1, name: "Page not found" });
-  // The old screen may still redirect, as the start page does once it knows the caller's rights.
-  await until("the page between is shown", async () => {
-    const isThere = (await page.evaluate("location.pathname")) === "/console/nowhere";
-    if (!isThere) await go("/nowhere");
-    return isThere && between.isVisible();
-  });
+  await go("/nowhere");
+  await between.waitFor();
   await go(path);
   await between.waitFor({ state: "hidden" });
 }

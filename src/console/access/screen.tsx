@@ -1,10 +1,11 @@
 // People and access: one page of tabs, and the pages that they link to.
 import type { ReactNode } from "react";
-import { Navigate, Route, Routes, useLocation } from "react-router";
+import { Route, Routes, useLocation } from "react-router";
 import { Requests } from "../grants/requests.tsx";
 import { PersonPage } from "../people/person.tsx";
 import { People } from "../people/tab.tsx";
 import { Team } from "./team.tsx";
+import { Redirect } from "../ui/redirect.tsx";
 import { useCan } from "../ui/can.ts";
 import { withQuery } from "../ui/links.ts";
 import { Page, PermittedPage } from "../ui/page.tsx";
@@ -51,7 +52,7 @@ export function Screen(): ReactNode {
   }
   // Three tabs also have an address of their own, which webhooks and bookmarks use.
   if (first !== "access") {
-    return <Navigate to={withQuery("/access", { ...query, tab: first })} replace />;
+    return <Redirect to={withQuery("/access", { ...query, tab: first })} />;
   }
   const offered = [
     // A link to one request still says that the user may not see it.
@@ -78,7 +79,7 @@ export function Screen(): ReactNode {
       <Route path="policy" element={<PolicyPage />} />
       <Route path="new-policy" element={<NewPolicyPage />} />
       <Route path="decisions/*" element={<DecisionPage />} />
-      <Route path="*" element={<Navigate to="/access" replace />} />
+      <Route path="*" element={<Redirect to="/access" />} />
     </Routes>
   );
 }

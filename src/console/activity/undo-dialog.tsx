@@ -4,7 +4,7 @@ import Checkbox from "@cloudscape-design/components/checkbox";
 import { useState, type ReactNode } from "react";
 import { timeIn } from "../../base/time-text.ts";
 import type { RestoreItem } from "../../contract/undo/restore-plan.ts";
-import { call } from "../api.ts";
+import { useBatchEffect } from "../environment/effect.tsx";
 import { useCall } from "../ui/calls.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
@@ -48,8 +48,6 @@ export function UndoDialog({
     const at = timeNow() ?? 0;
     if (batch === undefined && at > Date.now()) throw new Error("Enter a time in the past.");
     const items = await planUndo({ folder, batch, at, region, deleteNew });
-    const changes = items.flatMap(({ change }) => change ?? []);
-    if (changes.length > 0) await call("ChangeSecrets", { changes, dryRun: true });
     setPlan({ when: batch ? "just before this change" : formatTime(at), items });
   };
   if (plan !== undefined) {
@@ -104,7 +102,9 @@ function Preview({
   const changes = plan.items.flatMap(({ change }) => change ?? []);
   const warnings = plan.items.flatMap(({ warning }) => warning ?? []);
   const count = plural(changes.length, "secret");
+  const effect = useBatchEffect({ changes });
   const change = useChange("ChangeSecrets", {
+    around: effect.apply,
     success: `Changed ${count}.`,
     onSuccess: onDone,
     errors: "inline",
@@ -117,6 +117,7 @@ function Preview({
       size="large"
       disabled={changes.length === 0}
       change={change}
+      effect={effect}
       onConfirm={() => void change.run({ changes })}
       onDismiss={onClose}
     >

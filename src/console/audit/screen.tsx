@@ -9,11 +9,12 @@ import Modal from "@cloudscape-design/components/modal";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { TableProps } from "@cloudscape-design/components/table";
 import { useMemo, useState, type ReactNode } from "react";
-import { Navigate, useLocation } from "react-router";
+import { useLocation } from "react-router";
 import { isDryRun } from "../../contract/audit-search.ts";
 import { csvText } from "../../contract/csv.ts";
 import type { AuditRecord } from "../../generated/public-contract.ts";
 import type { RequestOf, ResponseOf } from "../api.ts";
+import { Redirect } from "../ui/redirect.tsx";
 import { read, usePaged } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { CsvButton } from "../ui/csv-button.tsx";
@@ -34,7 +35,7 @@ export function Screen(): ReactNode {
   const { search } = useLocation();
   const maySearch = useCan("SearchAudit");
   if (new URLSearchParams(search).has("time")) {
-    return <Navigate replace to={withoutPeriod(search)} />;
+    return <Redirect to={withoutPeriod(search)} />;
   }
   return (
     <PermittedPage title="Audit" if={maySearch} to="search the audit log">

@@ -1,9 +1,10 @@
 // Compare: any folders side by side, or this region beside the others.
 import Alert from "@cloudscape-design/components/alert";
 import type { ReactNode } from "react";
-import { Navigate, useSearchParams } from "react-router";
+import { useSearchParams } from "react-router";
 import { maxColumns } from "../environment/inside.ts";
 import { Grid } from "../environment/grid.tsx";
+import { Redirect } from "../ui/redirect.tsx";
 import { folderPath } from "../ui/folders.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
@@ -20,7 +21,7 @@ export function Screen(): ReactNode {
   const given = parameters.getAll("prefix").map((each) => each.trim().replace(/\/*$/, "/"));
   const prefixes = [...new Set(given)].filter((each) => each !== "/").slice(0, maxColumns);
   if (!isByRegion && prefixes.length === 0) {
-    return <Navigate replace to={folderPath(parameters.get("folder") ?? "")} />;
+    return <Redirect to={folderPath(parameters.get("folder") ?? "")} />;
   }
   return (
     <PermittedPage title="Compare" if={mayList} to="list secrets">

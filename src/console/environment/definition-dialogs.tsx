@@ -18,32 +18,30 @@ import {
   parseDefinition,
   type Definition,
 } from "../../contract/environment/definition.ts";
+import { effectRows, sharesToOffer } from "../../contract/environment/effect.ts";
 import { foldersIn, type LoadedFolder } from "../../contract/environment/load.ts";
 import {
   endShare,
   obsoleteShares,
   sharesAround,
-  sharesNeededBy,
   unshareCommand,
-  type Share,
 } from "../../contract/environment/shares.ts";
 import { usualEnvironments } from "../../contract/environment/stages.ts";
 import { variablesOf } from "../../contract/environment/variables.ts";
+import type { BatchEffect } from "../../generated/public-contract.ts";
 import { call } from "../api.ts";
-import { shareText, useShareOffer } from "../grants/share-offer.tsx";
-import { codeOf, queryClient, read } from "../ui/calls.ts";
+import { shareText } from "../grants/share-offer.tsx";
+import { queryClient, read } from "../ui/calls.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { TextField } from "../ui/fields.tsx";
 import { unlessEmpty } from "../ui/form.tsx";
 import { notify, notifyError } from "../ui/notifications.tsx";
-import { ErrorAlert } from "../ui/states.tsx";
 import { reader, sharer } from "../ui/reader.ts";
+import { foldersOf, useBatchEffect } from "./effect.tsx";
 import { lastPart } from "./inside.ts";
 import { folderProblem } from "./name-button.tsx";
 
 interface ShareChanges {
-  /** The shares that the environment's readers will lack. */
-  readonly missing?: readonly Share[];
   /** The shares that the environment will no longer need. */
   readonly obsolete?: Awaited<ReturnType<typeof obsoleteShares>>;
 }
@@ -62,14 +60,16 @@ interface PlanProps extends Omit<ComponentProps<typeof Dialog>, "onConfirm"> {
 
 interface Attempt extends ShareChanges {
   readonly input: string;
-  readonly problem?: string;
   readonly remarks?: readonly string[];
-  readonly error?: unknown;
-  readonly isForced?: boolean;
+  readonly error?: Error;
+  readonly known?: BatchEffect | undefined;
+  readonly own?: readonly string[];
 }
 
-function questionsIn({ remarks = [], missing = [], obsolete = [] }: Attempt): string[] {
-  return [...remarks, ...[...missing, ...obsolete].map(shareText)];
+function questionsIn({ remarks = [], obsolete = [], known, own = [] }: Attempt): string[] {
+  const rows = known ? effectRows(known, { own }) : [];
+  const shares = [...(known ? sharesToOffer(known) : []), ...obsolete];
+  return [...remarks, ...rows.map(({ label, text }) => label + text), ...shares.map(shareText)];
 }
 
 function useEndOffer({ obsolete = [] }: ShareChanges): {
@@ -104,31 +104,27 @@ function useEndOffer({ obsolete = [] }: ShareChanges): {
   return { inputs, end };
 }
 
-/** Applies a plan immediately, unless it has remarks or offers that the user has not seen. */
+/** Applies a plan immediately, unless the user has yet to see a remark, an effect or an offer. */
 function PlanDialog({ input, plan, children, ...dialog }: PlanProps): ReactNode {
   const [last, setLast] = useState<Attempt>();
   const [isPending, setPending] = useState(false);
   const attempt = last?.input === input ? last : { input };
-  const { problem, remarks = [], error, isForced = false } = attempt;
+  const { remarks = [], error = null, known, own } = attempt;
   const asked = questionsIn(attempt);
-  const offer = useShareOffer(attempt.missing ?? [], "unchecked");
+  // The Confirm button is the consent to a lock-out.
+  const effect = useBatchEffect({ known, own, asks: ["break"] });
   const ending = useEndOffer(attempt);
   const apply = async (): Promise<Attempt> => {
     const planned = await plan();
-    if (typeof planned === "string") return { input, problem: planned };
-    const request = { changes: planned.changes, checkEnvironments: !isForced };
-    if (request.changes.length > 0) {
-      const { hiddenEnvironments: hidden = 0 } = await call("ChangeSecrets", {
-        ...request,
-        dryRun: true,
-      });
-      const all = [...planned.remarks];
-      if (hidden > 0) {
-        all.push(`Environments that this affects, and that you may not see: ${hidden}.`);
-      }
-      const next = { ...(isForced && attempt), ...planned, input, remarks: all };
+    if (typeof planned === "string") return { input, error: new Error(planned) };
+    const { changes } = planned;
+    if (changes.length > 0) {
+      const tried = await call("ChangeSecrets", { changes, dryRun: true, withEffect: true });
+      const next = { ...planned, input, known: tried.effect, own: foldersOf(changes) };
       if (questionsIn(next).some((each) => !asked.includes(each))) return next;
-      await offer.share(() => call("ChangeSecrets", request));
+      await effect.apply(() =>
+        call("ChangeSecrets", { changes, checkEnvironments: !effect.isForced }),
+      );
       // The change is saved, so the dialog closes even if a share remains.
       await ending.end(planned).catch(notifyError);
     }
@@ -139,7 +135,7 @@ function PlanDialog({ input, plan, children, ...dialog }: PlanProps): ReactNode 
   };
   const submit = async (): Promise<void> => {
     setPending(true);
-    setLast(await apply().catch((failure: unknown) => ({ input, error: failure })));
+    setLast(await apply().catch((failure: unknown) => ({ ...attempt, error: failure as Error })));
     setPending(false);
     void queryClient.invalidateQueries();
   };
@@ -147,30 +143,21 @@ function PlanDialog({ input, plan, children, ...dialog }: PlanProps): ReactNode 
     <Dialog
       {...dialog}
       action={asked.length > 0 ? "Confirm" : dialog.action}
-      change={{ isPending: isPending || offer.isLoading, error: null }}
+      change={{ isPending, error }}
+      effect={effect}
       onConfirm={() => void submit()}
     >
       <SpaceBetween size="m">{children}</SpaceBetween>
-      {(problem !== undefined || remarks.length > 0) && (
+      {remarks.length > 0 && (
         <div role="alert">
-          <Alert type={problem === undefined ? "warning" : "error"}>
-            {problem ?? remarks.map((each) => <div key={each}>{each}</div>)}
+          <Alert type="warning">
+            {remarks.map((each) => (
+              <div key={each}>{each}</div>
+            ))}
           </Alert>
         </div>
       )}
-      {offer.inputs}
       {ending.inputs}
-      {error !== undefined && <ErrorAlert error={error} />}
-      {codeOf(error) === "environments_broken" && (
-        <Checkbox
-          checked={isForced}
-          onChange={({ detail }) => {
-            setLast({ ...attempt, isForced: detail.checked });
-          }}
-        >
-          Break these environments
-        </Checkbox>
-      )}
     </Dialog>
   );
 }
@@ -281,15 +268,13 @@ async function planWithShares(
 ): Promise<Omit<Plan, "success">> {
   const { home, definition } = subject;
   const { changes, remarks } = await planDefinition(subject, wanted);
-  const { missing } = await sharesNeededBy(sharer, home, changes);
   return definition
     ? {
         changes,
-        missing,
         remarks,
         obsolete: await obsoleteShares(sharer, home, definition, wanted),
       }
-    : { changes, missing, remarks: [...remarks, ...(await sharesAround(sharer, home))] };
+    : { changes, remarks: [...remarks, ...(await sharesAround(sharer, home))] };
 }
 
 export function DefineDialog({ target, base, offered, onClose }: DefineProps): ReactNode {

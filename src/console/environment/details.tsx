@@ -6,7 +6,6 @@ import { originOf } from "../../contract/environment/variables.ts";
 import { principalOf } from "../ui/principal.tsx";
 import { folderPath } from "../ui/folders.ts";
 import { Time } from "../ui/time.tsx";
-import { Reach } from "./reach.tsx";
 import type { Cell } from "./rows.ts";
 import type { Sheet } from "./sheet.ts";
 
@@ -54,7 +53,6 @@ export function Details({ sheet, prefix, name, source, overrides, ...cell }: Pro
             {cell.mayEdit && action("Override here", cell.onOverride)}
             {action("Edit at the source", editSource)}
           </div>
-          <Reach source={source} max={8} />
         </>
       )}
       {overrides !== undefined &&

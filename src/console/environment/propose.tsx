@@ -1,7 +1,6 @@
 // Submits one column's planned changes as a proposal.
 import { useRef, useState, type ReactNode } from "react";
-import type { Plan } from "../../contract/environment/changes.ts";
-import type { Column } from "./columns.ts";
+import type { RequestOf } from "../api.ts";
 import { useChange, type Change } from "../ui/change.ts";
 import { TextField } from "../ui/fields.tsx";
 
@@ -10,7 +9,7 @@ const maxReason = 500;
 interface Proposing extends Omit<Change<"CreateProposal">, "run"> {
   readonly field: ReactNode;
   readonly hasReason: boolean;
-  readonly submit: (plan: Plan & Column) => void;
+  readonly submit: (batch: Omit<RequestOf<"CreateProposal">, "reason">) => void;
 }
 
 export function usePropose(onSuccess: () => void): Proposing {
@@ -22,9 +21,8 @@ export function usePropose(onSuccess: () => void): Proposing {
     success: (_, { folder }) => `Proposed. ${folder} changes once another person approves.`,
     onSuccess,
   });
-  const submit: Proposing["submit"] = ({ prefix: folder, changes, definition }) => {
-    const plainEnvironments = definition ? [] : [{ folders: [folder] }];
-    const request = { folder, reason, changes, plainEnvironments };
+  const submit: Proposing["submit"] = (batch) => {
+    const request = { ...batch, reason };
     // A retry after a lost response must not make a second proposal.
     const json = JSON.stringify(request);
     if (last.current.json !== json) last.current = { json, token: crypto.randomUUID() };

@@ -7,26 +7,22 @@ import { useQueries } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { batchLimits } from "../../contract/batch-limits.ts";
 import { changesFor, type Plan, type Step } from "../../contract/environment/changes.ts";
-import { definitionName } from "../../contract/environment/definition.ts";
 import {
   outsideReferences,
   withOutsideChecked,
   withUses,
   type Presence,
 } from "../../contract/environment/outside.ts";
-import { sharesNeededBy } from "../../contract/environment/shares.ts";
 import { isSetting } from "../../contract/environment/variables.ts";
 import { call, type ResponseOf } from "../api.ts";
-import { useShareOffer, type Offer } from "../grants/share-offer.tsx";
 import { usePropose } from "./propose.tsx";
 import { can } from "../ui/can.ts";
 import { useTask } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
-import { sharer } from "../ui/reader.ts";
 import { plural } from "../ui/time.tsx";
 import { describeIfFound } from "../values/reveal.ts";
-import { Reach } from "./reach.tsx";
+import { useBatchEffect } from "./effect.tsx";
 import { useRisks } from "./risks.tsx";
 import { isOpen } from "./rows.ts";
 import { isProposed, maySave, type Edit, type Sheet, type Side } from "./sheet.ts";
@@ -77,7 +73,6 @@ interface Plans {
   readonly plans: readonly (Plan & Side)[];
   /** The folders of the following steps. */
   readonly later: readonly string[];
-  readonly offer: Offer;
   readonly isChecking: boolean;
 }
 
@@ -102,37 +97,31 @@ function usePlans(sides: readonly Side[]): Plans {
   const saves = proposed.length === 0 || proposed.length < changed.length;
   const plans = saves ? all.filter((plan) => !proposed.includes(plan)) : proposed.slice(0, 1);
   const later = proposed.filter((plan) => !plans.includes(plan)).map(({ prefix }) => prefix);
-  const offer = useSourcesOffer(plans);
+  return { plans, later, isChecking: found.some(({ isPending }) => isPending) };
+}
+
+function batchOf(plans: Plans["plans"]) {
+  const plain = plans.filter(({ prefix, definition }) => prefix !== "" && !definition);
   return {
-    plans,
-    later,
-    offer,
-    isChecking: offer.isLoading || found.some(({ isPending }) => isPending),
+    changes: plans.flatMap(({ changes }) => changes),
+    plainEnvironments: plain.map(({ prefix }) => ({ folders: [prefix] })),
   };
 }
 
-/** Offers to share the sources that new references add. A proposal shares nothing. */
-function useSourcesOffer(plans: Plans["plans"]): Offer {
-  const needs = useQueries({
-    queries: plans
-      .filter((plan) => !isProposed(plan))
-      .flatMap(({ prefix, changes }) =>
-        changes
-          .filter(({ name }) => name === definitionName(prefix))
-          .map((definition) => ({
-            // The other changes have values, which must stay out of the cache.
-            queryKey: ["sharesNeededBy", definition],
-            queryFn: () => sharesNeededBy(sharer, prefix, changes),
-            staleTime: "static" as const,
-            gcTime: 0,
-          })),
-      ),
-  });
-  const offer = useShareOffer(
-    needs.flatMap((each) => each.data?.missing ?? []),
-    "unchecked",
+const tooMany = (
+  <Alert type="error">
+    One batch changes at most {batchLimits.changes} secrets. Import a part of the file, or use
+    {quotedCommand("import")}.
+  </Alert>
+);
+
+function laterNotice(folders: readonly string[]): ReactNode {
+  return (
+    <Alert>
+      Your changes to {folders.join(", ")} stay staged. They need approval, and you propose them
+      next.
+    </Alert>
   );
-  return { ...offer, isLoading: [offer, ...needs].some(({ isLoading }) => isLoading) };
 }
 
 interface Props {
@@ -143,12 +132,11 @@ interface Props {
 
 export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
   const { sides, reads } = sheet.store.use();
-  const { plans, later, offer, isChecking } = usePlans(sides);
+  const { plans, later, isChecking } = usePlans(sides);
   const { warnings, isCleared } = useRisks(sheet, plans);
   const steps = plans.flatMap((plan) => plan.steps);
   const count = steps.filter(({ action }) => action !== "cannot").length;
-  const changes = plans.flatMap((plan) => plan.changes);
-  const checkEnvironments = sides.every((side) => side.isUpgraded) || undefined;
+  const batch = batchOf(plans);
   const discard = (): void => {
     sheet.discard();
     onDismiss();
@@ -160,43 +148,41 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
   const proposal = plans.every(isProposed) ? plans[0] : undefined;
   const propose = usePropose(next);
   const save = useTask();
+  const fits = batch.changes.length <= batchLimits.changes;
+  const isPlanned = count === steps.length && fits && reads === 0 && !isChecking;
+  const own = plans.map(({ prefix }) => prefix);
+  const effect = useBatchEffect({ ...(isPlanned && batch), folder: proposal?.prefix, own });
   const apply = async (): Promise<void> => {
-    onSaved(await offer.share(() => call("ChangeSecrets", { changes, checkEnvironments })), count);
+    const checkEnvironments =
+      (sides.every((side) => side.isUpgraded) && !effect.isForced) || undefined;
+    onSaved(
+      await effect.apply(() => call("ChangeSecrets", { ...batch, checkEnvironments })),
+      count,
+    );
     next();
   };
-  const fits = changes.length <= batchLimits.changes;
-  const isReady = isCleared && count === steps.length && fits && reads === 0 && !isChecking;
+  const isReady = isCleared && isPlanned && batch.changes.length > 0;
   return (
     <Dialog
       title={proposal ? "Propose changes" : "Review changes"}
       action={`${proposal ? "Propose" : "Save"} ${plural(count, "change")}`}
       size="large"
-      disabled={!isReady || changes.length === 0 || (proposal !== undefined && !propose.hasReason)}
+      disabled={!isReady || (proposal !== undefined && !propose.hasReason)}
       change={proposal ? propose : save}
+      effect={effect}
       onConfirm={() => {
-        if (proposal) propose.submit(proposal);
+        if (proposal) propose.submit({ ...batch, folder: proposal.prefix });
         else void save.run(apply);
       }}
       onDismiss={onDismiss}
     >
       {reads === 0 && !save.isPending && warnings}
-      {!fits && (
-        <Alert type="error">
-          One batch changes at most {batchLimits.changes} secrets. Import a part of the file, or use
-          {quotedCommand("import")}.
-        </Alert>
-      )}
+      {!fits && tooMany}
       {proposal && propose.field}
       {plans.map((plan) => (
         <Planned key={plan.prefix} sheet={sheet} plan={plan} />
       ))}
-      {offer.inputs}
-      {later.length > 0 && (
-        <Alert>
-          Your changes to {later.join(", ")} stay staged. They need approval, and you propose them
-          next.
-        </Alert>
-      )}
+      {later.length > 0 && laterNotice(later)}
       <div className="row">
         <Button formAction="none" onClick={discard}>
           Discard all
@@ -257,7 +243,6 @@ function Planned({
   return (
     <div>
       <Box variant="h3">{prefix}</Box>
-      {plan.isUpgraded && <Reach source={prefix} />}
       <PlanTable items={items.toSorted((one, other) => isFirst(other) - isFirst(one))} />
     </div>
   );

@@ -1,4 +1,4 @@
-// What a user must decide before a save: to replace a colleague's change, or to skip a check.
+// What a user must decide before a save: to replace a colleague's change, or to read more.
 import Alert from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
 import Checkbox from "@cloudscape-design/components/checkbox";
@@ -16,13 +16,7 @@ function conflictsIn({ prefix, edits, variables, steps }: Plan & Side): string[]
     .map(([name]) => `${prefix}${name} ${stampOf(variables.get(name)) ?? ""}`);
 }
 
-/** The server checks a removal from an environment that has a definition, and a proposed one. */
-function removesUnchecked(plan: Plan & Side): boolean {
-  const isChecked = plan.definitionVersionId !== undefined || isProposed(plan);
-  return !isChecked && plan.steps.some(({ action }) => action === "delete");
-}
-
-/** The secrets whose values could change the plan: by a reference, or by a key of the same name. */
+/** The secrets whose values could change the plan by a key of the same name. */
 function unreadIn(plan: Plan & Side): string[] {
   const { prefix, secrets, steps } = plan;
   if (isProposed(plan) && !plan.may.read) return [];
@@ -34,7 +28,7 @@ function unreadIn(plan: Plan & Side): string[] {
     .filter(
       (secret) => hasVariables(secret) && secret.value === undefined && !removed.includes(secret),
     )
-    .filter((secret) => removesUnchecked(plan) || (creates && isClosed(prefix, secret)))
+    .filter((secret) => creates && isClosed(prefix, secret))
     .map(({ name }) => name);
 }
 
@@ -45,19 +39,7 @@ export function useRisks(
   const [accepted, setAccepted] = useState<readonly string[]>([]);
   const conflicts = plans.flatMap(conflictsIn);
   const unread = plans.flatMap(unreadIn).filter((name) => !sheet.store.get().problems.has(name));
-  const removes = plans.some(removesUnchecked);
-  const isAccepted = (risks: readonly string[]): boolean =>
-    risks.every((each) => accepted.includes(each));
-  const waiver = (label: string, risks: readonly string[]): ReactNode => (
-    <Checkbox
-      checked={isAccepted(risks)}
-      onChange={({ detail }) => {
-        setAccepted(detail.checked ? [...accepted, ...risks] : []);
-      }}
-    >
-      {label}
-    </Checkbox>
-  );
+  const isCleared = conflicts.every((each) => accepted.includes(each));
   const check = (
     <Button formAction="none" onClick={() => void sheet.read(({ name }) => unread.includes(name))}>
       Read and check
@@ -67,7 +49,14 @@ export function useRisks(
     conflicts.length > 0 && (
       <Alert key="conflicts" type="warning" header="Changed since you began">
         <p className="wrap">{conflicts.map((each) => each.split(" ")[0]).join(", ")}</p>
-        {waiver("Replace what is there now", conflicts)}
+        <Checkbox
+          checked={isCleared}
+          onChange={({ detail }) => {
+            setAccepted(detail.checked ? conflicts : []);
+          }}
+        >
+          Replace what is there now
+        </Checkbox>
       </Alert>
     ),
     unread.length > 0 && (
@@ -77,14 +66,9 @@ export function useRisks(
         header={plural(unread.length, "unread secret")}
         action={check}
       >
-        {removes ? (
-          <p>If one refers to a variable that you remove, programs will not start.</p>
-        ) : (
-          "One may already hold a variable that you add."
-        )}
-        {removes && waiver("Save without checking", unread)}
+        One may already hold a variable that you add.
       </Alert>
     ),
   ];
-  return { warnings, isCleared: isAccepted(conflicts) && (!removes || isAccepted(unread)) };
+  return { warnings, isCleared };
 }

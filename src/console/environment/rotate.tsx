@@ -19,6 +19,7 @@ import { SecretInput } from "../ui/name-inputs.tsx";
 import { notify } from "../ui/notifications.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
 import { ErrorAlert, Loading } from "../ui/states.tsx";
+import { useBatchEffect, type ShownEffect } from "./effect.tsx";
 
 interface Props {
   readonly prefix: string;
@@ -76,14 +77,17 @@ export function RotateDialog({ prefix, name, onClose }: Props): ReactNode {
   }, [reader, prefix, name, days, superuser, engine, trust, withoutTls, sameServer]);
   const planned = usePlan(request);
   const { plan: ready, error } = planned ?? {};
+  const effect = useBatchEffect({ changes: ready ? [...ready.ofLogin, ...ready.ofVariables] : [] });
   return (
     <Dialog
       title={`Rotate ${prefix}${name}`}
       action="Set up rotation"
       size="large"
       disabled={!isComplete || ready === undefined || planned?.request !== request}
-      change={{ isPending: state.isPending, error: null }}
-      onConfirm={() => void (ready && run(ready))}
+      change={{ isPending: state.isPending, error: (state.error as Error | undefined) ?? null }}
+      failure={state.result && <Failure {...state.result} />}
+      effect={effect}
+      onConfirm={() => void (ready && run(ready, effect))}
       onDismiss={onClose}
     >
       {planned === undefined && <Loading>Reading the values</Loading>}
@@ -103,8 +107,6 @@ export function RotateDialog({ prefix, name, onClose }: Props): ReactNode {
         <div key={note}>{note}</div>
       ))}
       {inputs}
-      {state.result && <Failure {...state.result} />}
-      <ErrorAlert error={state.error} />
     </Dialog>
   );
 }
@@ -184,10 +186,14 @@ function useSetup(onDone: () => void, onFailed: () => void) {
       isPending: false,
     },
   );
-  const run = async (plan: RotationPlan): Promise<void> => {
+  const run = async (plan: RotationPlan, effect: ShownEffect): Promise<void> => {
     setState({ isPending: true });
     const outcome = await setUp(plan, {
-      change: (changes) => call("ChangeSecrets", { changes }),
+      change: (changes) => {
+        const write = () => call("ChangeSecrets", { changes });
+        // Readers need the login only once the variables refer to it.
+        return changes === plan.ofVariables ? effect.apply(write) : write();
+      },
       check: (request) => call("CheckRotation", request),
       schedule: (request) =>
         call("RotateSecret", { ...request, clientRequestToken: crypto.randomUUID() }),

@@ -192,8 +192,7 @@ function verdictOf(
   const [first, ...rest] = values.filter((value) => value !== undefined);
   if (rest.some((value) => !isSameContent(first, value))) return "Differs";
   if (cells.some(isMissing)) return "Missing";
-  const isComplete = rest.length + 1 === cells.filter(({ state }) => state !== "unknown").length;
-  return rest.length > 0 && isComplete ? "Same" : undefined;
+  return rest.length + 1 === cells.length ? "Same" : undefined;
 }
 
 function isReference(value: Content | undefined): boolean {

@@ -182,6 +182,8 @@ function Navigation({ offered }: { readonly offered: readonly ScreenRow[] }): Re
     "/requests": useRequestsToDecide(),
     "/proposals": usePendingProposals().data?.items.filter(({ mayDecide }) => mayDecide).length,
   };
+  // Overview would otherwise appear late, in the place where the user is about to click Secrets.
+  if (useCan("ListMembers") === undefined) return null;
   return (
     <SideNavigation
       activeHref={href(entryOf[`/${first}`] ?? `/${first}`)}

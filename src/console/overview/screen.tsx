@@ -7,10 +7,10 @@ import Grid from "@cloudscape-design/components/grid";
 import List from "@cloudscape-design/components/list";
 import StatusIndicator from "@cloudscape-design/components/status-indicator";
 import type { ReactNode } from "react";
-import { Navigate } from "react-router";
 import type { ListRotationsResponse, RotationSummary } from "../../generated/public-contract.ts";
 import { Environments, FirstApplication, useInside } from "../environment/applications.tsx";
 import { RotationLink } from "../rotation/summary.tsx";
+import { Redirect } from "../ui/redirect.tsx";
 import { folderPath } from "../ui/folders.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan, useCanAll } from "../ui/can.ts";
@@ -33,7 +33,7 @@ const looks = {
 export function Screen(): ReactNode {
   const isOperator = useCan("ListMembers");
   const status = useCall("Status", {}).data;
-  if (isOperator === false) return <Navigate to="/secrets" replace />;
+  if (isOperator === false) return <Redirect to="/secrets" />;
   // Without a leader, the check fails only after its timeout.
   const isLeaderless = status !== undefined && status.leader === undefined;
   return isOperator || isLeaderless ? <Overview /> : <Loading />;

@@ -1,53 +1,112 @@
-// What a proposal does to one secret: each variable before and after, and the server's notes.
-import Alert from "@cloudscape-design/components/alert";
+// What a proposal does to its secrets: each variable before and after, and the server's notes.
 import Badge from "@cloudscape-design/components/badge";
 import type { ReactNode } from "react";
 import {
+  isPlainChange,
   reviewedRows,
   visibleValue,
   type ReviewedRow,
 } from "../../contract/environment/reviewed.ts";
 import type { ReviewedChange } from "../../generated/public-contract.ts";
-import { Secondary } from "../ui/text.tsx";
+import { Secondary, Warning } from "../ui/text.tsx";
 import "./difference.css";
 
 interface Props {
   readonly folder: string;
-  readonly change: ReviewedChange;
+  /** A closed proposal has no values. */
+  readonly values: "revealed" | "masked" | "erased";
 }
 
-export function Difference({ folder, change }: Props): ReactNode {
+export function Difference({
+  changes,
+  ...props
+}: Props & { readonly changes: readonly ReviewedChange[] }): ReactNode {
   return (
-    <section className="difference wrap" aria-label={change.name}>
-      {reviewedRows(folder, change).map((row) => (
-        <Variable key={row.name + String(row.origin)} {...row} />
+    <table className="difference" aria-label="Changes">
+      <thead>
+        <tr>
+          <th>Variable</th>
+          {props.values !== "erased" && (
+            <>
+              <th>Before</th>
+              <th>After</th>
+            </>
+          )}
+        </tr>
+      </thead>
+      {changes.map((change) => (
+        <Secret key={change.name} {...props} change={change} />
       ))}
-      {change.isWithheld && <Secondary>You may not read its values.</Secondary>}
-      {change.notes.length > 0 && (
-        <Alert type="warning">
-          {change.notes.map(({ text }) => (
-            <div key={text}>{text}</div>
-          ))}
-        </Alert>
-      )}
-    </section>
+    </table>
   );
 }
 
-function Variable({ name, origin, action, before, after }: ReviewedRow): ReactNode {
-  const [was, now] = [before, after].map((each) => (each === undefined ? "" : visibleValue(each)));
+function Secret({
+  folder,
+  values,
+  change,
+}: Props & { readonly change: ReviewedChange }): ReactNode {
+  const isPlain = isPlainChange(folder, change);
+  const isMasked = change.isWithheld === true || (values === "masked" && !isPlain);
+  const shown = isMasked ? { ...change, before: {}, after: {} } : change;
+  // A visible value already shows that it is a setting.
+  const notes = change.notes.filter(
+    ({ kind, isWarning = true }) => isWarning || kind !== "mark" || !isPlain,
+  );
   return (
-    <div>
+    <tbody aria-label={change.name}>
+      {reviewedRows(folder, shown).map((row) => (
+        <tr key={row.name + String(row.origin)}>
+          <Variable {...row} />
+          {values !== "erased" && (
+            <Sides
+              {...row}
+              mask={isMasked && (change.isWithheld ? "You may not read this value" : "••••••••")}
+            />
+          )}
+        </tr>
+      ))}
+      {notes.map(({ text, isWarning = true }) => (
+        <tr key={text}>
+          <td colSpan={3} className="value">
+            {isWarning ? <Warning>{text}</Warning> : <Secondary>{text}</Secondary>}
+          </td>
+        </tr>
+      ))}
+    </tbody>
+  );
+}
+
+function Variable({ name, origin, action }: ReviewedRow): ReactNode {
+  return (
+    <th scope="row">
       <div className="row">
-        <b className="mono" translate="no">
+        <b className="mono value" translate="no">
           {name}
         </b>
         <Badge color={action === "delete" ? "red" : "grey"}>{action}</Badge>
         {origin !== undefined && <Secondary>in {visibleValue(origin)}</Secondary>}
       </div>
-      {was && <div className="side removed">Before {marked(was, now)}</div>}
-      {now && <div className="side added">After {marked(now, was)}</div>}
-    </div>
+    </th>
+  );
+}
+
+function Sides({
+  action,
+  before,
+  after,
+  mask,
+}: ReviewedRow & { readonly mask: string | false }): ReactNode {
+  const [was, now] = [before, after].map((each) => (each === undefined ? "" : visibleValue(each)));
+  return (
+    <>
+      {was ? (
+        <td className="removed">{marked(was, now)}</td>
+      ) : (
+        <td>{action !== "create" && mask}</td>
+      )}
+      {now ? <td className="added">{marked(now, was)}</td> : <td>{action !== "delete" && mask}</td>}
+    </>
   );
 }
 

@@ -1,16 +1,21 @@
 // One proposal with its review. Some notes derive from values, so approving follows revealing.
 import Alert from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
+import Container from "@cloudscape-design/components/container";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useQuery } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
-import type { GetProposalResponse, Proposal } from "../../generated/public-contract.ts";
-import { lockedOutByProposal } from "../../contract/environment/locked-out.ts";
+import type {
+  BatchEffect,
+  GetProposalResponse,
+  Proposal,
+} from "../../generated/public-contract.ts";
+import { isPlainChange } from "../../contract/environment/reviewed.ts";
 import { call } from "../api.ts";
-import { reader } from "../ui/reader.ts";
+import { useBatchEffect } from "../environment/effect.tsx";
 import { read } from "../ui/calls.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
-import { useChange } from "../ui/change.ts";
+import { useChange, type Change } from "../ui/change.ts";
 import { folderPath } from "../ui/folders.ts";
 import { Actions, Page } from "../ui/page.tsx";
 import { Panel, Properties } from "../ui/panels.tsx";
@@ -25,10 +30,7 @@ import { usePendingProposals } from "./pending.ts";
 export function ProposalPage({ proposalId }: { readonly proposalId: string }): ReactNode {
   const query = useQuery({
     queryKey: ["GetProposal", proposalId],
-    queryFn: async () => {
-      const response = await read("GetProposal", { proposalId });
-      return { ...response, lockedOut: await lockedOutByProposal(reader, response) };
-    },
+    queryFn: () => read("GetProposal", { proposalId, withEffect: true, withSettings: true }),
     gcTime: 0,
   });
   const { refetch } = query;
@@ -47,7 +49,7 @@ export function ProposalPage({ proposalId }: { readonly proposalId: string }): R
 }
 
 interface ReviewProps {
-  readonly response: GetProposalResponse & { readonly lockedOut: readonly string[] };
+  readonly response: GetProposalResponse;
   /** It changes with the proposal or the user's rights, which drops the revealed values. */
   readonly stamp: string;
 }
@@ -71,31 +73,31 @@ function Review({ response, stamp }: ReviewProps): ReactNode {
       setSeen(document.hidden ? undefined : stamp);
     });
   };
-  const mayReveal = review.some(({ isWithheld }) => isWithheld !== true);
+  const mayReveal = response.review.some(
+    (each) => !each.isWithheld && !isPlainChange(folder, each),
+  );
   const toggle = (
     <Button loading={task.pending !== undefined} onClick={revealed ? hide : reveal}>
       {revealed ? "Hide values" : "Reveal values"}
     </Button>
   );
+  const values = revealed ? "revealed" : "masked";
   const items = status === "pending" ? review : changes.map((each) => ({ ...each, notes: [] }));
   return (
-    <SpaceBetween size="l">
-      <Summary {...shown} proposal={proposal} />
+    <SpaceBetween size="s">
+      <Summary {...response} proposal={proposal} />
       <Panel
         title={plural(changes.length, "change")}
         description={mayReveal && `Revealing is audited, and lasts ${shownSeconds} seconds.`}
         actions={mayReveal && toggle}
       >
         <ErrorAlert error={task.error} />
-        {items.map((change) => (
-          <Difference key={change.name} folder={folder} change={change} />
-        ))}
+        <Difference
+          folder={folder}
+          changes={items}
+          values={status === "pending" ? values : "erased"}
+        />
       </Panel>
-      {response.lockedOut.map((text) => (
-        <Alert key={text} type="warning">
-          {text}
-        </Alert>
-      ))}
       {obstacle !== undefined && (
         <Alert type="error" header="It cannot be approved now">
           <span className="wrap">{obstacle}</span>
@@ -104,6 +106,7 @@ function Review({ response, stamp }: ReviewProps): ReactNode {
       {status === "pending" && (
         <Decision
           {...proposal}
+          effect={response.effect}
           isUnseen={mayReveal && seen !== stamp}
           isBlocked={obstacle !== undefined}
         />
@@ -119,7 +122,6 @@ function Summary(props: GetProposalResponse & { readonly proposal: Proposal }): 
   return (
     <Panel title={folder} actions={<PageLink to={folderPath(folder)}>Open its variables</PageLink>}>
       <Properties
-        columns={3}
         of={{
           Reason: proposal.reason,
           "Proposed by": (
@@ -130,7 +132,9 @@ function Summary(props: GetProposalResponse & { readonly proposal: Proposal }): 
           Status: <Outcome {...proposal} />,
           ...(decidedDate !== undefined && { Closed: <Time at={decidedDate} /> }),
           ...(status === "pending" && {
-            Reaches: [...new Set([folder, ...environments]), ...hidden].join(", "),
+            ...(!props.effect && {
+              Reaches: [...new Set([folder, ...environments]), ...hidden].join(", "),
+            }),
             Expires: <Time at={expiryDate} />,
           }),
         }}
@@ -139,11 +143,36 @@ function Summary(props: GetProposalResponse & { readonly proposal: Proposal }): 
   );
 }
 
-function Decision(
-  props: Proposal & Readonly<Record<"isUnseen" | "isBlocked", boolean>>,
+type DecisionProps = Proposal & Readonly<Record<"isUnseen" | "isBlocked", boolean>>;
+
+function Decision(props: DecisionProps & { readonly effect: BatchEffect | undefined }): ReactNode {
+  const { folder = "", mayDecide, isBlocked } = props;
+  const mayApprove = mayDecide === true && !isBlocked;
+  // The server approves no break, so only a lock-out can be accepted.
+  const effect = useBatchEffect({
+    known: props.effect,
+    own: [folder],
+    ...(mayApprove ? { asks: ["lock-out"] } : { asks: [], folder }),
+  });
+  const approve = useChange("ApproveProposal", {
+    success: "Applied the proposal.",
+    errors: "inline",
+    around: effect.apply,
+  });
+  return (
+    <div className="stack">
+      {Boolean(effect.view) && <Container>{effect.view}</Container>}
+      {effect.question}
+      <ErrorAlert error={approve.error} />
+      <Buttons {...props} isBlocked={isBlocked || !effect.isCleared} approve={approve} />
+    </div>
+  );
+}
+
+function Buttons(
+  props: DecisionProps & { readonly approve: Change<"ApproveProposal"> },
 ): ReactNode {
-  const { proposalId = "", isOwn, mayDecide, isUnseen, isBlocked } = props;
-  const approve = useChange("ApproveProposal", { success: "Applied the proposal." });
+  const { proposalId = "", isOwn, mayDecide, isUnseen, isBlocked, approve } = props;
   if (mayDecide !== true) {
     return (
       <Actions>

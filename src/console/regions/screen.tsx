@@ -2,7 +2,8 @@
 import ButtonDropdown from "@cloudscape-design/components/button-dropdown";
 import Container from "@cloudscape-design/components/container";
 import type { ReactNode } from "react";
-import { Navigate, Route, Routes } from "react-router";
+import { Route, Routes } from "react-router";
+import { Redirect } from "../ui/redirect.tsx";
 import { useCall } from "../ui/calls.ts";
 import { useCan, useCanEach } from "../ui/can.ts";
 import { href } from "../ui/links.ts";
@@ -44,7 +45,7 @@ export function Screen(): ReactNode {
           }
         />
       ))}
-      <Route path="*" element={<Navigate to="/regions" replace />} />
+      <Route path="*" element={<Redirect to="/regions" />} />
     </Routes>
   );
 }

@@ -2,7 +2,8 @@
 import Button from "@cloudscape-design/components/button";
 import SegmentedControl from "@cloudscape-design/components/segmented-control";
 import { useState, type ReactNode } from "react";
-import { Navigate, Route, Routes, useNavigate } from "react-router";
+import { Route, Routes, useNavigate } from "react-router";
+import { Redirect } from "../ui/redirect.tsx";
 import { useCall, usePaged } from "../ui/calls.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { Dialog } from "../ui/dialog.tsx";
@@ -43,7 +44,7 @@ export function Screen(): ReactNode {
       <Route index element={lists} />
       <Route path="secret/*" element={<DetailsPage />} />
       <Route path="configure/*" element={<WizardPage />} />
-      <Route path="*" element={<Navigate to="/rotation" replace />} />
+      <Route path="*" element={<Redirect to="/rotation" />} />
     </Routes>
   );
 }

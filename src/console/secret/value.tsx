@@ -8,6 +8,7 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useEffect, useEffectEvent, useState, type ReactNode } from "react";
 import { isSameValue } from "../../contract/undo/values.ts";
+import { useBatchEffect } from "../environment/effect.tsx";
 import { codeOf, queryClient } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
@@ -258,9 +259,16 @@ interface ReviewProps extends SecretProps {
 function Review({ secret, base, edited, onSaved, onDismiss, children }: ReviewProps): ReactNode {
   const { name } = secret;
   const success = `Saved a new version of ${name}.`;
-  const save = useChange("ChangeSecrets", { success, onSuccess: onSaved, errors: "inline" });
   const expectedVersionId = base.versionId ?? "";
   const changes = [{ name, action: "update", expectedVersionId, versions: [edited] }];
+  const isCurrent = secret.currentVersionId === base.versionId;
+  const effect = useBatchEffect({ changes: isCurrent ? changes : [] });
+  const save = useChange("ChangeSecrets", {
+    success,
+    onSuccess: onSaved,
+    errors: "inline",
+    around: effect.apply,
+  });
   // The refetch that follows a conflict brings up the warning, which says what to do.
   const error = codeOf(save.error) === "version_conflict" ? null : save.error;
   return (
@@ -268,7 +276,8 @@ function Review({ secret, base, edited, onSaved, onDismiss, children }: ReviewPr
       title="Review changes"
       action="Save"
       size="large"
-      disabled={secret.currentVersionId !== base.versionId}
+      disabled={!isCurrent}
+      effect={effect}
       change={{ isPending: save.isPending, error }}
       onConfirm={() => void save.run({ changes })}
       onDismiss={onDismiss}

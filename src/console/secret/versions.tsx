@@ -7,6 +7,7 @@ import Modal from "@cloudscape-design/components/modal";
 import { useState, type ReactNode } from "react";
 import { shortId } from "../activity/entry.tsx";
 import type { ResponseOf } from "../api.ts";
+import { useBatchEffect } from "../environment/effect.tsx";
 import { useCall, usePaged } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
@@ -154,16 +155,22 @@ export function RollbackDialog({ secret, versionId, onClose }: VersionDialogProp
   const { name } = secret;
   const [expectedVersionId] = useState(secret.currentVersionId ?? "");
   const success = `Rolled ${name} back to version ${shortId(versionId)}.`;
-  const change = useChange("ChangeSecrets", { success, onSuccess: onClose, errors: "inline" });
   const labels = [{ label: currentLabel, versionId }];
+  const changes = [{ name, action: "update", expectedVersionId, labels }];
+  const effect = useBatchEffect({ changes });
+  const change = useChange("ChangeSecrets", {
+    success,
+    onSuccess: onClose,
+    errors: "inline",
+    around: effect.apply,
+  });
   return (
     <Dialog
       title={`Roll back to version ${shortId(versionId)}?`}
       action="Roll back"
+      effect={effect}
       change={change}
-      onConfirm={() =>
-        void change.run({ changes: [{ name, action: "update", expectedVersionId, labels }] })
-      }
+      onConfirm={() => void change.run({ changes })}
       onDismiss={onClose}
     >
       <Box>

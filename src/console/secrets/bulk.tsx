@@ -3,6 +3,7 @@ import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import { useState, type ReactNode } from "react";
+import { useBatchEffect } from "../environment/effect.tsx";
 import { useCanAll, type Permission } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";
@@ -113,7 +114,12 @@ export function DeleteDialog({ names, onDone, onDismiss }: DialogProps): ReactNo
   const mayForce = useMayDelete(names, forced);
   const [isForced, setForced] = useState(false);
   const subject = subjectOf(names);
+  // The window does not alter the effect, and the default one is known to be allowed.
+  const effect = useBatchEffect({
+    changes: names.map((name) => ({ name, action: "delete", recoveryWindowInDays: defaultDays })),
+  });
   const change = useChange("ChangeSecrets", {
+    around: effect.apply,
     success: isForced
       ? `Deleted ${subject} permanently.`
       : `Deleted ${subject}. You can restore from Deleted for ${days} days.`,
@@ -129,6 +135,7 @@ export function DeleteDialog({ names, onDone, onDismiss }: DialogProps): ReactNo
       action="Delete"
       phrase={isForced ? "delete permanently" : undefined}
       disabled={!isValid}
+      effect={effect}
       change={change}
       onConfirm={() => void change.run({ changes })}
       onDismiss={onDismiss}

@@ -1,6 +1,7 @@
 // The routes below /secrets.
 import { lazy, type ReactNode } from "react";
-import { Navigate, Route, Routes } from "react-router";
+import { Route, Routes } from "react-router";
+import { Redirect } from "../ui/redirect.tsx";
 import { useCan } from "../ui/can.ts";
 import { PermittedPage } from "../ui/page.tsx";
 import { useParameter } from "../ui/search.ts";
@@ -24,7 +25,7 @@ export function Screen(): ReactNode {
           </PermittedPage>
         }
       />
-      <Route path="import" element={<Navigate replace to={folderPath(folder)} />} />
+      <Route path="import" element={<Redirect to={folderPath(folder)} />} />
       <Route
         path="deleted"
         element={

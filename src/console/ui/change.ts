@@ -11,6 +11,8 @@ export interface ChangeOptions<Op extends Operation> {
   readonly onSuccess?: (response: ResponseOf<Op>, request: RequestOf<Op>) => void;
   /** `inline`: the caller shows `error`, as a form or a dialog does. Default: a notification. */
   readonly errors?: "notify" | "inline";
+  /** Wraps the call, such as to make shares first. */
+  readonly around?: <Result>(change: () => Promise<Result>) => Promise<Result>;
 }
 
 /** A request may need other calls first. Their failure is that of the change. */
@@ -26,13 +28,13 @@ export interface Change<Op extends Operation> {
 
 export function useChange<Op extends Operation>(
   operation: Op,
-  { success, onSuccess, errors = "notify" }: ChangeOptions<Op> = {},
+  { success, onSuccess, errors = "notify", around = (change) => change() }: ChangeOptions<Op> = {},
 ): Change<Op> {
   const task = useTask(errors);
   const run: Change<Op>["run"] = (pending) =>
     task.run(async (): Promise<ResponseOf<Op>> => {
       const request = await pending;
-      const response = await call(operation, request);
+      const response = await around(() => call(operation, request));
       if (success !== undefined) {
         notify(typeof success === "string" ? success : success(response, request));
       }

@@ -1,9 +1,9 @@
 // A dialog with one action: a small form, or a confirmation. It is open while it is rendered.
-import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import Modal, { type ModalProps } from "@cloudscape-design/components/modal";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useEffect, useId, useRef, useState, type ReactNode } from "react";
+import type { ShownEffect } from "../environment/effect.tsx";
 import { TextField } from "./fields.tsx";
 import { Actions } from "./page.tsx";
 import { ErrorAlert } from "./states.tsx";
@@ -17,6 +17,9 @@ interface DialogProps {
   readonly disabled?: boolean;
   /** Of `useChange` with `errors: "inline"`. */
   readonly change?: { readonly isPending: boolean; readonly error: Error | null };
+  /** A failure that is not the error of `change`. */
+  readonly failure?: ReactNode;
+  readonly effect?: ShownEffect;
   readonly size?: ModalProps.Size;
   readonly onConfirm: () => void;
   readonly onDismiss: () => void;
@@ -24,14 +27,24 @@ interface DialogProps {
 }
 
 export function Dialog(props: DialogProps): ReactNode {
-  const { title, action, phrase, change, size = "medium", onConfirm, onDismiss } = props;
+  const { title, action, phrase, change, effect, size = "medium", onConfirm, onDismiss } = props;
   const form = useId();
   const [typed, setTyped] = useState("");
-  const isReady = props.disabled !== true && (phrase ?? typed) === typed;
+  const isReady =
+    props.disabled !== true && effect?.isCleared !== false && (phrase ?? typed) === typed;
   const isPending = change?.isPending === true;
+  const failure = change?.error ? <ErrorAlert error={change.error} /> : props.failure;
+  // The footer stays on screen, however long the content is.
   const footer = (
-    <Box float="right">
+    <div className="stack">
+      {Boolean(failure) && (
+        <div className="bounded" tabIndex={0}>
+          {failure}
+        </div>
+      )}
+      {effect?.question}
       <Actions>
+        <span className="grow" />
         <Button variant="link" formAction="none" onClick={onDismiss}>
           Cancel
         </Button>
@@ -39,7 +52,7 @@ export function Dialog(props: DialogProps): ReactNode {
           {action}
         </Button>
       </Actions>
-    </Box>
+    </div>
   );
   return (
     <Modal
@@ -64,10 +77,10 @@ export function Dialog(props: DialogProps): ReactNode {
         <FocusFirstField>
           <SpaceBetween size="m">
             {props.children}
+            {effect?.view}
             {phrase !== undefined && (
               <TextField label={`To confirm, type ${phrase}`} value={typed} onChange={setTyped} />
             )}
-            {change?.error && <ErrorAlert error={change.error} />}
           </SpaceBetween>
         </FocusFirstField>
       </form>

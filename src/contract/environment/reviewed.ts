@@ -3,7 +3,7 @@
 import { jsonFields, repeatedKeys } from "../../base/json-object.ts";
 import type { ReviewedChange } from "../../generated/public-contract.ts";
 import { definitionName } from "./definition.ts";
-import { sourcesIn, type Content } from "./variables.ts";
+import { markFor, sourcesIn, type Content } from "./variables.ts";
 
 export interface ReviewedRow {
   /** The variable. For a secret that is shown whole, its name inside the folder. */
@@ -37,6 +37,17 @@ export function reviewedRows(folder: string, change: ReviewedChange): readonly R
     return { name: variable, origin, action: action === "update" ? own : action, ...values };
   });
   return rows.length > 0 ? rows : whole;
+}
+
+/** Whether the review has the change's values, and they may be shown without being revealed. */
+export function isPlainChange(folder: string, change: ReviewedChange): boolean {
+  const { name = "", before, after, markBefore, markAfter } = change;
+  const isPlain = (side: typeof before, mark: string | undefined): boolean =>
+    side === undefined || markFor({ name, mark, value: side.secretString }) === "true";
+  if ((before ?? after) === undefined) return false;
+  return (
+    name === definitionName(folder) || (isPlain(before, markBefore) && isPlain(after, markAfter))
+  );
 }
 
 /** Parsers disagree on which of the two counts. */
