@@ -70,8 +70,9 @@ describeConsole("the grid of defined environments", (harness) => {
     await button(page, "Edit at the source").click();
     await typeInto(page, "own-base/HOST", "moved");
     await review(page);
-    for (const name of ["dev", "prod"])
+    for (const name of ["dev", "prod"]) {
       await shown(dialogOf(page), `own/${name}/HOST and URL change`);
+    }
     await save(page, 1);
     assert.match(String(await storedValue(harness, "own/dev/")), /pg:\/\/moved\//);
   });

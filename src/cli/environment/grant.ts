@@ -40,8 +40,9 @@ async function changeEach<Result>(
     try {
       results.set(prefix, await change(prefix));
     } catch (error) {
-      if (prefixes.length === 1 || !(isCallError(error) || error instanceof UsageError))
+      if (prefixes.length === 1 || !(isCallError(error) || error instanceof UsageError)) {
         throw error;
+      }
       printWarning(`${prefix} failed: ${error.message}`, self);
     }
   }
@@ -67,8 +68,9 @@ export async function revokeAccess(
   const revoke = async (prefix: string): Promise<Output> => {
     const readers = folderOfReaders(holder);
     const question = `An environment in ${readers} that needs ${prefix} stops for its readers. End the share?`;
-    if (readers && mayPrompt(self) && !(await agrees(question)))
+    if (readers && mayPrompt(self) && !(await agrees(question))) {
       throw new UsageError(`${prefix} stays shared`);
+    }
     const message = await client.deleteGrant({ holder, prefix });
     for (const warning of message.warnings) printWarning(warning, self);
     return reply("DeleteGrantResponse", message, `Revoked the grant of ${holder} on ${prefix}.`);
@@ -118,8 +120,9 @@ class Granting {
     const risks = prompts
       ? (await this.#client.putGrant({ ...request, dryRun: true })).warnings
       : [];
-    if (risks.length > 0 && !(await agrees(`${risks.join(" ")} Share it?`)))
+    if (risks.length > 0 && !(await agrees(`${risks.join(" ")} Share it?`))) {
       throw new UsageError(`${prefix} was not shared`);
+    }
     const response = await this.#client.putGrant(request);
     for (const warning of response.warnings.slice(risks.length)) printWarning(warning, this.#self);
     this.#opened.push(response.grant?.prefix ?? prefix);
@@ -174,8 +177,9 @@ class Granting {
 
   async #obstacleTo(source: string, granted: string): Promise<string | undefined> {
     const inner = await environmentInside(this.#client, source, granted);
-    if (inner !== undefined)
+    if (inner !== undefined) {
       return `it contains the environment ${inner}. Grant it separately if the holder may read that too.`;
+    }
     const { holder, level } = this.#wanted;
     const { grants = [] } =
       (await unlessDenied(this.#client.listGrants({ holder, prefix: source }))) ?? {};
@@ -195,8 +199,9 @@ class Granting {
     let reason: string | undefined;
     try {
       reason = await this.#obstacleTo(source, grant?.prefix ?? "");
-      if (reason === undefined)
+      if (reason === undefined) {
         return [lineOf(await this.put(level, await grantTarget(this.#client, source)))];
+      }
     } catch (error) {
       if (!isCallError(error)) throw error;
       reason = error.message;

@@ -174,12 +174,13 @@ function* lockOutsIn(environment: EnvironmentEffect, context: EffectContext): Ge
     hasUncheckedReaders,
     omittedLockOuts: more = 0,
   } = environment;
+  const isSure = !environment.uncheckedValues;
   for (const needed of new Set(locked.map(({ secret, source = "" }) => secret ?? source))) {
     const lacking = locked.filter(({ secret, source }) => (secret ?? source) === needed);
     const [{ principal = "", source = "" } = {}, other] = lacking;
     const who = other
-      ? `${listed(lacking.map((each) => each.principal ?? ""))} are`
-      : `${principal} is`;
+      ? `${listed(lacking.map((each) => each.principal ?? ""))} ${isSure ? "are" : "may be"}`
+      : `${principal} ${isSure ? "is" : "may be"}`;
     const grant = quotedCommand("access grant", other ? "WHO" : principal, "read", source);
     yield {
       kind: "lock-out",

@@ -39,9 +39,7 @@ export interface Extensions {
 }
 
 /** The callers that ListSecretAccess would try for a folder. Undefined if it would be denied. */
-export type CallersAround = (
-  folder: string,
-) => Promise<
+export type CallersAround = (folder: string) => Promise<
   | {
       readonly callers: readonly (readonly [name: string, Principal])[];
       readonly isPartial: boolean;

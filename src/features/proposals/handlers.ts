@@ -27,8 +27,9 @@ export function proposalHandlers(consoleUrl?: string): HandlersFor<OperationOf<"
   return {
     async CreateProposal(call, request) {
       const proposal = await createProposal(call, request);
-      if (request.dryRun && request.withEffect)
+      if (request.dryRun && request.withEffect) {
         return { effect: await proposedEffect(call, request) };
+      }
       return { proposal: proposal && view(call, proposal) };
     },
     async ListProposals(call, request) {
