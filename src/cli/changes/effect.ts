@@ -10,6 +10,7 @@ import {
   needsConsent,
   sharesToOffer,
   type EffectRow,
+  type EffectContext,
 } from "../../contract/environment/effect.ts";
 import { withShares, type PossibleShare } from "../../contract/environment/shares.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
@@ -53,7 +54,7 @@ export function effectJson(effect: BatchEffect | undefined): object {
   return effect ? { Effect: reply("BatchEffect", effect).json } : {};
 }
 
-interface Presentation {
+interface Presentation extends Pick<EffectContext, "reviewed"> {
   readonly effect: BatchEffect | undefined;
   /** The folder or the changes that `lines` describes. Plain changes there get no second line. */
   readonly changed: string | readonly Change[];
@@ -89,7 +90,7 @@ export async function consentTo(
       : effect.environments
           .flatMap(({ folders }) => folders.slice(-1))
           .filter((home) => changed.some(({ name }) => name.startsWith(home)));
-  const rows = effectRows(effect, { own, shares: plan.shares ?? [] });
+  const rows = effectRows(effect, { own, reviewed: plan.reviewed, shares: plan.shares ?? [] });
   const harmless = effectLines(rows.filter(({ kind }) => kind === "change")).map(oneLine);
   const lines = [...(plan.lines ?? []), ...harmless];
   const offered = plan.shares ? [] : sharesToOffer(effect);

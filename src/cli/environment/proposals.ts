@@ -121,6 +121,7 @@ export function approve(proposalId: string, options: Options, self: Command): Pr
       {
         effect,
         changed: folder,
+        reviewed: review.review,
         lines: prompts ? [reviewOf(review, options).text] : [],
         mustConfirm: prompts,
         shares: review.obstacle === undefined ? undefined : [],

@@ -26,7 +26,7 @@ export function reviewOf(
     review.length > 0 ? review : proposal.changes.map((each) => ({ ...each, notes: [] }));
   const shown = changes.map((change) => shownChange(folder, change, choices));
   const lines = [...headOf(response), "", ...shown.flatMap((each) => each.lines)];
-  const rows = effect ? effectRows(effect, { own: [folder] }) : [];
+  const rows = effect ? effectRows(effect, { own: [folder], reviewed: changes }) : [];
   if (rows.length > 0) lines.push("", ...effectLines(rows));
   if (shown.some(({ isMasked }) => isMasked)) {
     const command = quotedCommand("proposal show", proposalId, { showValues: true });

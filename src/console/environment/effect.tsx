@@ -8,6 +8,7 @@ import {
   needsConsent,
   sharesToOffer,
   type EffectRow,
+  type EffectContext,
 } from "../../contract/environment/effect.ts";
 import { folderOf } from "../../contract/references.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
@@ -23,7 +24,7 @@ interface Batch extends Pick<RequestOf<"ChangeSecrets">, "plainEnvironments"> {
   readonly folder?: string | undefined;
 }
 
-interface Options extends Batch {
+interface Options extends Batch, Pick<EffectContext, "reviewed"> {
   /** An effect that the caller already has, in place of `changes`. */
   readonly known?: BatchEffect | undefined;
   /** The folders whose plain changes the caller shows itself. Default: those of `changes`. */
@@ -91,7 +92,9 @@ export function useBatchEffect(options: Options): ShownEffect {
   const outcome = useDryRun(options, rejections);
   const effect = options.known ?? outcome?.effect;
   const offer = useShareOffer(effect && !options.folder ? sharesToOffer(effect) : [], "unchecked");
-  const rows = effect ? effectRows(effect, { own, shares: offer.accepted }) : [];
+  const rows = effect
+    ? effectRows(effect, { own, reviewed: options.reviewed, shares: offer.accepted })
+    : [];
   const harms = rows.filter((row) => needsConsent([row]));
   const kinds = effect === undefined && rejections > 0 ? ["break"] : harms.map(({ kind }) => kind);
   const asked = asks.find((kind) => kinds.includes(kind));

@@ -152,6 +152,7 @@ function Decision(props: DecisionProps & { readonly effect: BatchEffect | undefi
   const effect = useBatchEffect({
     known: props.effect,
     own: [folder],
+    reviewed: props.changes,
     ...(mayApprove ? { asks: ["lock-out"] } : { asks: [], folder }),
   });
   const approve = useChange("ApproveProposal", {

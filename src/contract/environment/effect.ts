@@ -21,6 +21,8 @@ export interface EffectRow {
 export interface EffectContext {
   /** The folders whose changes the client lists itself. Their plain changes get no row. */
   readonly own?: readonly string[];
+  /** The changes that a review lists. Other variables of `own` that follow them get a row. */
+  readonly reviewed?: readonly { readonly name?: string }[] | undefined;
   /** The shares that are made before the change. */
   readonly shares?: readonly Share[];
 }
@@ -51,9 +53,8 @@ export function effectRows(effect: BatchEffect, context: EffectContext = {}): re
     Finding & { readonly labels: string[]; readonly folder: string }
   >();
   for (const each of afterSharing(effect, context)) {
-    const changes = [...changesIn(each)].filter(
-      ({ kind }) => kind !== "change" || !isOwn(each) || each.definition === "updated",
-    );
+    const changes =
+      isOwn(each) && each.definition !== "updated" ? ownChanges(each, context) : changesIn(each);
     for (const finding of [...breaksIn(each), ...changes, ...lockOutsIn(each, context)]) {
       const [label, folder] = [each.folders.join(" + "), sharedFolderOf(homeOf(each))];
       const key = `${folder === homeOf(each) ? label : folder} ${finding.text}`;
@@ -213,6 +214,18 @@ function* lockOutsIn(environment: EnvironmentEffect, context: EffectContext): Ge
 function listed(names: readonly string[]): string {
   if (names.length < 2 || names.length > maxNamed) return someOf(names, maxNamed);
   return `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
+}
+
+function ownChanges(
+  environment: EnvironmentEffect,
+  { reviewed }: EffectContext,
+): Iterable<Finding> {
+  if (!reviewed) return [...changesIn(environment)].filter(({ kind }) => kind !== "change");
+  const written = new Set(reviewed.map(({ name }) => name));
+  const variables = environment.variables.filter(
+    (each) => detailsOf(each).length > 0 || !written.has(`${homeOf(environment)}${each.name}`),
+  );
+  return changesIn({ ...environment, variables });
 }
 
 function* changesIn(environment: EnvironmentEffect): Generator<Finding> {

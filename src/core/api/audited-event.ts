@@ -301,7 +301,12 @@ export const respondedWith: typeof recordsOf = (request, response) => {
   const records = recordsOf(request, response);
   const { reads, environments = [] } = request.subject ?? {};
   if (reads === undefined) return records;
-  const one = { ...request, eventName: "GetSecretValue", source: sourceOf("GetSecretValue") };
+  const one = {
+    ...request,
+    eventName: "GetSecretValue",
+    source: sourceOf("GetSecretValue"),
+    readOnly: true,
+  };
   const { versionId: proposed, proposalId } =
     (response as ResponseOf<"GetProposal">).proposal ?? {};
   return [

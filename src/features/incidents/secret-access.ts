@@ -115,8 +115,14 @@ function policiesOf(call: OperationCall, secret: SecretRecord): readonly (string
   return [call.deps.group.view.resourcePolicy(secret.name), ...ofKeys];
 }
 
+interface Sight {
+  readonly sees: (record: PrincipalRecord) => boolean;
+  readonly seesHolders: boolean;
+  readonly shown: (path: AccessPath) => AccessPath;
+}
+
 /** The secret's manager sees everyone whom no Deny hides from it, but not their policies. */
-export function sightOf(call: OperationCall, name: string, all: readonly PrincipalRecord[]) {
+export function sightOf(call: OperationCall, name: string, all: readonly PrincipalRecord[]): Sight {
   const prefix = secretPrefix(name);
   const isManager = manageGrantOf(call, prefix, 0) !== undefined;
   const may = (needed: readonly Requirement[]): boolean =>

@@ -57,6 +57,13 @@ describe("the effect in a command's plan", () => {
     );
   });
 
+  it("counts a plan that names a JSON key as a read of its secret", async () => {
+    await admin.store({ "keys/db": '{"host":"a"}' });
+    assert.match(await ok(`${include} --dry-run`, await admin.as("lead", "write APP/")), /DB_HOST/);
+    assert.match(await ok("secret readers APP/keys/db"), /user\/lead/);
+    assert.doesNotMatch(await ok("secret readers APP/keys/KEY"), /user\/lead/);
+  });
+
   it("names every environment that --force would break", async () => {
     for (const name of "abcdef") await ok(`env create APP/${name}/ --include APP/prod/`);
     for (const line of ["unset -e APP/shared/ HOST", "env delete APP/shared/ --yes"]) {
