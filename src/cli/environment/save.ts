@@ -32,6 +32,7 @@ import type { EnvironmentOptions, Session } from "./session.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
+import { mayPrompt } from "../core/input.ts";
 
 export type Wishes = ReadonlyMap<string, Wanted>;
 
@@ -240,7 +241,7 @@ async function submit(
       changed: session.home,
       lines: linesFor(effect),
       summary: summary("Would change"),
-      mustConfirm: prompts,
+      mustConfirm: prompts || (mayPrompt(self) && removesUnchecked(plan, effect)),
     },
     self,
   );
@@ -250,6 +251,10 @@ async function submit(
     json: { ...json, ...effectJson(effect) },
     text: [...lines, summary(dryRun ? "Would change" : "Changed")].join("\n"),
   };
+}
+
+function removesUnchecked({ changes }: Plan, effect: BatchEffect | undefined): boolean {
+  return Boolean(effect?.hiddenEnvironments) && changes.some(({ action }) => action === "delete");
 }
 
 function reachesOthers({ home }: Session, effect: BatchEffect | undefined): boolean {

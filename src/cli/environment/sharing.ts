@@ -115,7 +115,10 @@ export function adviseShare({ home }: Session): (error: unknown) => never {
     const source = isCallError(error) ? error.denial?.needsOn : undefined;
     if (isCallError(error) && source !== undefined && !source.startsWith(home)) {
       const command = shareCommand({ folder: sharedFolderOf(home), source });
-      firstRemedies.set(error, `It is enough if a manager of ${source} runs "${command}" first.`);
+      firstRemedies.set(
+        error,
+        `If you have read on ${home}, it is enough that a manager of ${source} runs "${command}" first.`,
+      );
     }
     throw error;
   };

@@ -81,9 +81,21 @@ export function effectRows(effect: BatchEffect, context: EffectContext = {}): re
       : [];
   return [
     ...rows,
-    ...unchecked(hidden, "you may not describe them"),
+    ...unchecked(hidden, "you may not describe them, which needs a grant of list"),
+    ...hiddenReaders(effect),
     ...unchecked(omitted, "the plan is at its limit"),
   ];
+}
+
+/** A new reference is inherited with its value, whereas a new include is not. */
+function hiddenReaders({ environments, hiddenEnvironments: hidden = 0 }: BatchEffect): EffectRow[] {
+  const sources = environments.flatMap(({ newSources }) =>
+    newSources.map(({ source = "" }) => source),
+  );
+  const secrets = [...new Set(sources.filter((each) => !each.endsWith("/")))];
+  if (hidden === 0 || secrets.length === 0) return [];
+  const text = `readers may also need ${listed(secrets)}, with a share for each environment`;
+  return [{ label: counted(hidden, "environment"), text, kind: "lock-out" }];
 }
 
 /** The rows in two columns. A label is not repeated. */

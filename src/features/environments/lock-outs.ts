@@ -105,6 +105,9 @@ export class LockOuts {
     const inheritedFirst = [...had.values()].sort(
       (one, other) => Number(one.source === after.home) - Number(other.source === after.home),
     );
+    // An environment without variables is served to a holder of `list`, who is no reader.
+    const present =
+      had.size > 1 ? inheritedFirst : inheritedFirst.map((each) => ({ ...each, source: "" }));
     const all: LockOut[] = [];
     for (const [name, principal] of callers) {
       if (slices.isOver()) await slices.rest();
@@ -113,8 +116,8 @@ export class LockOuts {
       if (had.has(this.#denied.get(principal) ?? "")) continue;
       const [now, then] = [callAs(before, principal), callAs(after, principal)];
       if (added.every((each) => mayRead(then, each))) continue;
-      const denied = inheritedFirst.find((each) => !mayRead(now, each));
-      if (denied !== undefined) this.#denied.set(principal, denied.name);
+      const denied = present.find((each) => !mayRead(now, each));
+      if (denied?.source) this.#denied.set(principal, denied.name);
       const lacked = denied ? [] : added.filter((each) => !mayRead(then, each));
       for (const source of new Set(lacked.map((each) => each.source))) {
         const secrets = lacked.filter((each) => each.source === source);

@@ -64,6 +64,29 @@ describe("the effect in a command's plan", () => {
     assert.doesNotMatch(await ok("secret readers APP/keys/KEY"), /user\/lead/);
   });
 
+  it("asks before a removal or a new reference that it cannot check", async () => {
+    const platform = await admin.as("platform", "write APP/shared/", "read APP/keys/");
+    await ok("access grant readers/APP/shared/ read APP/keys/");
+    assert.match(
+      await run("unset -e APP/shared/ HOST", platform, "no"),
+      /grant of list[^]*exit 2$/,
+    );
+    assert.match(
+      await run(`set -e APP/shared/ ${refer}`, platform, "no"),
+      /may also need[^]*exit 2$/,
+    );
+    assert.match(await run("set -e APP/shared/ HOST=db2", platform, "no"), /exit 0$/);
+  });
+
+  it("takes no holder of list for a reader of an empty environment", async () => {
+    await ok("env create APP/qa/");
+    for (const level of ["list", "read"]) await admin.as(level, `${level} APP/qa/`);
+    assert.match(
+      await run("env update APP/qa/ --include APP/keys/ --yes"),
+      /: user\/read-APP is locked out/,
+    );
+  });
+
   it("names every environment that --force would break", async () => {
     for (const name of "abcdef") await ok(`env create APP/${name}/ --include APP/prod/`);
     for (const line of ["unset -e APP/shared/ HOST", "env delete APP/shared/ --yes"]) {
