@@ -65,6 +65,7 @@ export const limitNames = [
   "proposal_bytes",
   "change_bytes",
   "reads",
+  "environment_reads",
   "rotation_checks",
   "backups",
   "watches",

@@ -33,6 +33,7 @@ import {
   type IndexName,
 } from "../../src/core/secrets/queries/index-entries.ts";
 import type { SealedValue, SecretRecord, VersionId } from "../../src/core/secrets/secret.ts";
+import { ChangeMarks } from "../../src/core/machine/change-marks.ts";
 
 /** Everything a state holds, as plain maps: to compare two states, or to look inside one. */
 export interface StateContents {
@@ -57,6 +58,7 @@ interface HeldEntry extends IndexedName {
 }
 
 export class MemoryState implements QueryView {
+  readonly changes = new ChangeMarks();
   readonly #secrets = new Map<string, SecretRecord>();
   readonly #values = new Map<string, Map<VersionId, SealedValue>>();
   readonly #policies = new Map<string, string>();
@@ -261,6 +263,7 @@ export class MemoryState implements QueryView {
   }
 
   #absorbRow(change: RowChange): void {
+    this.changes.note(change);
     const absorb = this.#writers[change.row] as (change: RowChange) => void;
     absorb(change);
   }

@@ -27,6 +27,7 @@ export type FullPart =
   | "proposals"
   | "proposal_bytes"
   | "reads"
+  | "environment_reads"
   | "rotation_checks"
   | "bodies_bytes"
   | "bodies_bytes_per_address";

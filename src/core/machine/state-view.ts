@@ -57,6 +57,12 @@ export interface QueryView extends StateView {
   /** The intervals whose writes this state lacks because it was restored from backups. */
   forgottenTimes(): readonly ForgottenTime[];
 
+  /** For a cache of what is read here: see change-marks.ts. */
+  readonly changes: {
+    mark(): number;
+    hasChanged(sources: readonly string[], since: number): boolean;
+  };
+
   /** False while this node rebuilds its index; `indexed` may then miss secrets. */
   isIndexComplete(): boolean;
 

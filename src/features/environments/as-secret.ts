@@ -13,25 +13,24 @@ import type { Environments } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { enforce } from "../../core/services/requirements.ts";
 import { toSeeDefinition } from "./definitions.ts";
-import { resolveAll, withSnapshot } from "./resolution.ts";
+import { resolveAll } from "./resolution.ts";
 import type { Snapshot } from "./snapshot.ts";
 import { isDescribable } from "./sources.ts";
+import { cachedRead } from "./cached-reads.ts";
 
-export const readAsSecret: Environments["readAsSecret"] = (call, { name, arn }, choice) => {
+export const readAsSecret: Environments["readAsSecret"] = async (call, { name, arn }, choice) => {
   enforce(call, [toSeeDefinition(call, name)]);
   const { label = currentLabel } = choice;
   if (label !== currentLabel) throw refuseCall("label_not_found", { label });
-  return withSnapshot(call, name, async (snapshot) => {
-    const { versionId, changedAt } = await versionOf(call, snapshot);
-    // AWS's caches read the version that DescribeSecret named, and fail if it is gone. Only the AWS
-    // API has signed requests.
-    const wanted = call.caller.accessKeyId === undefined ? choice.versionId : undefined;
+  // AWS's caches read the version that DescribeSecret named, and fail if it is gone. Only the AWS
+  // API has signed requests.
+  const wanted = call.caller.accessKeyId === undefined ? choice.versionId : undefined;
+  const run = async (reader: OperationCall, snapshot: Snapshot) => {
+    const { versionId, changedAt } = await versionOf(reader, snapshot);
     if (wanted !== undefined && wanted !== versionId) {
       throw refuseCall("version_not_found", { versionId: wanted });
     }
-    const values = await resolveAll(call, snapshot);
-    const { subject } = call.caller;
-    if (subject) subject.environments = [...(subject.environments ?? []), arn];
+    const values = await resolveAll(reader, snapshot);
     const secretString = jsonObject(
       Array.from(values, ([variable, value]) => [variable.name, JSON.stringify(value)]),
     );
@@ -42,9 +41,17 @@ export const readAsSecret: Environments["readAsSecret"] = (call, { name, arn }, 
       versionStages: [label],
       createdDate: changedAt,
       secretString,
-      environment: { sources: sourcesOf(call, snapshot) },
+      environment: { sources: sourcesOf(reader, snapshot) },
     };
+  };
+  const response = await cachedRead(call, {
+    target: name,
+    variant: JSON.stringify(["secret", arn, wanted]),
+    run,
   });
+  const { subject } = call.caller;
+  if (subject) subject.environments = [...(subject.environments ?? []), arn];
+  return response;
 };
 
 function sourcesOf(call: OperationCall, { folders, used }: Snapshot): readonly string[] {
@@ -54,8 +61,8 @@ function sourcesOf(call: OperationCall, { folders, used }: Snapshot): readonly s
 
 export const describeAsSecret: Environments["describeAsSecret"] = (call, { name, arn }) => {
   enforce(call, [toSeeDefinition(call, name)]);
-  return withSnapshot(call, name, async (snapshot) => {
-    const { versionId, changedAt } = await versionOf(call, snapshot);
+  const run = async (reader: OperationCall, snapshot: Snapshot) => {
+    const { versionId, changedAt } = await versionOf(reader, snapshot);
     const { createdAt, description } = snapshot.folders.at(-1)?.definedBy ?? {};
     const versionIdsToStages = new Map([[versionId, [currentLabel]]]);
     return {
@@ -66,17 +73,24 @@ export const describeAsSecret: Environments["describeAsSecret"] = (call, { name,
       lastChangedDate: changedAt,
       versionIdsToStages,
     };
-  });
+  };
+  return cachedRead(call, { target: name, variant: `description ${arn}`, run });
 };
+
+interface Version {
+  readonly versionId: string;
+  readonly changedAt: EpochMs;
+}
+
+const versions = new WeakMap<Snapshot, Version>();
 
 /**
  * Derived from what replicates, so that all regions agree. It covers the times of changes and of
  * deletions, so that it does not recur when a change is undone.
  */
-export async function versionOf(
-  call: OperationCall,
-  snapshot: Snapshot,
-): Promise<{ readonly versionId: string; readonly changedAt: EpochMs }> {
+export async function versionOf(call: OperationCall, snapshot: Snapshot): Promise<Version> {
+  const known = versions.get(snapshot);
+  if (known !== undefined) return known;
   const { folders, used, inner } = snapshot;
   const secrets = [
     ...folders.flatMap((each) => [each.definedBy, ...each.members]),
@@ -89,10 +103,12 @@ export async function versionOf(
   const changedAt = epochMs(Math.max(...purges, ...times));
   const stamps = secrets.filter(({ deletion }) => deletion === undefined).map(stampOf);
   const digest = digestOf([changedAt, ...stamps].join("\n"));
-  return {
+  const version = {
     changedAt,
     versionId: digest.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5"),
   };
+  versions.set(snapshot, version);
+  return version;
 }
 
 function stampOf({ name, arn, labels, changedAt }: SecretRecord): string {

@@ -1,5 +1,5 @@
 // Environments: folders with a definition, which every client reads as one. See DESIGN.md.
-import { defineFeature } from "../../core/feature/feature.ts";
+import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
 import { handlersIn } from "../../core/services/handlers-in.ts";
 import { onListing } from "../../core/services/requirements.ts";
 import { acceptanceOf, proposeChecked } from "./accept-definitions.ts";
@@ -9,6 +9,7 @@ import { getEnvironment, toGetEnvironment } from "./get-environment.ts";
 import { listEnvironments } from "./list-environments.ts";
 import { needsOf, plannedSources } from "./needs.ts";
 import { effectOf } from "./effect.ts";
+import { readMetrics } from "./cached-reads.ts";
 
 export const environmentHandlers = handlersIn({ getEnvironment, listEnvironments });
 
@@ -25,5 +26,8 @@ export const environments = defineFeature({
     readAsSecret,
     describeAsSecret,
   },
-  start: () => ({ handlers: environmentHandlers }),
+  start: ({ services }: NodeParts) => ({
+    handlers: environmentHandlers,
+    metrics: readMetrics(services),
+  }),
 });

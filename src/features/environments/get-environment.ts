@@ -37,9 +37,10 @@ import {
   toReadEnvironment,
   toSeeDefinition,
 } from "./definitions.ts";
-import { requireFolders, Resolution, resolveAll, withSnapshot } from "./resolution.ts";
+import { requireFolders, Resolution, resolveAll } from "./resolution.ts";
 import { givesVariables, type Snapshot, type StoredFolder, type Target } from "./snapshot.ts";
 import { isDescribable, ReadLimitError, type Sources } from "./sources.ts";
+import { cachedRead } from "./cached-reads.ts";
 
 type Request = RequestOf<"GetEnvironment">;
 type Response = ResponseOf<"GetEnvironment">;
@@ -72,10 +73,18 @@ export const toGetEnvironment: Requirements<"GetEnvironment"> = (scope, request)
 export const getEnvironment: Handler<"GetEnvironment"> = async (call, request) => {
   const target = targetOf(call, request);
   if (target.length === 0) throw refuseCall("invalid_name", {});
-  return withSnapshot(call, target, async (snapshot) => ({
-    ...(await new Views(call, snapshot)[request.view ?? "values"](request)),
-    isUpgraded: supports(call.deps.group.view, "environments"),
-  }));
+  const { view = "values", only, overridden } = request;
+  return cachedRead(call, {
+    target,
+    variant: JSON.stringify([view, only, overridden]),
+    run: async (reader, snapshot) => ({
+      ...(await new Views(reader, snapshot)[view](request)),
+      isUpgraded: supports(call.deps.group.view, "environments"),
+    }),
+    // Authors, and the access that a person may request, are not decided by policies.
+    isReusable: ({ folders = [] }) =>
+      returnsValues(view) && !folders.some((each) => each.isPartial),
+  });
 };
 
 class Views {

@@ -82,7 +82,7 @@ export class Resolution {
     this.#call = call;
     this.#snapshot = snapshot;
     this.#rules = rules;
-    this.#slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
+    this.#slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs, call.caller.signal);
     this.#members = new Map(
       snapshot.folders.flatMap(({ members }) => members.map((each) => [each.name, each] as const)),
     );
@@ -292,6 +292,7 @@ export function withSnapshot<Result>(
   call: OperationCall,
   target: Target,
   read: (snapshot: Snapshot) => Promise<Result>,
+  take: () => Promise<Snapshot> = () => takeSnapshot(call, target),
 ): Promise<Result> {
   const isList = typeof target !== "string";
   const name = isList ? target.join(", ") : target;
@@ -301,11 +302,9 @@ export function withSnapshot<Result>(
     if (!isList || !(isRebuilding || error instanceof ResolveError)) throw error;
     throw refuseCall("folders_not_listed", { reason: error.message.replace(/\.$/, "") });
   };
-  return planUntilApplied({}, () => takeSnapshot(call, target).then(read, notListed)).catch(
-    (error: unknown) => {
-      if (isList && error instanceof ReadLimitError) notListed(error);
-      if (!(error instanceof ResolveError)) throw error;
-      throw refuseCall("environment_unresolved", { name, reason: error.message });
-    },
-  );
+  return planUntilApplied({}, () => take().then(read, notListed)).catch((error: unknown) => {
+    if (isList && error instanceof ReadLimitError) notListed(error);
+    if (!(error instanceof ResolveError)) throw error;
+    throw refuseCall("environment_unresolved", { name, reason: error.message });
+  });
 }

@@ -411,6 +411,7 @@ function slowView(
 
 function viewOf(state: MemoryState, other: Partial<QueryView>): QueryView {
   return {
+    changes: view.changes,
     secret: state.secret.bind(state),
     sealedValue: state.sealedValue.bind(state),
     resourcePolicy: state.resourcePolicy.bind(state),

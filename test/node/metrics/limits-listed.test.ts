@@ -94,6 +94,7 @@ const single: readonly LimitName[] = [
   "idle_frames_per_connection",
   "change_bytes",
   "reads",
+  "environment_reads",
   "rotation_checks",
   "backups",
   "disk_space",

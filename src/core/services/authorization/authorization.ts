@@ -57,6 +57,7 @@ export type Authorize = (
   requester: Requester,
   action: string,
   resource: Resource | undefined,
+  consulted?: EvaluationState["consulted"],
 ) => Refusal | undefined;
 
 export interface AuthorizationDeps {
@@ -100,7 +101,7 @@ const actionsOfNodes: ReadonlySet<string> = new Set(
  */
 export function authorization(deps: AuthorizationDeps): Authorize {
   const { known, uses, region, clock } = deps;
-  return (requester, action, resource) => {
+  return (requester, action, resource, consulted) => {
     const { principal } = requester;
     const permission = { requester, action, resource };
     if (principal.kind === "node" || actionsOfNodes.has(action)) {
@@ -115,7 +116,7 @@ export function authorization(deps: AuthorizationDeps): Authorize {
       return ended(deps, requester, effective);
     }
     uses.note(principal);
-    return byDecision(deps, permission, { known, effective, region, now });
+    return byDecision(deps, permission, { known, effective, region, now, consulted });
   };
 }
 

@@ -42,6 +42,8 @@ export interface EvaluationState {
   readonly effective: EffectivePolicies;
   readonly region: string;
   readonly now: EpochMs;
+  /** Receives each condition key and policy variable on which the decision depends. */
+  readonly consulted?: Set<string> | undefined;
   /** For a prediction, which has to assume what only a real request knows. */
   readonly rewrite?: (policies: AccessPolicies) => AccessPolicies;
 }
@@ -84,13 +86,48 @@ function evaluationIn(
       caller: principal,
       action,
       resource: resource?.arn ?? "*",
-      context: simulation === undefined ? keys : (key) => simulation.keys.get(key) ?? keys(key),
+      context:
+        simulation === undefined
+          ? tracked(keys, attached, state)
+          : (key) => simulation.keys.get(key) ?? keys(key),
       otherActions: awsActions,
       otherResource: resource?.otherArn,
       needsResourcePolicy: requiresResourcePolicy(resource, attached),
     },
     policies: state.rewrite ? state.rewrite(policies) : policies,
   };
+}
+
+type ContextKeys = AccessRequest["context"];
+
+function tracked(
+  keys: ContextKeys,
+  attached: AttachedPolicy | undefined,
+  { consulted }: EvaluationState,
+): ContextKeys {
+  if (consulted === undefined) return keys;
+  // A resource policy can name one session of a role, and this key has the session's name.
+  const namesSession = attached?.policy.statements.some(({ statement }) =>
+    statement.principals.items.some((each) => each.kind === "arn" && each.arn.includes(":sts:")),
+  );
+  if (namesSession) consulted.add("aws:userid");
+  return (key) => {
+    consulted.add(key);
+    return keys(key);
+  };
+}
+
+/** The values of the condition keys that depend on the caller, its connection or the time. */
+export function callerKeysOf(
+  { principal, sourceIp, userAgent }: Requester,
+  state: EvaluationState,
+): ContextKeys {
+  const permission = {
+    requester: { principal, sourceIp, userAgent },
+    action: "secretsmanager:GetSecretValue",
+    resource: undefined,
+  };
+  return evaluationIn(permission, state, state.region).request.context;
 }
 
 function callerAttributesOf(

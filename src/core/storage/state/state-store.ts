@@ -67,6 +67,7 @@ import { CachedRow, RowCache } from "./row-cache.ts";
 import { rowNumber, withChange } from "../codecs/state-digest.ts";
 import { encodeRow, rowKeyOf, type RowOfState } from "./stored-row.ts";
 import { memoryPlan, type MemoryPlan } from "../../../base/memory-plan.ts";
+import { ChangeMarks } from "../../machine/change-marks.ts";
 
 const noCounters: Counters = { lastAt: epochMs(0), nextOrder: 1, secretCount: 0 };
 const lastOrder = Number.MAX_SAFE_INTEGER;
@@ -82,6 +83,7 @@ export interface RecoveredState {
 }
 
 export class StateStore implements QueryView {
+  readonly changes = new ChangeMarks();
   readonly #database: Database;
   readonly #recovered: RecoveredState;
   #generation: number;
@@ -152,6 +154,7 @@ export class StateStore implements QueryView {
     this.#rows = this.#stateRows();
     this.#derived = this.#derivedRows();
     this.#membersVersion += 1;
+    this.changes.noteAll();
     this.#cached = this.#noRows();
     this.#unsettledSecrets.clear();
     this.#unsettledCounters = undefined;
@@ -282,6 +285,7 @@ export class StateStore implements QueryView {
   }
 
   #absorbRow(change: Exclude<RowChange, DerivedChange>): void {
+    this.changes.note(change);
     if (isOfMembers(change)) this.#membersVersion += 1;
     const isRecord = change.row === "record" && !isJournal(change.place.table);
     if (isRecord || change.row === "keyring") this.#regionVersion += 1;

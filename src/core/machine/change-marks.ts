@@ -1,0 +1,74 @@
+// Tells a cache whether anything that it has read may have changed, without reading it again. Names
+// share a fixed number of slots, so a collision reports a change that did not happen, and no change
+// is ever missed. Nothing here is stored or replicated.
+import { purgedTable } from "./history.ts";
+import { isJournal } from "./journal.ts";
+import type { RowChange } from "./state-view.ts";
+
+const slots = 65_536;
+const slash = 47;
+
+/** One step of FNV-1a. */
+function mixed(hash: number, code: number): number {
+  return Math.imul(hash ^ code, 16_777_619);
+}
+
+function slotOf(hash: number): number {
+  return (hash ^ (hash >>> 16)) & (slots - 1);
+}
+
+export class ChangeMarks {
+  /** The mark of the last change of each name and folder. A state that no cache reads has none. */
+  #changedAt: Float64Array | undefined;
+  #allChangedAt = 0;
+  #last = 0;
+
+  /** Take it before the first read. */
+  mark(): number {
+    this.#changedAt ??= new Float64Array(slots);
+    return this.#last;
+  }
+
+  /** `sources` are folders with their final slash, and names of secrets, which need not exist. */
+  hasChanged(sources: readonly string[], since: number): boolean {
+    if (since === this.#last) return false;
+    return (
+      this.#allChangedAt > since ||
+      sources.some((source) => {
+        let hash = 1;
+        for (let at = 0; at < source.length; at += 1) hash = mixed(hash, source.charCodeAt(at));
+        return (this.#changedAt?.[slotOf(hash)] ?? Infinity) > since;
+      })
+    );
+  }
+
+  /** A value, an index entry and an event change only together with their secret's row. */
+  note(change: RowChange): void {
+    if (change.row === "secret" || change.row === "policy") this.#noteName(change.name);
+    else if (change.row === "record") {
+      const { table, id } = change.place;
+      if (table === purgedTable) this.#noteName(id);
+      else if (!isJournal(table)) this.noteAll();
+    } else if (
+      change.row === "keyring" ||
+      change.row === "member" ||
+      change.row === "configuration"
+    )
+      this.noteAll();
+  }
+
+  noteAll(): void {
+    this.#last += 1;
+    this.#allChangedAt = this.#last;
+  }
+
+  #noteName(name: string): void {
+    if (this.#changedAt === undefined) return;
+    this.#last += 1;
+    for (let at = 0, hash = 1; at < name.length; at += 1) {
+      const code = name.charCodeAt(at);
+      hash = mixed(hash, code);
+      if (code === slash || at === name.length - 1) this.#changedAt[slotOf(hash)] = this.#last;
+    }
+  }
+}
