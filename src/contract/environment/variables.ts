@@ -74,7 +74,10 @@ export function variablesOf(folders: readonly Folder[]): ReadonlyMap<string, Var
       const covered = before === undefined ? [] : [before, ...before.covered];
       const rivals = source.isOwn ? [] : covered.filter((each) => each.prefix === prefix);
       const value = home?.definition ? source.value : relativeTo(home?.prefix, source);
-      variables.set(source.name, { ...source, value, covered, rivals });
+      // On Node.js 20, adding properties to a spread costs several microseconds.
+      const { name, secret, isOwn, key } = source;
+      const variable = { name, prefix, secret, isOwn, value, covered, rivals };
+      variables.set(name, key === undefined ? variable : Object.assign(variable, { key }));
     }
   }
   return new Map([...variables].sort(([one], [other]) => (one < other ? -1 : 1)));
@@ -116,22 +119,29 @@ export function sourcesIn(
 ): Source[] {
   const { name: secretName, value } = secret;
   const word = wordFor(secretName, prefix, naming);
-  const common = { prefix, secret, isOwn: false };
   if (naming === "environment") {
     const wrapped = typeof value === "string" ? wrappedValue(secretName, value) : undefined;
     if (wrapped !== undefined || hasCapital(word)) {
       const name = word.replace(/[^\w.-]/g, "_");
-      return [{ ...common, name, isOwn: name === word, value: wrapped ?? value }];
+      return [{ prefix, secret, name, isOwn: name === word, value: wrapped ?? value }];
     }
   }
   if (value === undefined || word === "") return [];
   const fields = typeof value === "string" ? jsonFields(value) : undefined;
   if (fields === undefined) {
-    return [{ ...common, name: identifier(hasCapital(word) ? word : word.toUpperCase()), value }];
+    return [
+      {
+        prefix,
+        secret,
+        isOwn: false,
+        name: identifier(hasCapital(word) ? word : word.toUpperCase()),
+        value,
+      },
+    ];
   }
   return Array.from(fields, ([key, json]) => {
     const name = naming === "keys" ? identifier(key) : nameOfKey(word, key);
-    return { ...common, name, key, value: plainValue(json) };
+    return { prefix, secret, isOwn: false, name, key, value: plainValue(json) };
   });
 }
 

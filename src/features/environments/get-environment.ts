@@ -188,7 +188,7 @@ class Views {
     for (const variable of wanted.values()) {
       if (variable.name !== (only ?? variable.name)) continue;
       // The client evaluates the variable too, and reports what is wrong with it.
-      await resolution.render(variable).catch((error: unknown) => {
+      await resolution.trace(variable).catch((error: unknown) => {
         if (!(error instanceof ResolveError) || error instanceof ReadLimitError) throw error;
       });
     }
@@ -286,6 +286,8 @@ class Views {
 const maxResponseBytes = 4_000_000;
 
 function requireFitting(response: Response): void {
+  // Encoding is slow, and makes no response more than three times as long as this.
+  if (3 * JSON.stringify(response).length <= maxResponseBytes) return;
   if (encodeResponse("GetEnvironment", response).length <= maxResponseBytes) return;
   throw new ReadLimitError(`Its names and values exceed ${maxResponseBytes} bytes`);
 }

@@ -27,7 +27,7 @@ async function needsIn(
   const resolution = new Resolution(call, snapshot, { unreadable, outside: "skip", links });
   for (const variable of (await resolution.variables()).values()) {
     // A broken variable does not change what the others need.
-    await resolution.trace(variable)?.catch(ignoreProblem);
+    await resolution.trace(variable).catch(ignoreProblem);
   }
   const reads = [...links.values()].flatMap(({ name, reference }) => {
     const secret = resolution.member(name) ?? snapshot.used.get(name);

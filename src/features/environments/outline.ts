@@ -32,7 +32,7 @@ export class Outline {
     const resolution = new Resolution(state.call, snapshot, rules);
     const variables = await resolution.variables();
     for (const variable of variables.values()) {
-      await resolution.trace(variable)?.catch((error: unknown) => {
+      await resolution.trace(variable).catch((error: unknown) => {
         if (!isProblem(error) || error instanceof ReadLimitError) throw error;
       });
     }

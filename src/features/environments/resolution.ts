@@ -131,19 +131,22 @@ export class Resolution {
     );
   }
 
-  /** Only records the variable's links. Returns nothing to wait for if it has no reference. */
-  trace(variable: Variable): Promise<unknown> | undefined {
-    const value =
-      variable.key === undefined && !this.#slices.isOver()
-        ? this.#stored(variable.secret.name)
-        : undefined;
-    return typeof value === "string" && !value.includes("{") ? undefined : this.render(variable);
+  /** Reads what the variable needs. */
+  async trace(variable: Variable): Promise<void> {
+    if (this.#literal(variable) === undefined) await this.render(variable);
+  }
+
+  /** Most values have neither a reference nor JSON, and need no evaluation. */
+  #literal({ secret: { name }, key }: Pick<Variable, "secret" | "key">): string | undefined {
+    if (key !== undefined || this.#slices.isOver()) return undefined;
+    const value = this.#stored(name);
+    return typeof value === "string" && !value.includes("{") ? value : undefined;
   }
 
   /** The value as a program may get it. Throws `ResolveError`. */
   async deliver(variable: Variable): Promise<string> {
     // First, so that only a caller who may read the variable learns its name from an error.
-    const value = await this.render(variable);
+    const value = this.#literal(variable) ?? (await this.render(variable));
     referenceTo(variable);
     const { name } = variable;
     const { prefix = "", definition } = this.#snapshot.folders.at(-1) ?? {};

@@ -411,7 +411,7 @@ function slowView(
 
 function viewOf(state: MemoryState, other: Partial<QueryView>): QueryView {
   return {
-    changes: view.changes,
+    changes: state.changes,
     secret: state.secret.bind(state),
     sealedValue: state.sealedValue.bind(state),
     resourcePolicy: state.resourcePolicy.bind(state),
