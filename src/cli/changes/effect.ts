@@ -18,7 +18,7 @@ import { applyChanges, splitIntoBatches, type ApplyOptions, type Change } from "
 import { isCallError } from "../core/errors.ts";
 import { confirm, mayPrompt } from "../core/input.ts";
 import { printWarning, reply } from "../core/output.ts";
-import { offerShares } from "../environment/sharing.ts";
+import { offerShares } from "./sharing.ts";
 
 /** Dry-runs the changes if they are one batch. An older server returns no effect. */
 export async function effectOf(

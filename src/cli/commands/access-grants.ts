@@ -13,7 +13,7 @@ import { print, printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 import { grantAccess, openingText, revokeAccess, until } from "../environment/grant.ts";
-import { shareLines, shareMissing, sharesIn, unsharedText } from "../environment/sharing.ts";
+import { shareLines, shareMissing, sharesIn, unsharedText } from "../changes/sharing.ts";
 
 type Level = RequestOf<"PutGrant">["level"];
 

@@ -34,7 +34,7 @@ import {
   withShares,
   type PossibleShare,
 } from "../../contract/environment/shares.ts";
-import { offerToUnshare, requireShares, shareLines, adviseShare } from "./sharing.ts";
+import { offerToUnshare, requireShares, shareLines, adviseShare } from "../changes/sharing.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { breakMessage, lockedOutIn } from "../../contract/environment/effect.ts";
 import { lockedOutBy } from "../../contract/environment/locked-out.ts";

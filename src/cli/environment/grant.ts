@@ -3,13 +3,13 @@ import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import { environmentInside, grantTarget } from "../../contract/environment/shares.ts";
 import type { RequestOf } from "../../contract/operations.ts";
-import { folderOfReaders } from "../../contract/share-holders.ts";
+import { folderOfReaders } from "../../base/share-holders.ts";
 import type { PutGrantResponse } from "../../generated/public-contract.ts";
 import { isCallError, UsageError, unlessDenied } from "../core/errors.ts";
 import { agrees, mayPrompt } from "../core/input.ts";
 import { printWarning, reply, type Output } from "../core/output.ts";
 import { warnIfMistyped } from "../guesses/names.ts";
-import { shareLines, shareMissing } from "./sharing.ts";
+import { shareLines, shareMissing } from "../changes/sharing.ts";
 
 export interface GrantOptions {
   readonly for?: number;

@@ -4,7 +4,7 @@ import Checkbox from "@cloudscape-design/components/checkbox";
 import { useState, type ReactNode } from "react";
 import { timeIn } from "../../base/time-text.ts";
 import type { RestoreItem } from "../../contract/undo/restore-plan.ts";
-import { useBatchEffect } from "../environment/effect.tsx";
+import { useBatchEffect } from "../effects/effect.tsx";
 import { useCall } from "../ui/calls.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";

@@ -2,7 +2,7 @@
 import Alert from "@cloudscape-design/components/alert";
 import type { ReactNode } from "react";
 import { useSearchParams } from "react-router";
-import { maxColumns } from "../environment/inside.ts";
+import { maxColumns } from "../folders/inside.ts";
 import { Grid } from "../environment/grid.tsx";
 import { Redirect } from "../ui/redirect.tsx";
 import { folderPath } from "../ui/folders.ts";

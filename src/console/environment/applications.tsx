@@ -9,8 +9,8 @@ import { folderPath } from "../ui/folders.ts";
 import { withQuery } from "../ui/links.ts";
 import { PageLink } from "../ui/text.tsx";
 import { Empty } from "../ui/states.tsx";
-import { insideOf, lastPart, maxColumns, type Inside } from "./inside.ts";
-import { environmentsIn } from "./environments.ts";
+import { insideOf, lastPart, maxColumns, type Inside } from "../folders/inside.ts";
+import { environmentsIn } from "../folders/environments.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
 const RequestButton = lazy(async () => ({

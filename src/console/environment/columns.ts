@@ -4,8 +4,8 @@ import { foldersIn, secretIn, type LoadedFolder } from "../../contract/environme
 import type { FolderSecret } from "../../contract/environment/variables.ts";
 import { codeOf, read } from "../ui/calls.ts";
 import { allowedAmong, can } from "../ui/can.ts";
-import { environmentsIn, type Environments } from "./environments.ts";
-import { inOrder, insideOf, lastPart, maxColumns } from "./inside.ts";
+import { environmentsIn, type Environments } from "../folders/environments.ts";
+import { inOrder, insideOf, lastPart, maxColumns } from "../folders/inside.ts";
 
 export interface Column extends LoadedFolder {
   /** The folders that its definition includes. */

@@ -30,15 +30,15 @@ import { usualEnvironments } from "../../contract/environment/stages.ts";
 import { variablesOf } from "../../contract/environment/variables.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { call } from "../api.ts";
-import { shareText } from "../grants/share-offer.tsx";
+import { shareText } from "../effects/share-offer.tsx";
 import { queryClient, read } from "../ui/calls.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { TextField } from "../ui/fields.tsx";
 import { unlessEmpty } from "../ui/form.tsx";
 import { notify, notifyError } from "../ui/notifications.tsx";
 import { reader, sharer } from "../ui/reader.ts";
-import { foldersOf, useBatchEffect } from "./effect.tsx";
-import { lastPart } from "./inside.ts";
+import { foldersOf, useBatchEffect } from "../effects/effect.tsx";
+import { lastPart } from "../folders/inside.ts";
 import { folderProblem } from "./name-button.tsx";
 
 interface ShareChanges {

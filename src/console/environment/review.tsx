@@ -22,7 +22,7 @@ import { Dialog } from "../ui/dialog.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
 import { plural } from "../ui/time.tsx";
 import { describeIfFound } from "../values/reveal.ts";
-import { useBatchEffect } from "./effect.tsx";
+import { useBatchEffect } from "../effects/effect.tsx";
 import { useRisks } from "./risks.tsx";
 import { isOpen } from "./rows.ts";
 import { isProposed, maySave, type Edit, type Sheet, type Side } from "./sheet.ts";

@@ -19,7 +19,7 @@ import { SecretInput } from "../ui/name-inputs.tsx";
 import { notify } from "../ui/notifications.tsx";
 import { PlanTable } from "../ui/plan-table.tsx";
 import { ErrorAlert, Loading } from "../ui/states.tsx";
-import { useBatchEffect, type ShownEffect } from "./effect.tsx";
+import { useBatchEffect, type ShownEffect } from "../effects/effect.tsx";
 
 interface Props {
   readonly prefix: string;

@@ -19,7 +19,7 @@ import { read } from "../ui/calls.ts";
 import { createStore } from "../ui/store.ts";
 import type { Column } from "./columns.ts";
 import { reader } from "../ui/reader.ts";
-import { lastPart } from "./inside.ts";
+import { lastPart } from "../folders/inside.ts";
 import { readValues, type Outcome } from "./read-values.ts";
 
 export interface Edit extends Wanted {

@@ -7,7 +7,7 @@ import { folderPath } from "../ui/folders.ts";
 import { breakable } from "../ui/breakable.tsx";
 import { href } from "../ui/links.ts";
 import { GridCell } from "./cell.tsx";
-import "./grid.css";
+import "../folders/grid.css";
 import type { Row } from "./rows.ts";
 import type { Sheet, Side } from "./sheet.ts";
 

@@ -8,7 +8,7 @@ import { isVariableName } from "../../contract/environment/changes.ts";
 import { mayNameLogin } from "../../contract/environment/engines.ts";
 import { allowedAmong } from "../ui/can.ts";
 import { TextInput } from "../ui/fields.tsx";
-import { lastPart } from "./inside.ts";
+import { lastPart } from "../folders/inside.ts";
 import { NameButton } from "./name-button.tsx";
 import type { Row } from "./rows.ts";
 import { ownVariable, secretsOf, type Sheet, type Side, type State } from "./sheet.ts";

@@ -8,7 +8,7 @@ import type { InputProps } from "../ui/form.tsx";
 import { NameInput } from "../ui/name-inputs.tsx";
 import { formatDuration } from "../ui/time.tsx";
 import { durationChoices, exceptionsNote, levelField, targetField } from "./grant-fields.ts";
-import { sourcesIn } from "./share-offer.tsx";
+import { sourcesIn } from "../effects/share-offer.tsx";
 
 export function accessOf({ level, prefix, durationSeconds = 0 }: AccessRequestDescription): string {
   return `${level} ${prefix} for ${formatDuration(durationSeconds * 1_000)}`;

@@ -1,9 +1,9 @@
 // What a grant, a rule or a request also opens through shares, and which sources it lacks.
 import type { ReactNode } from "react";
-import { sharedFolderOf } from "../../contract/share-holders.ts";
+import { sharedFolderOf } from "../../base/share-holders.ts";
 import type { GrantDescription, MissingShare } from "../../generated/public-contract.ts";
 import { Secondary } from "../ui/text.tsx";
-import { ShareButton, sourcesIn } from "./share-offer.tsx";
+import { ShareButton, sourcesIn } from "../effects/share-offer.tsx";
 
 /** A grant of `list` runs no environment, and no share would change that. */
 export function sharesLackedBy({

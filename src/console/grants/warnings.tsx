@@ -3,7 +3,9 @@ import Alert from "@cloudscape-design/components/alert";
 import { lazy, Suspense, useState, type ReactNode } from "react";
 import type { MissingShare } from "../../generated/public-contract.ts";
 
-const ShareAlert = lazy(async () => ({ default: (await import("./share-offer.tsx")).ShareAlert }));
+const ShareAlert = lazy(async () => ({
+  default: (await import("../effects/share-offer.tsx")).ShareAlert,
+}));
 
 export type OnWarnings = (warnings: readonly string[], missing?: readonly MissingShare[]) => void;
 

@@ -12,7 +12,7 @@ import type {
 } from "../../generated/public-contract.ts";
 import { isPlainChange } from "../../contract/environment/reviewed.ts";
 import { call } from "../api.ts";
-import { useBatchEffect } from "../environment/effect.tsx";
+import { useBatchEffect } from "../effects/effect.tsx";
 import { read } from "../ui/calls.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
 import { useChange, type Change } from "../ui/change.ts";

@@ -8,7 +8,7 @@ import Header from "@cloudscape-design/components/header";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useEffect, useEffectEvent, useState, type ReactNode } from "react";
 import { isSameValue } from "../../contract/undo/values.ts";
-import { useBatchEffect } from "../environment/effect.tsx";
+import { useBatchEffect } from "../effects/effect.tsx";
 import { codeOf, queryClient } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";

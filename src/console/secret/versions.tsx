@@ -7,7 +7,7 @@ import Modal from "@cloudscape-design/components/modal";
 import { useState, type ReactNode } from "react";
 import { shortId } from "../activity/entry.tsx";
 import type { ResponseOf } from "../api.ts";
-import { useBatchEffect } from "../environment/effect.tsx";
+import { useBatchEffect } from "../effects/effect.tsx";
 import { useCall, usePaged } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";

@@ -3,7 +3,7 @@ import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import { useState, type ReactNode } from "react";
-import { useBatchEffect } from "../environment/effect.tsx";
+import { useBatchEffect } from "../effects/effect.tsx";
 import { useCanAll, type Permission } from "../ui/can.ts";
 import { useChange } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";

@@ -5,7 +5,7 @@ import { lazy, Suspense, useState, type ReactNode } from "react";
 import { useNavigate, useSearchParams } from "react-router";
 import { CreateApplication } from "../environment/applications.tsx";
 import type { GridProps } from "../environment/grid.tsx";
-import { maxColumns } from "../environment/inside.ts";
+import { maxColumns } from "../folders/inside.ts";
 import { folderProblem } from "../environment/name-button.tsx";
 import { useWarnings } from "../grants/warnings.tsx";
 import { useCan } from "../ui/can.ts";

@@ -3,7 +3,6 @@ import Button from "@cloudscape-design/components/button";
 import Modal, { type ModalProps } from "@cloudscape-design/components/modal";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useEffect, useId, useRef, useState, type ReactNode } from "react";
-import type { ShownEffect } from "../environment/effect.tsx";
 import { TextField } from "./fields.tsx";
 import { Actions } from "./page.tsx";
 import { ErrorAlert } from "./states.tsx";
@@ -19,7 +18,7 @@ interface DialogProps {
   readonly change?: { readonly isPending: boolean; readonly error: Error | null };
   /** A failure that is not the error of `change`. */
   readonly failure?: ReactNode;
-  readonly effect?: ShownEffect;
+  readonly effect?: Readonly<Record<"view" | "question", ReactNode> & { isCleared: boolean }>;
   readonly size?: ModalProps.Size;
   readonly onConfirm: () => void;
   readonly onDismiss: () => void;

@@ -7,7 +7,7 @@ import type {
   VariableEffect,
 } from "../../generated/public-contract.ts";
 import { quotedCommand } from "../commands/remedy.ts";
-import { sharedFolderOf } from "../share-holders.ts";
+import { sharedFolderOf } from "../../base/share-holders.ts";
 import type { Share } from "./shares.ts";
 
 export interface EffectRow {

@@ -3,7 +3,7 @@
 import type { GrantDescription, OperationMethods } from "../../generated/public-contract.ts";
 import { commandLine } from "../commands/remedy.ts";
 import { pagesOf } from "../pages.ts";
-import { folderOfReaders, sharedFolderOf, shareHolder } from "../share-holders.ts";
+import { folderOfReaders, sharedFolderOf, shareHolder } from "../../base/share-holders.ts";
 import { definitionsOf, foldersWith, unless, type Change, type Reader } from "./defined.ts";
 import type { Definition } from "./definition.ts";
 

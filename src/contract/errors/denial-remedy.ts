@@ -1,7 +1,7 @@
 // The message of a denial is AWS's, which names actions and ARNs. People see first which grant they
 // lack and how to get it, from the error's fields.
 import { commandLine } from "../commands/remedy.ts";
-import { shareHolder } from "../share-holders.ts";
+import { shareHolder } from "../../base/share-holders.ts";
 import { accessErrors, decisionNote, policyKinds, requestAdvice, type Denial } from "./access.ts";
 
 export interface SplitDenial {

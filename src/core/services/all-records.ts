@@ -5,6 +5,8 @@ import type { OperationName } from "../../contract/operations.ts";
 import type { RecordTable } from "../storage/codecs/record-table.ts";
 import type { OperationCall } from "./operation-call.ts";
 import { openPosition, sealPosition } from "./page-token.ts";
+import { isShare, shareIdPrefix, type Share } from "./authorization/shares.ts";
+import { recordTables } from "../storage/codecs/record-tables.ts";
 
 /** `limit`: how many records are in memory together. */
 export async function* recordsOf(
@@ -106,4 +108,13 @@ async function* scan<Content>(
     after = found.length < range.limit ? undefined : found.at(-1)?.id;
     if (after === undefined) index += 1;
   }
+}
+
+/** Every share that is in force at that time. */
+export async function allShares(view: QueryView, now: number): Promise<readonly Share[]> {
+  const shares: Share[] = [];
+  for await (const [{ grants }] of contentsOf(view, recordTables.grants, shareIdPrefix)) {
+    shares.push(...grants.filter(isShare).filter(({ expiresAt = Infinity }) => expiresAt > now));
+  }
+  return shares;
 }

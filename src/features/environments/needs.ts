@@ -3,7 +3,7 @@
 import { definitionName } from "../../contract/environment/definition.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
-import { sharedFolderOf } from "../../contract/share-holders.ts";
+import { sharedFolderOf } from "../../base/share-holders.ts";
 import { sourcePrefix } from "../../core/access/grant-scope.ts";
 import type { Environments, Needs } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";

@@ -3,7 +3,7 @@ import { unmintedArn } from "../../base/arn.ts";
 import { epochMs } from "../../base/ids.ts";
 import { definitionName } from "../../contract/environment/definition.ts";
 import { folderOf } from "../../contract/references.ts";
-import { sharedFolderOf } from "../../contract/share-holders.ts";
+import { sharedFolderOf } from "../../base/share-holders.ts";
 import { rankOf, type GrantTerms } from "../../core/access/grant-policy.ts";
 import { contains, sourcePrefix, withoutExceptions } from "../../core/access/grant-scope.ts";
 import type { Principal } from "../../core/access/principal.ts";

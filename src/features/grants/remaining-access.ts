@@ -37,7 +37,7 @@ import { isInForce } from "./folders.ts";
 import { environmentsIn } from "./missing-sources.ts";
 import { remainingRules } from "./remaining-rules.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
-import { shareHolder } from "../../contract/share-holders.ts";
+import { shareHolder } from "../../base/share-holders.ts";
 
 export interface Revoked {
   readonly holder: string;

@@ -1,6 +1,6 @@
 // What differs when a grant is a share: its holder, its preconditions and its warnings.
 import { commandLine } from "../../contract/commands/remedy.ts";
-import { folderOfReaders, shareHolder } from "../../contract/share-holders.ts";
+import { folderOfReaders, shareHolder } from "../../base/share-holders.ts";
 import type { GrantTerms } from "../../core/access/grant-policy.ts";
 import {
   contains,

@@ -10,14 +10,13 @@ import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { keyRefsOf } from "../../core/secrets/versions.ts";
 import { accessRequirements } from "../../core/services/access/requirements.ts";
 import { invalid } from "../../core/services/access/provider-check.ts";
-import { allOf } from "../../core/services/all-records.ts";
+import { allOf, allShares } from "../../core/services/all-records.ts";
 import {
   byAddress,
   holderNamed,
   rulesFor,
 } from "../../core/services/authorization/grant-holders.ts";
 import { personNamed } from "../../core/services/authorization/persons.ts";
-import { allShares } from "../../core/services/authorization/shares.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { environmentNeeds } from "../../core/services/dispatch/requirements.ts";
 import { operationOf, simulatedRequest } from "../../core/services/dispatch/simulated-request.ts";

@@ -2,11 +2,11 @@
 // not honour a share, and would delete it after a failover.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { since } from "../../contract/feature-levels.ts";
-import { allShares } from "../../core/services/authorization/shares.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { identityHome } from "./identity-source.ts";
 import { requireKnown } from "./known-regions.ts";
 import { probe, reached, type RegionWire } from "./region-wire.ts";
+import { allShares } from "../../core/services/all-records.ts";
 
 export async function hasShares({ deps }: Pick<OperationCall, "deps">): Promise<boolean> {
   return (await allShares(deps.group.view, deps.clock.now())).length > 0;

@@ -20,7 +20,7 @@ import {
   shownPerson,
 } from "./persons.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
-import { folderOfReaders } from "../../../contract/share-holders.ts";
+import { folderOfReaders } from "../../../base/share-holders.ts";
 import { storedHolderOf } from "./shares.ts";
 
 /** In a rule's list of requesters: every person. */

@@ -48,7 +48,7 @@ import {
   storedHolderOf,
   type Share,
 } from "./shares.ts";
-import { shareHolder } from "../../../contract/share-holders.ts";
+import { shareHolder } from "../../../base/share-holders.ts";
 
 type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
 

@@ -1,6 +1,6 @@
 // A share is a grant to the readers of a folder. Authorization can only read records by ID, so one
 // record of the table `grants` holds the shares of all folders with the same first segment.
-import { shareHolder } from "../../../contract/share-holders.ts";
+import { shareHolder } from "../../../base/share-holders.ts";
 import type { Grant, GrantHolder } from "../../../generated/record-types.ts";
 import { rankOf, type GrantTerms } from "../../access/grant-policy.ts";
 import {
@@ -10,15 +10,12 @@ import {
   withoutExceptions,
 } from "../../access/grant-scope.ts";
 import { digestOf } from "../../crypto/digest.ts";
-import type { QueryView } from "../../machine/state-view.ts";
-import { recordTables } from "../../storage/codecs/record-tables.ts";
-import { contentsOf } from "../all-records.ts";
 
 export interface Share extends Grant {
   readonly readersOf: string;
 }
 
-const idPrefix = "readers/";
+export const shareIdPrefix = "readers/";
 
 export function isShare(grant: Grant): grant is Share {
   return grant.readersOf !== undefined;
@@ -31,7 +28,7 @@ export function firstSegment(folder: string): string {
 /** The holder under which the shares of this folder's readers are stored. */
 export function storedHolderOf(folder: string): GrantHolder {
   const name = shareHolder(firstSegment(folder));
-  return { name, id: idPrefix + digestOf(name).slice(0, 32) };
+  return { name, id: shareIdPrefix + digestOf(name).slice(0, 32) };
 }
 
 /** The name of a grant's holder, given the holder of its record. */
@@ -56,13 +53,4 @@ export function derivedFrom<Terms extends GrantTerms>(parent: Terms, share: Shar
     ),
     expiresAt: end === Infinity ? undefined : end,
   };
-}
-
-/** Every share that is in force at that time. */
-export async function allShares(view: QueryView, now: number): Promise<readonly Share[]> {
-  const shares: Share[] = [];
-  for await (const [{ grants }] of contentsOf(view, recordTables.grants, idPrefix)) {
-    shares.push(...grants.filter(isShare).filter(({ expiresAt = Infinity }) => expiresAt > now));
-  }
-  return shares;
 }

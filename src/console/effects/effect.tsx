@@ -13,7 +13,7 @@ import {
 import { folderOf } from "../../contract/references.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { call, type RequestOf } from "../api.ts";
-import { useShareOffer, type Offer } from "../grants/share-offer.tsx";
+import { useShareOffer, type Offer } from "./share-offer.tsx";
 import { codeOf } from "../ui/calls.ts";
 import { Secondary, Warning } from "../ui/text.tsx";
 

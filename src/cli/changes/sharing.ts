@@ -17,8 +17,8 @@ import type { MissingShare } from "../../generated/public-contract.ts";
 import { CommandFailure, firstRemedies, isCallError } from "../core/errors.ts";
 import { agrees, mayPrompt } from "../core/input.ts";
 import { printWarning } from "../core/output.ts";
-import type { Session } from "./session.ts";
-import { sharedFolderOf } from "../../contract/share-holders.ts";
+import { sharedFolderOf } from "../../base/share-holders.ts";
+import type { Subject } from "../../contract/environment/defined.ts";
 
 /** Each share costs a few calls. */
 const maxOffered = 20;
@@ -92,7 +92,7 @@ export async function shareMissing(
 
 /** Call it after the definition has changed to `after`, or has been deleted. */
 export async function offerToUnshare(
-  { client, home, definition }: Session,
+  { client, home, definition }: Subject & { readonly client: HoldfastClient },
   after: Definition | undefined,
   self: Command,
 ): Promise<void> {
@@ -110,7 +110,7 @@ export async function offerToUnshare(
 }
 
 /** Rethrows an error. A share also gives the writer the right that adding its source needs. */
-export function adviseShare({ home }: Session): (error: unknown) => never {
+export function adviseShare({ home }: Subject): (error: unknown) => never {
   return (error) => {
     const source = isCallError(error) ? error.denial?.needsOn : undefined;
     if (isCallError(error) && source !== undefined && !source.startsWith(home)) {
