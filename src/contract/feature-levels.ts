@@ -60,4 +60,6 @@ export const since = {
   proposalEnvironment: 17,
   /** The effect of a batch, whose reads the forwarding node must audit. */
   effects: 17,
+  /** One audit record for a repeated read of an environment, which every reader must expand. */
+  compactAudit: 17,
 } as const;

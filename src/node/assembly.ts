@@ -57,7 +57,7 @@ export async function startNode(
   const progress = new Progress();
   const { raft, attach } = await startRaft(context, progress.notify);
   // Opened after Raft, because the lock on the data directory also protects the audit trail.
-  const audit = await openNodeAudit({ ...context, entropy: systemEntropy });
+  const audit = await openNodeAudit({ ...context, raft, entropy: systemEntropy });
   const { keys, close: closeKeys } = await openKeyringService({
     ...context,
     group: raft,

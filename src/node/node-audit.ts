@@ -11,6 +11,7 @@ import type { TrailSigner } from "../core/audit/trail-signature.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
 import { certificatesIn } from "../core/crypto/certificate-text.ts";
+import { supports } from "../core/machine/feature-level.ts";
 import type { StateView } from "../core/machine/state-view.ts";
 import type { Log } from "../core/observability/log.ts";
 import type { NodeTrail, KeyringHolder } from "../core/services/deps.ts";
@@ -51,6 +52,7 @@ interface AuditedNode {
 interface NodeAuditDeps extends JobDeps {
   readonly configuration: Configuration;
   readonly certificates: Pick<NodeCertificates, "server" | "peer">;
+  readonly raft: { readonly view: StateView };
   readonly log: Log;
   readonly clock: Clock;
   readonly entropy: Entropy;
@@ -68,7 +70,16 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
   const events = new NodeEvents(report);
   report("StartNode");
   reportCertificates(deps, report);
-  const gate = new AuditGate({ region, account, clock, entropy, trail: trail ?? nowhere });
+  const isCompact = (): boolean =>
+    configuration.compactAudit === true && supports(deps.raft.view, "compactAudit");
+  const gate = new AuditGate({
+    region,
+    account,
+    clock,
+    entropy,
+    isCompact,
+    trail: trail ?? nowhere,
+  });
   return {
     gate,
     poll: (node, keys) => {

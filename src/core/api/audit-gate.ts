@@ -21,11 +21,13 @@ import {
   reportOf,
   requestEvent,
   sourceOf,
+  sourcesRead,
   type AuditedRequest,
   type EventDeps,
   type RequestOutcome,
   attemptsOf,
 } from "./audited-event.ts";
+import { compactEvents, FirstReads, fullEvents, type CompactableRead } from "./first-reads.ts";
 import { callerNetwork } from "./auth/client-address.ts";
 import { accessRequestIn } from "../services/authorization/authorization.ts";
 import type { ExpectedRead } from "../services/secrets/expected-read.ts";
@@ -33,6 +35,8 @@ import type { ExpectedRead } from "../services/secrets/expected-read.ts";
 export interface AuditGateDeps extends EventDeps {
   readonly trail: Pick<AuditTrail, "isWritable" | "record" | "recordFirst" | "miss">;
   readonly clock: Clock;
+  /** Whether a repeated read of an environment gets one record. By default it does not. */
+  readonly isCompact?: () => boolean;
 }
 
 /** The audit record of a call in progress. End it with either `succeeded` or `failed`. */
@@ -44,6 +48,11 @@ export interface CallRecord {
    * call ends in any other way, its record supersedes that one.
    */
   anticipate(predict: (caller: Caller) => ExpectedRead | undefined): void;
+  /**
+   * Returns how many reads the rate limit counts besides the call: none for a repeated read of an
+   * environment. Call it just before `succeeded`, which otherwise records every source.
+   */
+  countReads(): number;
   /** Rejects if the response must be withheld because its record is not on disk. */
   succeeded(response: object): Promise<void>;
   failed(error: unknown): Promise<void>;
@@ -79,6 +88,7 @@ export class AuditGate {
   readonly #deps: AuditGateDeps;
   readonly #perNetwork = new TokenBuckets(perNetwork);
   readonly #inTotal = new TokenBuckets(inTotal);
+  readonly #firstReads = new FirstReads();
   #dropped = 0;
   #readsInProgress = 0;
   #readsSinceBurst = Infinity;
@@ -184,16 +194,33 @@ export class AuditGate {
   }
 
   /** For `CallRecord`. */
+  findRead(request: AuditedRequest): CompactableRead | undefined {
+    const { isCompact, clock } = this.#deps;
+    const reads = sourcesRead(request);
+    if (!reads?.length || isCompact?.() !== true) return undefined;
+    return request.principal && this.#firstReads.find(request.principal, reads, clock.now());
+  }
+
+  /** For `CallRecord`. */
   recordSuccess(
     operation: PublicOperationName,
     request: AuditedRequest,
     response: object,
+    read: CompactableRead | undefined,
   ): Promise<void> {
     const events = respondedWith(request, response).map(([each, outcome]) =>
       requestEvent(this.#deps, each, outcome),
     );
+    const reads = sourcesRead(request);
+    if (reads !== undefined && events[0] !== undefined) {
+      const compact = read?.first && compactEvents(events[0], read.list);
+      const uuid = (): string => this.#deps.entropy.uuid();
+      events.splice(0, 1, ...(compact ?? fullEvents(events[0], reads, uuid)));
+    }
     if (!needsRecord(operation)) return this.#recordIfWritable(events);
     const recorded = this.#deps.trail.recordFirst(...events);
+    if (read?.first !== undefined) return recorded.then(() => read.first);
+    if (read !== undefined) this.#firstReads.remember(read, recorded);
     return operationKind(operation) === "write" ? recorded.catch(failCommittedWrite) : recorded;
   }
 
@@ -258,6 +285,7 @@ class PendingRecord implements CallRecord {
   #allowedBy: string | undefined;
   #isAnticipated = false;
   #early: EarlyRecord | undefined;
+  #read: CompactableRead | undefined;
 
   constructor(
     gate: AuditGate,
@@ -289,6 +317,11 @@ class PendingRecord implements CallRecord {
     this.#allowedBy = undefined;
   }
 
+  countReads(): number {
+    this.#read = this.#gate.findRead(this.#request);
+    return this.#read?.first === undefined ? (this.#request.subject?.reads?.length ?? 0) : 0;
+  }
+
   succeeded(response: Partial<ExpectedRead>): Promise<void> {
     if (this.#isAnticipated) this.#gate.endRead();
     const early = this.#early;
@@ -298,7 +331,8 @@ class PendingRecord implements CallRecord {
       early.expected.versionId === response.versionId &&
       early.allowedBy === this.#allowedBy;
     if (isAsRecorded) return early.durable;
-    return this.#gate.recordSuccess(this.#operation, this.#described(this.#allowedBy), response);
+    const request = this.#described(this.#allowedBy);
+    return this.#gate.recordSuccess(this.#operation, request, response, this.#read);
   }
 
   failed(error: unknown): Promise<void> {

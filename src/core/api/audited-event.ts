@@ -293,14 +293,27 @@ interface BatchError {
   readonly message?: string | undefined;
 }
 
+const environmentReads = new Set(["GetSecretValue", "BatchGetSecretValue", "GetEnvironment"]);
+
+/** The sources of the environments that a request read. Plans and reviews have none. */
+export function sourcesRead({ eventName = "", subject }: AuditedRequest): RequestSubject["reads"] {
+  return subject?.reads && environmentReads.has(eventName) ? subject.reads : undefined;
+}
+
 /**
- * An environment is no secret, so on either API its read is recorded as GetEnvironment, and each of
- * its sources as GetSecretValue.
+ * An environment is no secret, so on either API its read is recorded as GetEnvironment, and the
+ * gate adds its sources. Each version that a plan or review quotes is recorded as GetSecretValue.
  */
 export const respondedWith: typeof recordsOf = (request, response) => {
   const records = recordsOf(request, response);
   const { reads, environments = [] } = request.subject ?? {};
   if (reads === undefined) return records;
+  if (sourcesRead(request) !== undefined) {
+    return records.map(([each, outcome]) => {
+      const isEnvironment = environments.includes(outcome.secrets?.[0] ?? "");
+      return [isEnvironment ? { ...each, eventName: "GetEnvironment" } : each, outcome] as const;
+    });
+  }
   const one = {
     ...request,
     eventName: "GetSecretValue",
@@ -310,10 +323,7 @@ export const respondedWith: typeof recordsOf = (request, response) => {
   const { versionId: proposed, proposalId } =
     (response as ResponseOf<"GetProposal">).proposal ?? {};
   return [
-    ...records.map(([each, outcome]) => {
-      const isEnvironment = environments.includes(outcome.secrets?.[0] ?? "");
-      return [isEnvironment ? { ...each, eventName: "GetEnvironment" } : each, outcome] as const;
-    }),
+    ...records,
     ...reads.map((read) => {
       const each = { ...one, allowedBy: undefined, parameters: idOf(read.arn) };
       if (read.versionId !== proposed) return [each, reportOf(one, read)] as const;

@@ -348,7 +348,7 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
           record.anticipate((reader) => handlers.expectedRead(reader, draft));
         }
         response = await handlers.dispatcher.call(operation, record.caller, draft);
-        const reads = record.caller.subject?.reads?.length;
+        const reads = record.countReads();
         if (reads) this.#limitRate(shareOf(caller.principal), "GetSecretValue", reads);
       } catch (error) {
         await record.failed(error);

@@ -33,6 +33,8 @@ export interface AuditEvent {
   readonly readOnly: boolean;
   /** Present if the caller presented a client certificate. */
   readonly tlsDetails?: { readonly clientCertificate: string } | undefined;
+  /** The encoded `SourceList` of a compact record, which is written as the field `sources`. */
+  readonly sourcesJson?: string | undefined;
 }
 
 export type AuditFields = Readonly<Record<string, unknown>>;

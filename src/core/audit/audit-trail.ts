@@ -55,7 +55,8 @@ const lazyMs = 50;
 /** A disk that takes longer than this for one group is treated as failed. */
 const stuckMs = 4_000;
 const retryMs = 1_000;
-const usualLineBytes = 1_400;
+/** About how many bytes the chain adds to an event. */
+const chainBytes = 350;
 
 export class AuditTrail {
   readonly #deps: AuditTrailDeps;
@@ -258,7 +259,8 @@ export class AuditTrail {
 
   async #writeGroup(): Promise<void> {
     const group = this.#waiting.all();
-    const lines = new ChainedLines(this.#head, usualLineBytes * group.length);
+    const expectedBytes = group.reduce((sum, { text }) => sum + text.length + chainBytes, 0);
+    const lines = new ChainedLines(this.#head, expectedBytes);
     for (const { text, textAfter } of group) lines.add(textAfter?.(lines.head) ?? text);
     const { head, bytes } = lines;
     await this.#watched(() => this.#writer.append(bytes));

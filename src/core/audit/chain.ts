@@ -30,7 +30,9 @@ export function emptyChain(chainId: string): ChainHead {
 
 /** Serializes an event, without the chain fields that `ChainedLines.add` appends. */
 export function eventText(event: AuditEvent): string {
-  return JSON.stringify(event);
+  if (event.sourcesJson === undefined) return JSON.stringify(event);
+  const others = JSON.stringify({ ...event, sourcesJson: undefined });
+  return `${others.slice(0, -1)},"sources":${event.sourcesJson}}`;
 }
 
 const hashLabel = "holdfast/audit/v1";
@@ -46,7 +48,7 @@ const lineAt = hashLabel.length + noHash.length;
 const aroundBytes = 512;
 
 /** A shared scratch buffer for building and hashing a line. A longer line gets its own. */
-const usualRoom = Buffer.alloc(16 * 1024);
+const usualRoom = Buffer.alloc(192 * 1024);
 
 /**
  * Builds consecutive records of a chain. It works on bytes because every request produces a record,

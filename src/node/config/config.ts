@@ -154,6 +154,12 @@ export const configurationSchema = z.strictObject({
     })
     .prefault({})
     .describe("Raft timing."),
+  compactAudit: z
+    .boolean()
+    .optional()
+    .describe(
+      "Whether a repeated read of an environment writes one audit record, instead of one for each source. Off if unset; a new region sets it.",
+    ),
   maxFeatureLevel: wholeNumber({ from: 12, to: 1_000 })
     .optional()
     .describe(

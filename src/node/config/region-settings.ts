@@ -17,6 +17,7 @@ const scopes = {
   rotation: "copied",
   outbound: "copied",
   watch: "copied",
+  compactAudit: "copied",
   raft: "named",
   maxFeatureLevel: "named",
   tls: "named",

@@ -40,10 +40,14 @@ const reservedKeys = [
   ...["rootKeyFile", "administratorFile", "firstStartFile"],
 ];
 
-/** The stored identity and seal, with the current settings. Throws `ConfigurationError`. */
+/**
+ * The stored identity, seal and `compactAudit`, with the current settings. Throws
+ * `ConfigurationError`.
+ */
 export function autoConfiguration(stored: ConfigurationFile, order: AutoOrder): ConfigurationFile {
-  const { clusterId, region, account, nodeId, start, unseal } = stored;
-  const base = newConfiguration({ clusterId, region, account, nodeId, start, unseal });
+  const { clusterId, region, account, nodeId, start, unseal, compactAudit } = stored;
+  const kept = { clusterId, region, account, nodeId, start, unseal };
+  const base = newConfiguration({ ...kept, ...(compactAudit && { compactAudit }) });
   if (order.settings === undefined) return withFlags(base, order);
   const settings = readSettings(order.settings);
   checkConfiguration(order.settings, merged(withFlags(base, order), settings));

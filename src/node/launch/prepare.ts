@@ -227,6 +227,7 @@ async function founding(
       account,
       nodeId: numberedNodeId(region, 1),
       start: { kind: "found", until: new Date(Date.now() + foundWithinMs).toISOString() },
+      compactAudit: true,
       ...(order.isUnsealedManually && { unseal: [{ kind: "by_hand" }] }),
       ...(order.kind === "dev" && devSettings),
     }),
