@@ -21,13 +21,19 @@ import {
   reportOf,
   requestEvent,
   sourceOf,
-  sourcesRead,
   type AuditedRequest,
   type EventDeps,
   type RequestOutcome,
   attemptsOf,
 } from "./audited-event.ts";
-import { compactEvents, FirstReads, fullEvents, type CompactableRead } from "./first-reads.ts";
+import {
+  compactEvents,
+  environmentRecords,
+  FirstReads,
+  fullEvents,
+  sourcesRead,
+  type CompactableRead,
+} from "./first-reads.ts";
 import { callerNetwork } from "./auth/client-address.ts";
 import { accessRequestIn } from "../services/authorization/authorization.ts";
 import type { ExpectedRead } from "../services/secrets/expected-read.ts";
@@ -208,10 +214,9 @@ export class AuditGate {
     response: object,
     read: CompactableRead | undefined,
   ): Promise<void> {
-    const events = respondedWith(request, response).map(([each, outcome]) =>
-      requestEvent(this.#deps, each, outcome),
-    );
     const reads = sourcesRead(request);
+    const records = (reads === undefined ? respondedWith : environmentRecords)(request, response);
+    const events = records.map(([each, outcome]) => requestEvent(this.#deps, each, outcome));
     if (reads !== undefined && events[0] !== undefined) {
       const compact = read?.first && compactEvents(events[0], read.list);
       const uuid = (): string => this.#deps.entropy.uuid();

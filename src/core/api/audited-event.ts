@@ -293,27 +293,11 @@ interface BatchError {
   readonly message?: string | undefined;
 }
 
-const environmentReads = new Set(["GetSecretValue", "BatchGetSecretValue", "GetEnvironment"]);
-
-/** The sources of the environments that a request read. Plans and reviews have none. */
-export function sourcesRead({ eventName = "", subject }: AuditedRequest): RequestSubject["reads"] {
-  return subject?.reads && environmentReads.has(eventName) ? subject.reads : undefined;
-}
-
-/**
- * An environment is no secret, so on either API its read is recorded as GetEnvironment, and the
- * gate adds its sources. Each version that a plan or review quotes is recorded as GetSecretValue.
- */
+/** Each version that a plan or review quotes is recorded as GetSecretValue. */
 export const respondedWith: typeof recordsOf = (request, response) => {
   const records = recordsOf(request, response);
-  const { reads, environments = [] } = request.subject ?? {};
+  const reads = request.subject?.reads;
   if (reads === undefined) return records;
-  if (sourcesRead(request) !== undefined) {
-    return records.map(([each, outcome]) => {
-      const isEnvironment = environments.includes(outcome.secrets?.[0] ?? "");
-      return [isEnvironment ? { ...each, eventName: "GetEnvironment" } : each, outcome] as const;
-    });
-  }
   const one = {
     ...request,
     eventName: "GetSecretValue",
@@ -339,7 +323,7 @@ export const respondedWith: typeof recordsOf = (request, response) => {
 };
 
 /** One record, and for a batch one more for each secret, as in CloudTrail. */
-function recordsOf(
+export function recordsOf(
   request: AuditedRequest,
   response: object,
 ): readonly (readonly [AuditedRequest, RequestOutcome])[] {

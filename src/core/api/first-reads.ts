@@ -1,5 +1,5 @@
-// Remembers who has read which versions of an environment's sources in this hour, so that a repeat
-// needs only one audit record. A read that was forgotten is recorded in full again.
+// The audit records of a read of an environment. A node remembers who has read which versions in
+// this hour, so that a repeat needs only one record. A read that it forgot is recorded in full.
 import { hash } from "node:crypto";
 import { LruCache, maxCachedCallers } from "../../base/lru-cache.ts";
 import { personOf, type Principal } from "../access/principal.ts";
@@ -7,6 +7,7 @@ import type { AuditEvent } from "../audit/audit-event.ts";
 import { eventText } from "../audit/chain.ts";
 import { sourceEvent, type SourceList } from "../audit/source-records.ts";
 import type { RequestSubject } from "../services/authorization/caller.ts";
+import { recordsOf, type AuditedRequest } from "./audited-event.ts";
 import { fittingText } from "./audited-parameters.ts";
 
 type Reads = NonNullable<RequestSubject["reads"]>;
@@ -14,6 +15,20 @@ type Reads = NonNullable<RequestSubject["reads"]>;
 const hourMs = 3_600_000;
 /** With the fields that the chain adds, a compact record stays within 64 kB. */
 const maxEventBytes = 63_500;
+
+const environmentReads = new Set(["GetSecretValue", "BatchGetSecretValue", "GetEnvironment"]);
+
+/** The sources of the environments that a request read. Plans and reviews have none. */
+export function sourcesRead({ eventName = "", subject }: AuditedRequest): RequestSubject["reads"] {
+  return subject?.reads && environmentReads.has(eventName) ? subject.reads : undefined;
+}
+
+/** An environment is no secret, so on either API its read is recorded as GetEnvironment. */
+export const environmentRecords: typeof recordsOf = (request, response) =>
+  recordsOf(request, response).map(([each, outcome]) => {
+    const isEnvironment = request.subject?.environments?.includes(outcome.secrets?.[0] ?? "");
+    return [isEnvironment ? { ...each, eventName: "GetEnvironment" } : each, outcome];
+  });
 
 interface EncodedList {
   readonly json: string;

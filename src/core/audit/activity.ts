@@ -9,6 +9,7 @@ import {
 import { returnsValues } from "../../contract/environment/load.ts";
 import { folderOf } from "../../contract/references.ts";
 import type { AuditEvent, UserIdentity } from "./audit-event.ts";
+import { expandRecord } from "./source-records.ts";
 import { SupersededRecords } from "./superseded-records.ts";
 import { lastingOperations } from "../../contract/incidents/lasting-operations.ts";
 
@@ -56,7 +57,7 @@ export class ActivityCounter {
   /** False for a damaged line that may match. */
   add(line: string): boolean {
     try {
-      if (this.#needle.test(line)) this.#count(JSON.parse(line) as AuditEvent);
+      if (this.#needle.test(line)) for (const event of expandRecord(line)) this.#count(event);
       return true;
     } catch {
       return false;

@@ -8,10 +8,14 @@ import { SupersededRecords } from "./superseded-records.ts";
 import { ActivityCounter, type ActivityFilter } from "./activity.ts";
 import type { AuditEvent } from "./audit-event.ts";
 import { recordLines } from "./chain.ts";
+import { expandRecord, mayListSources } from "./source-records.ts";
 import { filesOfNode, parseTrailFileName, trailFileName } from "./trail-files.ts";
 
-/** What is left to scan: the first `offset` bytes of a file, and all earlier files. */
-export type TrailCursor = readonly [file: number, offset: number];
+/**
+ * What is left to scan: the first `offset` bytes of a file, and all earlier files. If a page ended
+ * inside the compact record before `offset`, `done` counts its matches on earlier pages.
+ */
+export type TrailCursor = readonly [file: number, offset: number, done?: number];
 
 export interface TrailScan {
   readonly filter: AuditFilter;
@@ -66,8 +70,9 @@ export async function scanTrail(
     for (const line of newestFirst(chunk)) {
       ({ time } = line);
       if (time < oldest) return { found: page.found };
-      if (page.offer(line) === "full") {
-        return { found: page.found, rest: { cursor: line.cursor, time, why: "full" } };
+      const next = page.offer(line);
+      if (next !== undefined) {
+        return { found: page.found, rest: { cursor: next, time, why: "full" } };
       }
     }
     cursor = chunk.start;
@@ -163,39 +168,54 @@ class Page {
   /** What the line of a matching record contains. Most lines then need no parsing. */
   readonly #needles: readonly string[];
   readonly #action: string | undefined;
+  readonly #from: TrailCursor | undefined;
   #bytes = 0;
 
-  constructor({ filter, maxRecords }: TrailScan) {
+  constructor({ filter, from, maxRecords }: TrailScan) {
     const { principal, secret, secretName, action, outcome = "success" } = filter;
     this.#maxRecords = maxRecords;
     this.#matches = auditMatcher(filter);
     this.#action = action && plainAction(action);
-    this.#needles = [principal, secret, secretName, outcome === "success" ? undefined : "errorCode"]
+    this.#from = from;
+    // A compact record splits each ARN after its last colon.
+    const ending = secret?.split(":").at(-1);
+    this.#needles = [principal, ending, secretName, outcome === "success" ? undefined : "errorCode"]
       .filter((text) => text !== undefined)
       .map((text) => JSON.stringify(text).slice(1, -1));
   }
 
-  /** Keeps the line if it matches. `full`: it matches, and belongs to the next page. */
-  offer(line: FoundLine): "full" | undefined {
-    if (!this.#isMatch(line.text)) return undefined;
-    this.#bytes += Buffer.byteLength(line.text);
-    if (this.found.length === this.#maxRecords || this.#bytes > maxPageBytes) return "full";
-    this.found.push(line);
+  /** Keeps the line's matching records. Returns the cursor of the first that does not fit. */
+  offer(line: FoundLine): TrailCursor | undefined {
+    const [file, end] = line.cursor;
+    const [fromFile, fromEnd, done = 0] = this.#from ?? [];
+    const records = this.#matchesIn(line.text);
+    for (let at = file === fromFile && end === fromEnd ? done : 0; at < records.length; at += 1) {
+      const text = records[at] ?? "";
+      const cursor: TrailCursor = at === 0 ? line.cursor : [file, end, at];
+      this.#bytes += Buffer.byteLength(text);
+      if (this.found.length === this.#maxRecords || this.#bytes > maxPageBytes) return cursor;
+      this.found.push({ time: line.time, text, cursor });
+    }
     return undefined;
   }
 
-  #isMatch(text: string): boolean {
-    if (!this.#needles.every((needle) => text.includes(needle))) return false;
+  /** Returns the JSON of each matching record, the newest first. */
+  #matchesIn(text: string): readonly string[] {
+    if (!this.#needles.every((needle) => text.includes(needle))) return [];
     if (this.#action !== undefined) {
       const name = /"eventName":"(\w*)"/.exec(text)?.[1];
-      if (name?.toLowerCase() !== this.#action) return false;
+      const maySourceMatch = this.#action === "getsecretvalue" && mayListSources(text);
+      if (name?.toLowerCase() !== this.#action && !maySourceMatch) return [];
     }
     try {
-      const event = JSON.parse(text) as AuditEvent;
-      return this.#matches(event) && !this.superseded.has(event);
+      const events = expandRecord(text);
+      return events
+        .filter((event) => this.#matches(event) && !this.superseded.has(event))
+        .map((event) => (events.length === 1 ? text : JSON.stringify(event)))
+        .reverse();
     } catch {
       // A damaged record is for `audit verify` to report.
-      return false;
+      return [];
     }
   }
 }

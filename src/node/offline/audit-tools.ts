@@ -5,6 +5,7 @@ import { join, basename, dirname, resolve } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { AuditEvent } from "../../core/audit/audit-event.ts";
 import { recordLines } from "../../core/audit/chain.ts";
+import { expandRecord } from "../../core/audit/source-records.ts";
 import { SupersededRecords } from "../../core/audit/superseded-records.ts";
 import { auditMatcher, eventLine, plainAction } from "../../contract/audit-search.ts";
 import type {
@@ -36,17 +37,20 @@ export async function searchAudit(order: SearchAuditOrder): Promise<Report> {
     missing.push(error.message);
     return new Uint8Array();
   };
-  let found: readonly FoundEvent[] = [];
+  let found: FoundEvent[] = [];
   let count = 0;
   const actions = new Set<string>();
   using progress = showProgress("Searching files", files.length);
   const superseded = new SupersededRecords();
   for await (const bytes of superseded.readAhead(files, (file) => file.read().catch(skip))) {
-    const events = [...eventsIn(bytes)];
-    for (const { eventName } of events) actions.add(eventName);
-    const matching = events.filter((event) => isWanted(event) && !superseded.has(event));
-    count += matching.length;
-    found = newest([...found, ...matching], order.limit);
+    for (const event of eventsIn(bytes)) {
+      actions.add(event.eventName);
+      if (!isWanted(event) || superseded.has(event)) continue;
+      count += 1;
+      // One file of compact records can expand to a million events.
+      if (found.push(event) > 2 * order.limit) found = newest(found, order.limit);
+    }
+    found = newest(found, order.limit);
     progress.advance();
   }
   if (order.action !== undefined) warnIfAbsent(order.action, actions);
@@ -70,18 +74,18 @@ function warnIfAbsent(action: string, present: ReadonlySet<string>): void {
   printErr(`Warning: no record has the action ${action}. Did you mean ${closest}?\n`);
 }
 
-/** Skips lines that are not JSON; `audit verify` reports them. */
+/** Skips damaged lines; `audit verify` reports them. */
 function* eventsIn(file: Uint8Array): Generator<FoundEvent> {
   for (const { text } of recordLines(file)) {
     try {
-      yield JSON.parse(text) as FoundEvent;
+      yield* expandRecord(text) as readonly FoundEvent[];
     } catch (error) {
-      if (!(error instanceof SyntaxError)) throw error;
+      if (!(error instanceof SyntaxError || error instanceof TypeError)) throw error;
     }
   }
 }
 
-function newest(events: readonly FoundEvent[], limit: number): readonly FoundEvent[] {
+function newest(events: readonly FoundEvent[], limit: number): FoundEvent[] {
   const inOrder = [...events].sort((one, other) => compare(one.eventTime, other.eventTime));
   return inOrder.slice(Math.max(0, inOrder.length - limit));
 }

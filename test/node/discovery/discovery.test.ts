@@ -318,6 +318,7 @@ describe("the flags of server auto", () => {
       clusterId: "c",
       nodeId: "n7",
       backup: { to: "/old" },
+      compactAudit: true,
     });
     const withSettings = (text: string) =>
       autoConfiguration(stored, order({ settings: file("settings", text) }));
@@ -325,6 +326,8 @@ describe("the flags of server auto", () => {
     const { nodeId: id, audit, backup } = withSettings('{"audit":{"stdout":true}}');
 
     assert.deepEqual([id, audit, backup], ["n7", { directory: "audit", stdout: true }, undefined]);
+    assert.equal(withSettings("{}").compactAudit, true);
+    assert.equal(withSettings('{"compactAudit":false}').compactAudit, false);
     assert.throws(() => withSettings('{"nodeId":"n1"}'), /sets nodeId/);
     assert.throws(() => withSettings('{"limit":{}}'), /settings: the file has an unknown key/);
     assert.throws(() => withSettings("{"), /Cannot read --settings/);
