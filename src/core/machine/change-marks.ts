@@ -8,6 +8,9 @@ import type { RowChange } from "./state-view.ts";
 const slots = 65_536;
 const slash = 47;
 
+/** A region writes these whenever it receives a replica's change. No cached read depends on them. */
+const progressTables: ReadonlySet<string> = new Set(["region-announcement", "region-cursor"]);
+
 /** One step of FNV-1a. */
 function mixed(hash: number, code: number): number {
   return Math.imul(hash ^ code, 16_777_619);
@@ -48,7 +51,7 @@ export class ChangeMarks {
     else if (change.row === "record") {
       const { table, id } = change.place;
       if (table === purgedTable) this.#noteName(id);
-      else if (!isJournal(table)) this.noteAll();
+      else if (!isJournal(table) && !progressTables.has(table)) this.noteAll();
     } else if (
       change.row === "keyring" ||
       change.row === "member" ||

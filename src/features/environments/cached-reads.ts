@@ -7,7 +7,7 @@ import type { Authorize } from "../../core/services/authorization/authorization.
 import type { RequestSubject } from "../../core/services/authorization/caller.ts";
 import { effectivePolicies } from "../../core/services/authorization/effective-policies.ts";
 import { callerKeysOf } from "../../core/services/authorization/evaluation.ts";
-import type { ServiceDeps } from "../../core/services/deps.ts";
+import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
 import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
 import { Admission } from "./admission.ts";
 import { ReadCache, type Validity } from "./read-cache.ts";
@@ -110,10 +110,24 @@ async function cachedSnapshot(
   const known = cache.get(call, key);
   if (known?.snapshot) return { ...known, snapshot: known.snapshot };
   const mark = call.deps.group.view.changes.mark();
-  const snapshot = await takeSnapshot(call, target);
+  const snapshot = await takeSnapshot(detached(call), target);
   const sources = [...snapshot.folders.map(({ prefix }) => prefix), ...snapshot.used.keys()];
   cache.set(call, key, { mark, sources }, { snapshot });
   return { mark, sources, snapshot };
+}
+
+/** A snapshot retains its call, and a caller's callbacks would retain its connection. */
+function detached({
+  deps,
+  caller: { principal, requestId, deadlineMs },
+}: OperationCall): OperationCall {
+  return {
+    deps,
+    caller: { principal, requestId, deadlineMs },
+    get keyring() {
+      return requireKeyring(deps.keys);
+    },
+  };
 }
 
 function targetKey({ caller }: OperationCall, target: Target): string {
