@@ -8,6 +8,7 @@ import { chartOf } from "./benchmark/chart.ts";
 import { measureCommands } from "./benchmark/commands.ts";
 import { conditionsOf } from "./benchmark/conditions.ts";
 import { Contest, type RunResult } from "./benchmark/contest.ts";
+import { measureEnvironmentLoads } from "./benchmark/environment-loads.ts";
 import { measureEnvironments } from "./benchmark/environments.ts";
 import { measureFailover } from "./benchmark/failover.ts";
 import { parseFlags, usage, type Flags } from "./benchmark/flags.ts";
@@ -78,6 +79,11 @@ async function main(words: readonly string[]): Promise<number> {
   if (flags.against !== undefined) {
     console.log(`${describeConditions(conditionsOf(process.cwd()))}\n`);
     console.log(`\n${await measureAgainst(flags.against, means)}`);
+    return 0;
+  }
+  if (flags.only !== undefined) {
+    console.log(`${describeConditions(conditionsOf(process.cwd()))}\n`);
+    console.log(`\n${describeGoals(await measureEnvironmentLoads(flags.only, means))}`);
     return 0;
   }
 

@@ -17,7 +17,7 @@ export const ampleLimits: NonNullable<ConfigurationFile["limits"]> = {
 export type NodeSettings = Partial<
   Pick<
     ConfigurationFile,
-    "audit" | "backup" | "limits" | "grpcServer" | "console" | "maxFeatureLevel"
+    "audit" | "compactAudit" | "backup" | "limits" | "grpcServer" | "console" | "maxFeatureLevel"
   >
 >;
 

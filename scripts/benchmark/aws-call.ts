@@ -17,6 +17,8 @@ export interface AwsAccess {
   readonly secretAccessKey: string;
   /** Only for a role session. */
   readonly sessionToken?: string;
+  /** The address from which HTTPS connections are made. */
+  readonly localAddress?: string;
 }
 
 /** The signing input shared by all calls of one operation within the same second. */
@@ -38,7 +40,7 @@ export class AwsCaller {
   #key: { readonly day: string; readonly bytes: Uint8Array } | undefined;
 
   constructor(endpoint: string, timeoutMs: number, access: AwsAccess) {
-    this.#pool = new HttpsPool(endpoint, timeoutMs, access.ca);
+    this.#pool = new HttpsPool(endpoint, timeoutMs, access.ca, access.localAddress);
     this.#access = access;
   }
 

@@ -2,7 +2,11 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ampleLimits, giveAmpleLimits } from "../../cluster/local/ample-limits.ts";
+import {
+  ampleLimits,
+  giveAmpleLimits,
+  type NodeSettings,
+} from "../../cluster/local/ample-limits.ts";
 import { readClusterFile, type ClusterNode } from "../../cluster/local/cluster-file.ts";
 import { LocalFleet } from "../../cluster/local/local-fleet.ts";
 import { nodePlaces, placesOf, regionPlaces, type PemPaths } from "../../cluster/local/places.ts";
@@ -35,6 +39,7 @@ const currentBuild: Build = {
 export interface RegionOptions {
   readonly build?: Build;
   readonly frontEnd?: GrpcServer;
+  readonly settings?: NodeSettings;
   readonly nodesPerRegion?: number;
   /** The first is the one that is measured. */
   readonly regions?: readonly string[];
@@ -66,6 +71,7 @@ export class BenchRegion implements Subject, AsyncDisposable {
   static async open({
     build = currentBuild,
     frontEnd = defaultGrpcServer,
+    settings,
     nodesPerRegion = 3,
     regions = [regionName],
   }: RegionOptions = {}): Promise<BenchRegion> {
@@ -73,7 +79,7 @@ export class BenchRegion implements Subject, AsyncDisposable {
     const shape = { regions, nodesPerRegion };
     const quotas = { versionsPerSecret, secretsPerRegion: 10_000_000 };
     const limits = { ...build.limits, quotas };
-    giveAmpleLimits(home, { limits, grpcServer: frontEnd });
+    giveAmpleLimits(home, { ...settings, limits, grpcServer: frontEnd });
     const cluster = await build.LocalFleet.launch({ home, shape });
     const region = new BenchRegion(home, cluster);
     await cluster.waitReady();

@@ -69,7 +69,7 @@ const vaultPools = new Map<string, HttpsPool>();
 export function callerOf(endpoint: string, order: LoadOrder): Caller {
   const { access, face, secrets, timeoutMs } = order;
   const { ca, token, certificate } = access;
-  const key = [endpoint, timeoutMs, ca, token].join(" ");
+  const key = [endpoint, timeoutMs, ca, token, access.localAddress].join(" ");
   const over = (own: GrpcAccess, methods: Methods): Caller =>
     grpcCaller(
       kept(grpcClients, key, () => new LeanGrpc(endpoint, timeoutMs, own)),
@@ -91,7 +91,7 @@ export function callerOf(endpoint: string, order: LoadOrder): Caller {
       );
     case "vault":
       return vaultCaller(
-        kept(vaultPools, key, () => new HttpsPool(endpoint, timeoutMs, ca)),
+        kept(vaultPools, key, () => new HttpsPool(endpoint, timeoutMs, ca, access.localAddress)),
         order,
       );
   }
@@ -112,9 +112,9 @@ function grpcCaller(client: LeanGrpc, methods: Methods): Caller {
   };
 }
 
-function awsCaller(client: AwsCaller, { isFresh }: LoadOrder): Caller {
+function awsCaller(client: AwsCaller, { isFresh, folder }: LoadOrder): Caller {
   return async (operation, secret) => {
-    const id = `"SecretId":"${secretName(secret)}"`;
+    const id = `"SecretId":"${folder ?? secretName(secret)}"`;
     if (operation === "get") {
       return failureOf(await client.call("GetSecretValue", `{${id}}`, isFresh), valueBytes);
     }
@@ -123,11 +123,11 @@ function awsCaller(client: AwsCaller, { isFresh }: LoadOrder): Caller {
   };
 }
 
-function vaultCaller(pool: HttpsPool, { access, isFresh }: LoadOrder): Caller {
+function vaultCaller(pool: HttpsPool, { access, isFresh, folder }: LoadOrder): Caller {
   const head = `HTTP/1.1\r\nhost: ${pool.host}\r\nx-vault-token: ${access.vaultToken}\r\n`;
   const body = `{"data":{"value":"${value}"}}`;
   return async (operation, secret) => {
-    const rest = `/v1/secret/data/${secretName(secret)} ${head}`;
+    const rest = `/v1/secret/data/${folder?.slice(0, -1) ?? secretName(secret)} ${head}`;
     if (operation === "get") {
       return failureOf(await pool.call(`GET ${rest}\r\n`, isFresh), valueBytes);
     }

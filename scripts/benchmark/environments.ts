@@ -52,6 +52,10 @@ const loads: readonly Load[] = [
   })),
 ];
 
+export function variableValue(at: number): string {
+  return `the-value-of-${at}`.padEnd(32, "-");
+}
+
 /** Defines `bench/ofSIZE/`, or with `offline` `bench/keptSIZE/`. It inherits half its variables. */
 export async function defineEnvironment(
   client: HoldfastClient,
@@ -63,7 +67,7 @@ export async function defineEnvironment(
   const changes = Array.from({ length: size }, (_, at) => ({
     name: `${at < size / 2 ? own : base}S${at}`,
     action: "create",
-    versions: [{ secretString: `the-value-of-${at}` }],
+    versions: [{ secretString: variableValue(at) }],
   }));
   while (changes.length > 0) await client.changeSecrets({ changes: changes.splice(0, 500) });
   await client.createSecret({

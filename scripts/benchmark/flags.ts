@@ -6,8 +6,9 @@ import {
   grpcServers,
   type GrpcServer,
 } from "../../src/core/transport/grpc/server.ts";
-import { costLoads, type Comparison, type CostLoad } from "./against.ts";
+import { costLoads, type Comparison } from "./against.ts";
 import { resolveCommit } from "./commit-build.ts";
+import { environmentLoads, type EnvironmentLoad } from "./environment-loads.ts";
 import type { BenchmarkResult } from "./report.ts";
 
 export const usage = `Usage: npm run bench -- [options]
@@ -16,7 +17,8 @@ Starts a region of three nodes, measures it, and prints a table and its conditio
 Where Vault and etcd are installed, three nodes of each take turns with ours.
 
   --quick         about a minute, instead of about thirty
-  --vault         only the runs against Vault, in about five minutes
+  --vault         only the runs against Vault, in about eight minutes
+    --only REGEX  only the environment loads whose names match, such as env or env-cpu
   --front-end F   serves gRPC with F: grpc-js, or lean
   --json FILE     also writes the results as JSON
   --chart FILE    draws them as an SVG chart
@@ -77,6 +79,8 @@ export interface Flags {
   /** The earlier result to compare with. */
   readonly before: BenchmarkResult | undefined;
   readonly against: Comparison | undefined;
+  /** The loads that `--vault --only` selects. */
+  readonly only: readonly EnvironmentLoad[] | undefined;
   readonly instead: { readonly what: (typeof others)[number]; readonly count: number } | undefined;
 }
 
@@ -129,9 +133,13 @@ export function parseFlags(words: readonly string[]): Flags {
         ? undefined
         : {
             commit: resolveCommit(values.against),
-            loads: loadsOf(values.only),
+            loads: loadsOf(costLoads, values.only),
             minutes: countOf(values.minutes),
           },
+    only:
+      values.vault === true && values.only !== ""
+        ? loadsOf(environmentLoads, values.only)
+        : undefined,
     instead: what && { what, count: countOf(values[what] ?? "") },
   };
 }
@@ -142,10 +150,13 @@ function frontEndOf(word: string): GrpcServer {
   throw new Error(`${word} is no front-end: there are ${grpcServers.join(" and ")}.`);
 }
 
-function loadsOf(pattern: string): readonly CostLoad[] {
-  const loads = costLoads.filter(({ name }) => new RegExp(pattern).test(name));
+function loadsOf<Load extends { readonly name: string }>(
+  all: readonly Load[],
+  pattern: string,
+): readonly Load[] {
+  const loads = all.filter(({ name }) => new RegExp(pattern).test(name));
   if (loads.length > 0) return loads;
-  const names = costLoads.map(({ name }) => name).join(", ");
+  const names = all.map(({ name }) => name).join(", ");
   throw new Error(`No load matches ${pattern}. The loads are ${names}.`);
 }
 

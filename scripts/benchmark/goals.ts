@@ -1,4 +1,4 @@
-// The performance targets. Each is a ratio within one run, so no machine makes them easier.
+// The performance targets. Most are ratios within one run, so no machine makes them easier.
 
 export interface Goal {
   readonly what: string;
@@ -19,6 +19,16 @@ export const goals = {
   oneWrite: more("writes, one at a time : Vault", 1),
   memory: less("memory of leader and supervisor after those loads : Vault", 1.2),
   rush: more("reads of clients that start at once : Vault", 1),
+  environment30: more("reads of 30 variables : Vault", 2),
+  environment100: more("reads of 100 variables : Vault", 2),
+  amidChanges: more("reads of 100 variables amid other changes : without them", 0.8),
+  repeatedView: less("CPU time of run's read of 100 variables : one secret's", 10),
+  firstView: less("CPU time of the first such read after a change : one secret's", 40),
+  fleetServed: more("sessions served in a fleet's restart : all 2,000", 1),
+  fleetSeconds: less("seconds that the fleet's restart takes", 30),
+  bystanderSeconds: less("seconds that another caller's read waits meanwhile", 1),
+  auditKilobytes: less("kB of audit log for a repeated read of 100 variables", 10),
+  environmentMemory: less("memory of the leader after the environment loads : Vault", 1.2),
   readsOnLeader: more("gRPC reads on the leader : etcd", 1),
   readsOnAll: more("gRPC reads on all nodes : etcd", 1),
   certifiedReads: more("gRPC reads : etcd with client certificates", 1),

@@ -11,17 +11,22 @@ export interface HttpResponse {
 interface ReadHead extends HttpResponse {
   /** Whether the server closes the connection after it. */
   readonly isLast: boolean;
+  /** Vault sends a large body in chunks. Its `bodyBytes` is 0 until the last one. */
+  readonly isChunked: boolean;
 }
 
 interface HttpsOptions {
   readonly host: string;
   readonly port: number;
+  readonly localAddress: string | undefined;
   readonly secureContext: SecureContext;
   /** The connection is closed after this long without data from the server. */
   readonly timeoutMs: number;
 }
 
 const endOfHead = "\r\n\r\n";
+/** No JSON text from a server contains these bytes. */
+const lastChunk = "\r\n0\r\n\r\n";
 
 /** As many connections to one endpoint as there are requests in flight. */
 export class HttpsPool {
@@ -30,12 +35,12 @@ export class HttpsPool {
   readonly #options: HttpsOptions;
   readonly #free: HttpsConnection[] = [];
 
-  constructor(endpoint: string, timeoutMs: number, ca: string) {
+  constructor(endpoint: string, timeoutMs: number, ca: string, localAddress?: string) {
     const { host, hostname, port } = new URL(endpoint);
     // OpenSSL's default, fixed because a host's configuration may prefer a much slower curve.
     const secureContext = createSecureContext({ ca, ecdhCurve: "X25519" });
     this.host = host;
-    this.#options = { host: hostname, port: Number(port), secureContext, timeoutMs };
+    this.#options = { host: hostname, port: Number(port), localAddress, secureContext, timeoutMs };
   }
 
   /** `isFresh`: use a new connection with a full handshake, as a new process would. */
@@ -61,6 +66,7 @@ class HttpsConnection {
   #start = "";
   #head: ReadHead | undefined;
   #missingBytes = 0;
+  #tail = "";
   isOpen = true;
 
   constructor({ timeoutMs, ...options }: HttpsOptions) {
@@ -104,8 +110,14 @@ class HttpsConnection {
       this.#missingBytes = this.#head.bodyBytes - (this.#start.length - end - endOfHead.length);
       this.#start = "";
     }
-    if (this.#missingBytes > 0) return;
-    const response = this.#head;
+    let response = this.#head;
+    if (response.isChunked) {
+      this.#tail = (this.#tail + bytes.subarray(-lastChunk.length).toString("latin1")).slice(
+        -lastChunk.length,
+      );
+      if (this.#tail !== lastChunk) return;
+      response = { ...response, bodyBytes: -this.#missingBytes };
+    } else if (this.#missingBytes > 0) return;
     this.#head = undefined;
     if (response.isLast) this.isOpen = false;
     this.#settle(response);
@@ -118,13 +130,15 @@ class HttpsConnection {
   }
 }
 
-/** Parses the response headers. Throws if there is no Content-Length. */
+/** Parses the response headers. Throws if they do not tell where the body ends. */
 function readHead(head: string): ReadHead {
-  const length = /\r\ncontent-length: (\d+)/i.exec(head)?.[1];
+  const isChunked = /\r\ntransfer-encoding: chunked/i.test(head);
+  const length = isChunked ? "0" : /\r\ncontent-length: (\d+)/i.exec(head)?.[1];
   if (length === undefined) throw new Error(`An answer has no length: ${head}`);
   return {
     status: Number(head.slice("HTTP/1.1 ".length, "HTTP/1.1 200".length)),
     bodyBytes: Number(length),
+    isChunked,
     isLast: /\r\nconnection: close/i.test(head),
   };
 }

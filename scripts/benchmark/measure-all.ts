@@ -7,6 +7,7 @@ import { measureCatchUps } from "./catch-up.ts";
 import { conditionsOf } from "./conditions.ts";
 import { Contest, type Pace, type RunResult, type WarmUp } from "./contest.ts";
 import { EchoFloor } from "./echo-floor.ts";
+import { environmentLoads, measureEnvironmentLoads } from "./environment-loads.ts";
 import { EtcdRegion } from "./etcd-region.ts";
 import { measureFailover, type Failure } from "./failover.ts";
 import type { Flags } from "./flags.ts";
@@ -59,7 +60,12 @@ const scales: Readonly<Record<Flags["length"], Scale>> = {
 const besides = { listed: 100_000, behind: 100_000, unread: 100_000, clients: 2_000 } as const;
 
 export async function measureAll(length: Flags["length"], means: Means): Promise<BenchmarkResult> {
-  const measured = await measureRuns(length, means);
+  const ofRuns = await measureRuns(length, means);
+  if (length === "quick") return ofRuns;
+  const measured = {
+    ...ofRuns,
+    environments: await measureEnvironmentLoads(environmentLoads, means),
+  };
   if (length !== "full") return measured;
   const afterOutage = {
     ...(await measureFirstReads(besides.unread, means)),

@@ -34,6 +34,8 @@ export interface LoadOrder {
   readonly perSecond?: number | undefined;
   /** The range of secrets that this worker creates in order, or picks from to read and write. */
   readonly secrets: { readonly first: number; readonly count: number };
+  /** HTTPS calls read this environment instead. In Vault, it is one secret. */
+  readonly folder?: string;
   /** Each secret is read once, in order. */
   readonly isEachOnce?: boolean;
   /** Each call opens a new TLS connection. */

@@ -25,6 +25,7 @@ export function reachedIn(result: BenchmarkResult): Reached {
   const caughtUp = (name: string): number | undefined => catchUps?.followers[name]?.tookMs;
   return {
     ...afterOutage,
+    ...result.environments,
     signedReads: against(signedRuns.reads.name, "vault"),
     oneRead: against(signedRuns.oneRead.name, "vault"),
     freshReads: against(signedRuns.freshReads.name, "vault"),

@@ -32,6 +32,7 @@ export interface BenchmarkResult {
   /** Of the process that `holdfast server` keeps beside a node. Measured only beside Vault. */
   readonly supervisorMemory?: number | undefined;
   readonly afterOutage?: Reached;
+  readonly environments?: Reached;
   readonly catchUps?: CatchUps;
   readonly listing?: Listing;
 }

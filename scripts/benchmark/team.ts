@@ -92,9 +92,10 @@ async function addTeam(client: HoldfastClient, shares = 0): Promise<string[]> {
 export async function inParallel(
   count: number,
   work: (at: number) => Promise<unknown>,
+  concurrency = 64,
 ): Promise<void> {
   let next = 0;
-  const workers = Array.from({ length: 64 }, async () => {
+  const workers = Array.from({ length: concurrency }, async () => {
     for (let at = next++; at < count; at = next++) await work(at);
   });
   await Promise.all(workers);

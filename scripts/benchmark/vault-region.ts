@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { findFreePorts } from "../../cluster/local/free-ports.ts";
 import type { BenchRegion } from "./bench-region.ts";
+import type { Access } from "./orders.ts";
 import { hasEnded, kill, until, type Subject, type SubjectNode } from "./subject.ts";
 
 interface VaultNode {
@@ -27,14 +28,14 @@ const policy = 'path "secret/data/bench/*" { capabilities = ["create", "read", "
 export class VaultRegion implements Subject, AsyncDisposable {
   readonly name = "vault";
   readonly face = "vault";
+  readonly access: Access;
   readonly #nodes: readonly VaultNode[];
-  readonly #ca: string;
   #rootToken = "";
   #unsealKey = "";
 
-  private constructor(nodes: readonly VaultNode[], ca: string) {
+  private constructor(nodes: readonly VaultNode[], access: Access) {
     this.#nodes = nodes;
-    this.#ca = ca;
+    this.access = access;
   }
 
   /** Undefined if Vault is not installed. Puts the clients' token into the region's `access`. */
@@ -52,7 +53,7 @@ export class VaultRegion implements Subject, AsyncDisposable {
         ]),
       );
     }
-    const vault = new VaultRegion(nodes, region.access.ca);
+    const vault = new VaultRegion(nodes, region.access);
     try {
       await vault.#form();
       region.access.vaultToken = await vault.#configure(join(region.home, "vault/audit.log"));
@@ -108,7 +109,7 @@ export class VaultRegion implements Subject, AsyncDisposable {
     this.#rootToken = keys["root_token"] as string;
     await this.#unseal(first);
     await until("Vault has an active node", () => this.leader().then(Boolean, () => false));
-    const leader = { leader_api_addr: first.endpoint, leader_ca_cert: this.#ca };
+    const leader = { leader_api_addr: first.endpoint, leader_ca_cert: this.access.ca };
     for (const node of others) await this.#call(node, "sys/storage/raft/join", leader);
     await this.recover();
     await until("Vault has three voters", async () => {
@@ -145,7 +146,7 @@ export class VaultRegion implements Subject, AsyncDisposable {
 
   #call({ endpoint }: { readonly endpoint: string }, path: string, body?: object): Promise<Reply> {
     const headers = { "x-vault-token": this.#rootToken };
-    const options = { method: body ? "POST" : "GET", ca: this.#ca, headers, agent: false };
+    const options = { method: body ? "POST" : "GET", ca: this.access.ca, headers, agent: false };
     return new Promise((resolve, reject) => {
       const sent = request(`${endpoint}/v1/${path}`, options, (response) => {
         const status = response.statusCode ?? 0;

@@ -1,0 +1,289 @@
+// Reads of whole environments at the leader, beside Vault with the same keys in one secret. An
+// environment inherits half of its variables, and its reader is a role with one grant and a share.
+import { readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { LocalFleet } from "../../cluster/local/local-fleet.ts";
+import { nodePlaces } from "../../cluster/local/places.ts";
+import { backoffMs } from "../../src/base/backoff.ts";
+import { HoldfastClient } from "../../src/client/client.ts";
+import { BenchRegion, regionName } from "./bench-region.ts";
+import { callerOf, type Caller } from "./callers.ts";
+import { Contest } from "./contest.ts";
+import { defineEnvironment, variableValue } from "./environments.ts";
+import type { Reached } from "./goals.ts";
+import type { Measured, Workers } from "./load.ts";
+import type { Means } from "./measure-all.ts";
+import type { Access, LoadOrder } from "./orders.ts";
+import { mainThreadTime, ownMemory } from "./processor-time.ts";
+import { median } from "./ratios.ts";
+import { createRole } from "./role-session.ts";
+import { inParallel } from "./team.ts";
+import { VaultRegion } from "./vault-region.ts";
+
+interface Setup extends Means {
+  readonly region: BenchRegion;
+  readonly vault: VaultRegion | undefined;
+}
+
+export interface EnvironmentLoad {
+  readonly name: string;
+  readonly usesVault?: true;
+  readonly measure: (setup: Setup) => Promise<Reached>;
+}
+
+export const environmentLoads: readonly EnvironmentLoad[] = [
+  { name: "env-reads", usesVault: true, measure: measureReads },
+  { name: "env-changes", measure: measureAmidChanges },
+  { name: "env-cpu", measure: measureCpu },
+  { name: "env-audit-size", measure: measureAuditSize },
+  { name: "env-fleet", usesVault: true, measure: measureFleet },
+  { name: "env-memory", usesVault: true, measure: measureMemory },
+  { name: "env-audit-off", usesVault: true, measure: printWithSettingOff },
+];
+
+const [rounds, measuredMs] = [3, 2_000];
+const fleet = { sessions: 2_000, addresses: 20 };
+/** The AWS SDK for JavaScript retries a throttled call like this by default. */
+const sdkRetries = { attempts: 3, firstMs: 500, mostMs: 20_000 };
+/** The secrets of other applications. */
+const secrets = { first: 0, count: 20 };
+
+export async function measureEnvironmentLoads(
+  loads: readonly EnvironmentLoad[],
+  means: Means,
+): Promise<Reached> {
+  // Reads and connections keep their default limits.
+  const build = { LocalFleet, limits: { requestsPerSecond: { access: 1_000_000 } } };
+  const settings = { compactAudit: true };
+  await using region = await BenchRegion.open({ frontEnd: means.frontEnd, build, settings });
+  await using vault = loads.some(({ usesVault }) => usesVault)
+    ? await VaultRegion.open(region)
+    : undefined;
+  const setup = { ...means, region, vault };
+  await fill(setup);
+  const reached: Reached = {};
+  for (const { name, measure } of loads) {
+    console.log(`${name} …`);
+    Object.assign(reached, await measure(setup));
+  }
+  return reached;
+}
+
+async function fill({ region, vault, workers }: Setup): Promise<void> {
+  await new Contest(region, [], { workers, secrets: secrets.count }).fill();
+  using client = region.client();
+  for (const size of [30, 100]) {
+    await defineEnvironment(client, size);
+    const holder = `readers/bench/of${size}/`;
+    await client.putGrant({ holder, level: "read", prefix: `bench/base${size}/` });
+    const keys = Array.from({ length: size }, (_, at) => [`S${at}`, variableValue(at)] as const);
+    await vault?.write(`secret/data/bench/of${size}`, { data: Object.fromEntries(keys) });
+  }
+}
+
+async function measureReads(setup: Setup): Promise<Reached> {
+  const { region, vault, workers } = setup;
+  if (vault === undefined) return {};
+  const ratioFor = async (size: number): Promise<number> => {
+    const [ours] = await readers(region, `reads-${size}`, size);
+    const theirs = await atVault(vault, ours);
+    return compare(
+      `reads of ${size} a second, and Vault's`,
+      () => rate(workers, ours),
+      () => rate(workers, theirs),
+    );
+  };
+  return { environment30: await ratioFor(30), environment100: await ratioFor(100) };
+}
+
+/** Without `compactAudit`, each source counts toward the rate limit, so this region raises it. */
+async function printWithSettingOff(setup: Setup): Promise<Reached> {
+  await using region = await BenchRegion.open({ frontEnd: setup.frontEnd });
+  await fill({ ...setup, region });
+  await measureReads({ ...setup, region });
+  return {};
+}
+
+async function measureAmidChanges({ region, workers }: Setup): Promise<Reached> {
+  const [reads] = await readers(region, "changes", 100);
+  const writes = { ...(await singleReads(region)), operation: "put", concurrency: 8 } as const;
+  const amidChanges = await compare(
+    "reads a second with other changes, and without",
+    () => rate(workers, reads, writes),
+    () => rate(workers, reads),
+  );
+  return { amidChanges };
+}
+
+async function measureCpu({ region }: Setup): Promise<Reached> {
+  const [{ access }] = await readers(region, "cpu", 100);
+  const { pid, endpoint } = await region.leader();
+  using administrator = region.client();
+  using client = new HoldfastClient({ endpoints: [endpoint], token: access.token, ca: access.ca });
+  const cost = async (calls: number, call: () => Promise<unknown>): Promise<number> => {
+    const before = mainThreadTime(pid);
+    await inParallel(calls, call, 32);
+    return ((mainThreadTime(pid) - before) * 1_000) / calls;
+  };
+  const single = () => cost(3_000, () => client.getSecretValue({ secretId: "bench/of100/S0" }));
+  const view = () => client.getEnvironment({ name: "bench/of100/", view: "sources" });
+  const first = async (): Promise<number> => {
+    const costs: number[] = [];
+    for (let at = 0; at < 25; at += 1) {
+      await administrator.putSecretValue({
+        secretId: "bench/base100/S99",
+        secretString: variableValue(at),
+      });
+      costs.push(await cost(1, view));
+    }
+    return median(costs);
+  };
+  return {
+    repeatedView: await compare(
+      "µs for a repeated read, and for one secret",
+      () => cost(128, view),
+      single,
+    ),
+    firstView: await compare("µs for a first read, and for one secret", first, single),
+  };
+}
+
+async function measureAuditSize({ region, workers }: Setup): Promise<Reached> {
+  const [reads] = await readers(region, "audit", 100);
+  const { dataDir } = nodePlaces(region.home, regionName, (await region.leader()).id);
+  const folder = `${dataDir}-audit`;
+  const bytes = (): number =>
+    readdirSync(folder).reduce((sum, name) => sum + statSync(join(folder, name)).size, 0);
+  const growths: number[] = [];
+  // The median leaves out the first read, and one during which the node removes an old file.
+  while (growths.length < 9) {
+    const before = bytes();
+    await rate(workers, { ...reads, callsMost: 1 });
+    growths.push(bytes() - before);
+  }
+  return { auditKilobytes: median(growths) / 1_000 };
+}
+
+async function measureFleet({ region, vault, workers }: Setup): Promise<Reached> {
+  const orders = await readers(region, "fleet", 100, fleet.sessions);
+  const bystander = await singleReads(region);
+  await workers.run([{ ...bystander, callsMost: 1 }]);
+  using client = region.client();
+  // The change keeps the fleet from finding the environment in the cache.
+  await client.putSecretValue({ secretId: "bench/of100/S0", secretString: variableValue(1) });
+  const callers = orders.map(instanceOf);
+  const state = { isOver: false, longestMs: 0 };
+  const watch = async (): Promise<void> => {
+    while (!state.isOver) {
+      const { measured } = await workers.run([bystander]);
+      warnOfErrors(measured);
+      state.longestMs = Math.max(state.longestMs, measured.max);
+    }
+  };
+  const [, reached] = await Promise.all([
+    watch(),
+    readAtOnce("Holdfast", callers).finally(() => (state.isOver = true)),
+  ]);
+  if (vault !== undefined) {
+    const theirs = await atVault(vault, orders[0]);
+    await readAtOnce(
+      "Vault",
+      orders.map((_, at) => instanceOf(theirs, at)),
+    );
+  }
+  return { ...reached, bystanderSeconds: state.longestMs / 1_000 };
+}
+
+function instanceOf(order: LoadOrder, at: number): Caller {
+  const access = { ...order.access, localAddress: `127.0.0.${2 + (at % fleet.addresses)}` };
+  return callerOf(order.endpoints[0] ?? "", { ...order, access, isFresh: true });
+}
+
+async function readAtOnce(subject: string, callers: readonly Caller[]): Promise<Reached> {
+  const begun = performance.now();
+  const failures: Record<string, number> = {};
+  const read = async (caller: Caller, attempt: number): Promise<boolean> => {
+    const failure = await caller("get", 0);
+    if (failure === undefined) return true;
+    failures[failure] = (failures[failure] ?? 0) + 1;
+    if (attempt === sdkRetries.attempts) return false;
+    await pause(backoffMs(sdkRetries, attempt, Math.random()));
+    return read(caller, attempt + 1);
+  };
+  const served = (await Promise.all(callers.map((each) => read(each, 1)))).filter(Boolean).length;
+  const fleetSeconds = (performance.now() - begun) / 1_000;
+  console.log(
+    `  ${subject} served ${served} in ${fleetSeconds.toFixed(1)} s; failed attempts:`,
+    failures,
+  );
+  // Rounding down keeps a few failures from being printed as 1.00.
+  return { fleetServed: Math.floor((100 * served) / callers.length) / 100, fleetSeconds };
+}
+
+async function measureMemory({ region, vault }: Setup): Promise<Reached> {
+  if (vault === undefined) return {};
+  const ours = ownMemory((await region.leader()).pid);
+  const theirs = ownMemory((await vault.leader()).pid);
+  console.log(`  MiB of the leader, and of Vault's: ${ours.toFixed(0)}, ${theirs.toFixed(0)}`);
+  return { environmentMemory: ours / theirs };
+}
+
+/** Creates a role that may read the environment of `size`, and returns an order for each session. */
+async function readers(
+  region: BenchRegion,
+  role: string,
+  size: number,
+  sessions = 1,
+): Promise<[LoadOrder, ...LoadOrder[]]> {
+  const [first, ...others] = await createRole(region, role, sessions);
+  const folder = `bench/of${size}/`;
+  using client = region.client();
+  await client.putGrant({ holder: `role/${role}`, level: "read", prefix: folder });
+  const order = { ...(await singleReads(region)), folder, concurrency: 16, perSecond: undefined };
+  const orderOf = (access: Access): LoadOrder => ({ ...order, access });
+  return [orderOf(first), ...others.map(orderOf)];
+}
+
+/** With this order, the administrator reads other applications' secrets 20 times a second. */
+async function singleReads(region: BenchRegion): Promise<LoadOrder> {
+  const leader = await region.leader();
+  const endpoints = region.members().flatMap(({ id, https }) => (id === leader.id ? [https] : []));
+  const pace = { concurrency: 1, perSecond: 20, timeoutMs: 30_000, warmUpMs: 0, measuredMs };
+  return { ...pace, face: "aws", operation: "get", access: region.access, endpoints, secrets };
+}
+
+async function atVault(vault: VaultRegion, order: LoadOrder): Promise<LoadOrder> {
+  return {
+    ...order,
+    face: "vault",
+    access: vault.access,
+    endpoints: [(await vault.leader()).endpoint],
+  };
+}
+
+/** Runs the orders together, and returns the first one's successful calls per second. */
+async function rate(workers: Workers, ...orders: LoadOrder[]): Promise<number> {
+  const { measured, reports } = await workers.run(orders);
+  warnOfErrors(measured);
+  return reports.map((each) => (each.latencies.length * 1_000) / each.measuredMs)[0] ?? 0;
+}
+
+function warnOfErrors({ errors }: Measured): void {
+  if (Object.keys(errors).length > 0) console.log("  !!! CALLS FAILED:", errors);
+}
+
+/** Measures both in turns, after a round that warms up. Prints and returns the median ratio. */
+async function compare(
+  what: string,
+  one: () => Promise<number>,
+  other: () => Promise<number>,
+): Promise<number> {
+  const pairs: [number, number][] = [];
+  while (pairs.length <= rounds) pairs.push([await one(), await other()]);
+  pairs.shift();
+  const ratio = median(pairs.map(([above, below]) => above / below));
+  const figures = pairs.map((pair) => pair.map(Math.round).join(" : ")).join(", ");
+  console.log(`  ${what}: ${figures}; ratio ${ratio.toFixed(2)}`);
+  return ratio;
+}
