@@ -27,7 +27,7 @@ import {
   type Repeatability,
 } from "./call-errors.ts";
 import { LeaderSearch, Routes, type ReadRouting } from "./routes.ts";
-import { NodeConnection, type EncodedCall } from "./node-connection.ts";
+import { NodeConnection, type EncodedCall, type UnaryResult } from "./node-connection.ts";
 import { NodeSurvey } from "./node-survey.ts";
 import { readRegionCas, storeRegionCas } from "./region-cas.ts";
 import { watchSecrets, type WatchedNode, type WatchOptions } from "./watch.ts";
@@ -125,6 +125,8 @@ const maxThrottled = 5;
 const maxRounds = 2;
 /** A node that accepts no connection in this time is skipped. */
 const connectMs = 1_500;
+/** A node that holds a queued call is checked at least this often. */
+const maxCheckMs = 10_000;
 
 export class ClientCalls {
   /** The region's name, if it is configured. */
@@ -136,6 +138,7 @@ export class ClientCalls {
   readonly #survey: NodeSurvey<NodeConnection>;
   readonly #leaderSearch: LeaderSearch<NodeConnection>;
   readonly #connections: readonly NodeConnection[];
+  readonly #checks = new Map<NodeConnection, Promise<boolean>>();
   readonly #closing = new AbortController();
   /** Of the CAs that this client last stored, or found stored. */
   #caDigest: string | undefined;
@@ -269,12 +272,11 @@ export class ClientCalls {
       this.#routes.failed(node);
       return { kind: "unreachable", node };
     }
-    // An unresponsive node may use only part of the deadline if another can be tried.
-    const shareMs = call.repeatability === "once" ? Infinity : this.#settings.deadlineMs / 3;
-    const timeoutMs = Math.min(this.#leftMs(end), Math.ceil(shareMs));
-    const sent = node.call(this.#encode(call.method, call.request, call), timeoutMs);
+    const leaving = mayQueue(call) ? new AbortController() : undefined;
+    const sent = this.#send(node, call, this.#leftMs(end), leaving);
     let result = await this.#survey.unlessSilent(node, sent);
     if (result === undefined) {
+      leaving?.abort();
       this.#routes.failed(node);
       if (call.repeatability === "read") return { kind: "unreachable", node };
       // The node may still apply a write, so only later calls avoid it.
@@ -297,6 +299,47 @@ export class ClientCalls {
     if (failure.node === "doubtful") this.#routes.failed(node);
     else this.#routes.answered(node);
     return { kind: "failure", ...failure };
+  }
+
+  /**
+   * An unresponsive node may use only a third of the deadline if another can be tried. A call with
+   * `leaving` keeps its place in the node's queue for as long as the node responds to other calls.
+   */
+  #send(
+    node: NodeConnection,
+    call: LogicalCall,
+    leftMs: number,
+    leaving: AbortController | undefined,
+  ): Promise<UnaryResult> {
+    const encoded = this.#encode(call.method, call.request, call);
+    const shareMs = call.repeatability === "once" ? Infinity : this.#settings.deadlineMs / 3;
+    if (leaving === undefined) return node.call(encoded, Math.min(leftMs, Math.ceil(shareMs)));
+    const sent = node.call(encoded, leftMs, leaving.signal);
+    const checkMs = Math.min(Math.ceil(shareMs / 2), maxCheckMs);
+    const checks = setInterval(() => {
+      void this.#responds(node, checkMs).then((responds) => {
+        if (!responds) leaving.abort();
+      });
+    }, checkMs);
+    return sent.finally(() => {
+      clearInterval(checks);
+    });
+  }
+
+  /** Concurrent callers share one request. A denial or a throttling error is a response too. */
+  #responds(node: NodeConnection, timeoutMs: number): Promise<boolean> {
+    const ask = async (): Promise<boolean> => {
+      const result = await node.call(this.#encode("Status", {}), timeoutMs);
+      return result.ok || failureOf(result.error, "read").error.code !== "timed_out";
+    };
+    // `ask` rejects once the client is closed.
+    const check =
+      this.#checks.get(node) ??
+      ask()
+        .catch(() => false)
+        .finally(() => this.#checks.delete(node));
+    this.#checks.set(node, check);
+    return check;
   }
 
   /** Never fails the call that reported `digest`. After a failed request, the next call retries. */
@@ -371,6 +414,16 @@ export class ClientCalls {
   #leftMs(end: number): number {
     return Math.max(end - this.#world.clock.monotonicMs(), 0);
   }
+}
+
+/** A node queues reads of environments, whose names end with a slash, in an ARN too. */
+function mayQueue({ method, request, repeatability }: LogicalCall): boolean {
+  if (repeatability !== "read") return false;
+  const { secretId = "", secretIdList = [secretId] } = request as {
+    secretId?: string;
+    secretIdList?: readonly string[];
+  };
+  return method === "GetEnvironment" || secretIdList.some((id) => /\/(-\w{6})?$/.test(id));
 }
 
 function decode(name: CallName, message: Message): object {

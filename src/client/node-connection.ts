@@ -127,7 +127,11 @@ export class NodeConnection {
     return true;
   }
 
-  call({ definition, request, metadata }: EncodedCall, timeoutMs: number): Promise<UnaryResult> {
+  call(
+    { definition, request, metadata }: EncodedCall,
+    timeoutMs: number,
+    signal?: AbortSignal,
+  ): Promise<UnaryResult> {
     return new Promise((resolve) => {
       let response: Message = {};
       const sent = this.#client.makeUnaryRequest(
@@ -143,6 +147,9 @@ export class NodeConnection {
           else response = (reply ?? {}) as Message;
         },
       );
+      signal?.addEventListener("abort", () => {
+        sent.cancel();
+      });
       // The response's metadata is in the trailers, which arrive last, with the status.
       sent.on("status", (end) => {
         const isOnHold = end.metadata.get("holdfast-on-hold").length > 0;

@@ -258,6 +258,38 @@ describe("HoldfastClient", () => {
     assert.deepEqual(waits, [1_100, 1_200, 1_400, 1_800]);
   });
 
+  it("backs off with jitter when the queue is full", async () => {
+    await using failing = await regionThatFails("overloaded", 3);
+    const waits: number[] = [];
+    using client = clientOf([failing.region], waits);
+
+    await client.getSecretValue({ secretId: "shop/prod/" });
+
+    assert.deepEqual(waits, [600, 700, 900]);
+  });
+
+  it("sends a queued read once while its node responds, if only with an error", async () => {
+    const queue: ((reply: object) => void)[] = [];
+    const enqueue = () =>
+      new Promise<object>((resolve) => {
+        // The fifth request is the single read's second attempt, after a third of the deadline.
+        if (queue.push(resolve) >= 5) for (const serve of queue) serve({});
+      });
+    const readStatus = () => Promise.reject(refuseCall("overloaded", { full: "reads" }));
+    await using region = await serveRegion(enqueue, { readStatus });
+    using client = clientOf([region], [], { deadlineMs: 4_500 });
+    const arn = "arn:aws:secretsmanager:eu-west-1:000000000000:secret:shop/prod/-AbCdEf";
+
+    await Promise.all([
+      client.getEnvironment({ name: "shop/prod/" }),
+      client.getSecretValue({ secretId: "shop/prod/" }),
+      client.batchGetSecretValue({ secretIdList: ["db", arn] }),
+      client.getSecretValue({ secretId: "db" }),
+    ]);
+
+    assert.equal(queue.length, 5);
+  });
+
   it("asks the next node when one refuses the connection, and stays there", async () => {
     const seen: string[] = [];
     await using region = await serveRegion((operation) => {
@@ -325,19 +357,24 @@ describe("HoldfastClient", () => {
     });
   }
 
-  it("asks another node when the one that has a read falls silent", async () => {
-    await using silent = await serveRegion(() => new Promise(() => undefined));
-    await using region = await serveRegion(() => Promise.resolve({ name: "db" }));
-    const endpoints = [silent.endpoint, region.endpoint];
-    const options = { endpoints, token, ca: region.ca, deadlineMs: 1_500 };
+  for (const [secretId, status] of [
+    ["db", {}],
+    ["shop/prod/", { readStatus: () => new Promise<never>(() => undefined) }],
+  ] as const) {
+    it(`asks another node when the one that has a read of ${secretId} falls silent`, async () => {
+      await using silent = await serveRegion(() => new Promise(() => undefined), status);
+      await using region = await serveRegion(() => Promise.resolve({ name: "db" }));
+      const endpoints = [silent.endpoint, region.endpoint];
+      const options = { endpoints, token, ca: region.ca, deadlineMs: 1_500 };
 
-    // On a busy machine, the second node may miss its share of the deadline too.
-    await until("a new client's first read succeeds", async () => {
-      using client = new HoldfastClient(options, instantWorld([]));
-      const described = await client.describeSecret({ secretId: "db" }).catch(() => undefined);
-      return described?.name === "db";
+      // On a busy machine, the second node may miss its share of the deadline too.
+      await until("a new client's first read succeeds", async () => {
+        using client = new HoldfastClient(options, instantWorld([]));
+        const described = await client.describeSecret({ secretId }).catch(() => undefined);
+        return described?.name === "db";
+      });
     });
-  });
+  }
 
   it("repeats a write that has a token when the connection is cut, and no other", async () => {
     const cut: Promise<void>[] = [];

@@ -84,6 +84,16 @@ describe("a client of nodes at several sites", () => {
     );
   });
 
+  it("repeats a read of an environment at another node when its own falls silent", async () => {
+    arrange(fairWeather, distant, distant);
+    assert.equal(await read(), 0);
+    arrange(silent, distant);
+
+    await client.getSecretValue({ secretId: "shop/prod/" });
+
+    assert.deepEqual(responders, [0, 2]);
+  });
+
   it("leaves a node that responds but has no leader, if another has one", async () => {
     const [cutOff, other] = [{ endpoint: endpoints[0] ?? "" }, { endpoint: endpoints[1] ?? "" }];
     const routes = new Routes([cutOff, other], { clock, first: 0, reads: "stick" });
