@@ -29,16 +29,27 @@ const retryPolicy = {
   retryableStatusCodes: ["UNAVAILABLE", "UNKNOWN", "DEADLINE_EXCEEDED"],
 };
 
+/** A read exceeds no quota on stored data, so its RESOURCE_EXHAUSTED is nearly always throttling. */
+const readPolicy = {
+  ...retryPolicy,
+  retryableStatusCodes: [...retryPolicy.retryableStatusCodes, "RESOURCE_EXHAUSTED"],
+};
+
 export function serviceConfig(): string {
-  const name = callNames
+  const repeatable = callNames
     // After CancelRotateSecret, the same token starts the rotation again.
     .filter((each) => each !== "RotateSecret")
     .map((each) => operations[each])
-    .filter(({ retry }) => isRepeatable[retry])
-    .map(({ service, method }) => ({ service: `holdfast.v1.${service}`, method }));
+    .filter(({ retry }) => isRepeatable[retry]);
+  const methodConfig = [retryPolicy, readPolicy].map((policy) => ({
+    retryPolicy: policy,
+    name: repeatable
+      .filter(({ retry }) => policy === (retry === "read" ? readPolicy : retryPolicy))
+      .map(({ service, method }) => ({ service: `holdfast.v1.${service}`, method })),
+  }));
   const config = {
     loadBalancingConfig: [{ round_robin: {} }],
-    methodConfig: [{ retryPolicy, name }],
+    methodConfig,
   };
   return `${JSON.stringify(config, undefined, 2)}\n`;
 }

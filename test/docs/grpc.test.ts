@@ -120,6 +120,26 @@ describe("the gRPC examples in Go, Python and Java", () => {
     }
   });
 
+  it("read once for a batch of changes, and once more at the next heartbeat", async () => {
+    const { first } = await region(`--host-name ${hostName}`);
+    await using examples = await startExamples(first, [first]);
+    // An example reads at its start, and for each of its first two streams.
+    await examples.until((each) => each.lines("read").length === 3);
+    using client = clientOf(first);
+
+    await storeAll(
+      client,
+      Object.fromEntries(Array.from("ABCDEFGHI", (key) => [`common/${key}`, "s3cret"])),
+    );
+
+    await examples.until(
+      (each) => each.lines("changed").length === 9 && each.lines("read").length >= 5,
+    );
+    for (const each of examples.all) {
+      assert.deepEqual(each.lines("read").slice(3), ["10 variables", "10 variables"]);
+    }
+  });
+
   it("leave a silent node, and start over when their position is lost", async () => {
     const { first, server } = await region(`--host-name ${hostName}`);
     await using examples = await startExamples(first, [first]);

@@ -42,6 +42,18 @@ describe("the manual", () => {
     assert.equal(shipped, serviceConfig(), "npm run docs");
   });
 
+  it("has gRPC retry a throttled read, but no write that exceeds a quota", () => {
+    const { methodConfig } = JSON.parse(serviceConfig()) as { methodConfig: object[] };
+    const configOf = (method: string) =>
+      methodConfig
+        .map((each) => JSON.stringify(each))
+        .filter((each) => each.includes(`"${method}"`))
+        .join();
+
+    assert.match(configOf("GetEnvironment"), /RESOURCE_EXHAUSTED/);
+    assert.doesNotMatch(configOf("CreateSecret"), /RESOURCE_EXHAUSTED/);
+  });
+
   it("ships an alert rule for each health check", () => {
     const rules = readFileSync(join(root, alertFile), "utf8");
 

@@ -3,6 +3,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import com.google.gson.Gson;
 import com.google.gson.reflect.TypeToken;
+import com.google.protobuf.Timestamp;
 import holdfast.v1.*;
 import holdfast.v1.EnvironmentsOuterClass.GetEnvironmentRequest;
 import holdfast.v1.Secrets.CreateSecretRequest;
@@ -78,13 +79,20 @@ public class Example {
     var request = next.build();
     // A Watch does not report changes of permissions, so read again every five minutes.
     var stream = WatchGrpc.newBlockingStub(channel).withDeadlineAfter(300, SECONDS).watch(request);
+    Timestamp lastTime = null;
+    var skipped = false;
     for (var first = true; stream.hasNext(); first = false) {
       var message = stream.next();
+      // The events of a batch have the same time, so one read serves them all. Two batches
+      // can share a time too, so the heartbeat after a skipped event causes one more read.
+      var sameBatch = message.hasEvent() && message.getEvent().getTime().equals(lastTime);
       // Reading after the stream has started leaves no gap.
-      if (first || message.hasEvent()) {
+      if (first || (!sameBatch && (message.hasEvent() || skipped))) {
         var prefixes = read(channel, folder);
         next.clearNamePrefixes().addAllNamePrefixes(prefixes);
       }
+      lastTime = message.getEvent().getTime();
+      skipped = sameBatch;
       if (message.hasEvent()) {
         next.setPosition(message.getEvent().getPosition());
         System.out.println("changed " + message.getEvent().getName() + " " + next.getPosition());

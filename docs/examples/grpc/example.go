@@ -91,17 +91,22 @@ func watch(ctx context.Context, conn *grpc.ClientConn, folder string, next *pb.W
 	if err != nil {
 		return err
 	}
+	lastTime, skipped := time.Time{}, false
 	for first := true; ; first = false {
 		message, err := stream.Recv()
 		if err != nil {
 			return err
 		}
+		// The events of a batch have the same time, so one read serves them all. Two batches
+		// can share a time too, so the heartbeat after a skipped event causes one more read.
+		sameBatch := message.Event != nil && message.Event.GetTime().AsTime().Equal(lastTime)
 		// Reading after the stream has started leaves no gap.
-		if first || message.Event != nil {
+		if first || (!sameBatch && (message.Event != nil || skipped)) {
 			if prefixes, err = read(ctx, conn, folder); err != nil {
 				return err
 			}
 		}
+		lastTime, skipped = message.Event.GetTime().AsTime(), sameBatch
 		if event := message.Event; event != nil {
 			next.Position = event.Position
 			fmt.Println("changed", event.GetName(), event.GetPosition())

@@ -67,11 +67,16 @@ def follow(channel, folder):
         request = watch_pb2.WatchRequest(name_prefixes=prefixes, position=position)
         # A Watch does not report changes of permissions, so read again every five minutes.
         stream = watch_pb2_grpc.WatchStub(channel).Watch(request, timeout=300)
+        last_time, skipped = None, False
         try:
             for count, message in enumerate(stream):
+                # The events of a batch have the same time, so one read serves them all. Two batches
+                # can share a time too, so the heartbeat after a skipped event causes one more read.
+                same_batch = message.HasField("event") and message.event.time == last_time
                 # Reading after the stream has started leaves no gap.
-                if count == 0 or message.HasField("event"):
+                if count == 0 or (not same_batch and (message.HasField("event") or skipped)):
                     prefixes = read(channel, folder)
+                last_time, skipped = message.event.time, same_batch
                 position = message.event.position or message.heartbeat.position
                 if message.HasField("event"):
                     logging.info("changed %s %s", message.event.name, position)
