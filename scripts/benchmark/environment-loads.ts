@@ -78,6 +78,7 @@ async function fill({ region, vault, workers }: Setup): Promise<void> {
     const holder = `readers/bench/of${size}/`;
     await client.putGrant({ holder, level: "read", prefix: `bench/base${size}/` });
     const keys = Array.from({ length: size }, (_, at) => [`S${at}`, variableValue(at)] as const);
+    // oxlint-disable-next-line id-denylist -- Vault's API names this field.
     await vault?.write(`secret/data/bench/of${size}`, { data: Object.fromEntries(keys) });
   }
 }
@@ -229,7 +230,7 @@ async function measureMemory({ region, vault }: Setup): Promise<Reached> {
   return { environmentMemory: ours / theirs };
 }
 
-/** Creates a role that may read the environment of `size`, and returns an order for each session. */
+/** Creates a role that may read the environment of `size`, and returns an order per session. */
 async function readers(
   region: BenchRegion,
   role: string,

@@ -29,7 +29,7 @@ const retryPolicy = {
   retryableStatusCodes: ["UNAVAILABLE", "UNKNOWN", "DEADLINE_EXCEEDED"],
 };
 
-/** A read exceeds no quota on stored data, so its RESOURCE_EXHAUSTED is nearly always throttling. */
+/** A read exceeds no storage quota, so its RESOURCE_EXHAUSTED is nearly always throttling. */
 const readPolicy = {
   ...retryPolicy,
   retryableStatusCodes: [...retryPolicy.retryableStatusCodes, "RESOURCE_EXHAUSTED"],

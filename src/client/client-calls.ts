@@ -5,7 +5,7 @@ import { Metadata, type ServiceError } from "@grpc/grpc-js";
 import { assert } from "../base/assert.ts";
 import { follow } from "../base/followed-file.ts";
 import { backoffMs } from "../base/backoff.ts";
-import { systemClock, type Clock } from "../base/clock.ts";
+import { later, systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy, type Entropy } from "../base/entropy.ts";
 import { fromWire, toWire, type Message } from "../base/message-shape.ts";
 import { responding } from "../base/nearby-addresses.ts";
@@ -316,13 +316,15 @@ export class ClientCalls {
     if (leaving === undefined) return node.call(encoded, Math.min(leftMs, Math.ceil(shareMs)));
     const sent = node.call(encoded, leftMs, leaving.signal);
     const checkMs = Math.min(Math.ceil(shareMs / 2), maxCheckMs);
-    const checks = setInterval(() => {
+    const check = (): void => {
+      cancel = later(checkMs, check);
       void this.#responds(node, checkMs).then((responds) => {
         if (!responds) leaving.abort();
       });
-    }, checkMs);
+    };
+    let cancel = later(checkMs, check);
     return sent.finally(() => {
-      clearInterval(checks);
+      cancel();
     });
   }
 

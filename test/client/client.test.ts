@@ -258,38 +258,6 @@ describe("HoldfastClient", () => {
     assert.deepEqual(waits, [1_100, 1_200, 1_400, 1_800]);
   });
 
-  it("backs off with jitter when the queue is full", async () => {
-    await using failing = await regionThatFails("overloaded", 3);
-    const waits: number[] = [];
-    using client = clientOf([failing.region], waits);
-
-    await client.getSecretValue({ secretId: "shop/prod/" });
-
-    assert.deepEqual(waits, [600, 700, 900]);
-  });
-
-  it("sends a queued read once while its node responds, if only with an error", async () => {
-    const queue: ((reply: object) => void)[] = [];
-    const enqueue = () =>
-      new Promise<object>((resolve) => {
-        // The fifth request is the single read's second attempt, after a third of the deadline.
-        if (queue.push(resolve) >= 5) for (const serve of queue) serve({});
-      });
-    const readStatus = () => Promise.reject(refuseCall("overloaded", { full: "reads" }));
-    await using region = await serveRegion(enqueue, { readStatus });
-    using client = clientOf([region], [], { deadlineMs: 4_500 });
-    const arn = "arn:aws:secretsmanager:eu-west-1:000000000000:secret:shop/prod/-AbCdEf";
-
-    await Promise.all([
-      client.getEnvironment({ name: "shop/prod/" }),
-      client.getSecretValue({ secretId: "shop/prod/" }),
-      client.batchGetSecretValue({ secretIdList: ["db", arn] }),
-      client.getSecretValue({ secretId: "db" }),
-    ]);
-
-    assert.equal(queue.length, 5);
-  });
-
   it("asks the next node when one refuses the connection, and stays there", async () => {
     const seen: string[] = [];
     await using region = await serveRegion((operation) => {

@@ -7,6 +7,7 @@ import { realWorld } from "../../src/client/client-calls.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { NodeSurvey } from "../../src/client/node-survey.ts";
 import { Routes } from "../../src/client/routes.ts";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
 import { fairWeather, LinkProxy, type Weather } from "../nemesis/link-proxy.ts";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
 import { SetClock } from "../support/set-clock.ts";
@@ -131,5 +132,50 @@ describe("a client of nodes at several sites", () => {
     );
     for (const node of ["a", "b"]) spread?.failed(node);
     assert.equal(spread?.choose("read"), "far");
+  });
+});
+
+describe("a client of a busy node", () => {
+  it("sends a queued read once while its node responds, if only with an error", async () => {
+    const queue: ((reply: object) => void)[] = [];
+    const enqueue = () =>
+      new Promise<object>((resolve) => {
+        // The fifth request is the single read's second attempt, after a third of the deadline.
+        if (queue.push(resolve) >= 5) for (const serve of queue) serve({});
+      });
+    const readStatus = () => Promise.reject(refuseCall("overloaded", { full: "reads" }));
+    await using region = await serveRegion(enqueue, { readStatus });
+    using client = new HoldfastClient({
+      endpoints: [region.endpoint],
+      token,
+      ca: region.ca,
+      deadlineMs: 4_500,
+    });
+    const arn = "arn:aws:secretsmanager:eu-west-1:000000000000:secret:shop/prod/-AbCdEf";
+
+    await Promise.all([
+      client.getEnvironment({ name: "shop/prod/" }),
+      client.getSecretValue({ secretId: "shop/prod/" }),
+      client.batchGetSecretValue({ secretIdList: ["db", arn] }),
+      client.getSecretValue({ secretId: "db" }),
+    ]);
+
+    assert.equal(queue.length, 5);
+  });
+
+  it("backs off with jitter when the queue is full", async () => {
+    await using region = await serveRegion(() =>
+      Promise.reject(refuseCall("overloaded", { full: "reads" })),
+    );
+    const waits: number[] = [];
+    const entropy = { ...realWorld.entropy, below: (limit: number) => Math.floor(limit / 2) };
+    using client = new HoldfastClient(
+      { endpoints: [region.endpoint], token, ca: region.ca },
+      { ...realWorld, entropy, wait: async (ms) => void waits.push(ms) },
+    );
+
+    await assert.rejects(client.getSecretValue({ secretId: "shop/prod/" }), { code: "overloaded" });
+
+    assert.deepEqual(waits, [600, 700, 900, 1_300]);
   });
 });

@@ -104,8 +104,9 @@ describeConsole("the effect of a change", (harness) => {
         changes.push(await update(name, "9090"));
       }
       const page = await openProposal(app, changes);
-      for (const text of ['"8080"', '"9090"', `${app}/worker/`, "URL changes"])
+      for (const text of ['"8080"', '"9090"', `${app}/worker/`, "URL changes"]) {
         await shown(page, text);
+      }
 
       assert.doesNotMatch(JSON.stringify(await trafficOf(page)), /-canary/);
       assert.equal(await page.getByRole("img", { name: "Warning" }).count(), 0);

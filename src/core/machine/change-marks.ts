@@ -8,7 +8,9 @@ import type { RowChange } from "./state-view.ts";
 const slots = 65_536;
 const slash = 47;
 
-/** A region writes these whenever it receives a replica's change. No cached read depends on them. */
+/**
+ * A region writes these whenever it receives a replica's change. No cached read depends on them.
+ */
 const progressTables: ReadonlySet<string> = new Set(["region-announcement", "region-cursor"]);
 
 /** One step of FNV-1a. */
@@ -56,8 +58,9 @@ export class ChangeMarks {
       change.row === "keyring" ||
       change.row === "member" ||
       change.row === "configuration"
-    )
+    ) {
       this.noteAll();
+    }
   }
 
   noteAll(): void {

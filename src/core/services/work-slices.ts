@@ -29,8 +29,9 @@ export class WorkSlices {
 
   /** Yields to the event loop. Throws `timed_out` if the deadline has passed. */
   async rest(): Promise<void> {
-    if (this.#clock.monotonicMs() >= this.#deadlineMs || this.#signal?.aborted)
+    if (this.#clock.monotonicMs() >= this.#deadlineMs || this.#signal?.aborted) {
       throw refuseCall("timed_out", {});
+    }
     await nextTurn();
     this.#begunMs = this.#clock.monotonicMs();
   }

@@ -38,8 +38,9 @@ export class Admission {
     try {
       // A long queue of reads that are now cached would otherwise run without a pause.
       if (mustWait) await nextTurn();
-      if (caller.signal?.aborted === true || this.#clock.monotonicMs() >= caller.deadlineMs)
+      if (caller.signal?.aborted === true || this.#clock.monotonicMs() >= caller.deadlineMs) {
         throw refuseCall("timed_out", {});
+      }
       return await read();
     } finally {
       this.#handOver();
@@ -49,8 +50,9 @@ export class Admission {
   #wait({ principal, signal }: Caller, bytes: number): Promise<void> {
     const [share, { queueBytes }] = [shareOf(principal), admissionLimits];
     const line = this.#lines.get(share) ?? { waiting: new Set(), bytes: 0 };
-    if (this.#bytes + bytes > queueBytes || line.bytes + bytes > queueBytes / 2)
+    if (this.#bytes + bytes > queueBytes || line.bytes + bytes > queueBytes / 2) {
       throw refuseCall("overloaded", { full: "environment_reads" });
+    }
     const count = (sign: 1 | -1): void => {
       this.waiting += sign;
       this.#bytes += sign * bytes;

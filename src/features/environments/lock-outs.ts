@@ -119,19 +119,30 @@ export class LockOuts {
       const denied = present.find((each) => !mayRead(now, each));
       if (denied?.source) this.#denied.set(principal, denied.name);
       const lacked = denied ? [] : added.filter((each) => !mayRead(then, each));
-      for (const source of new Set(lacked.map((each) => each.source))) {
-        const secrets = lacked.filter((each) => each.source === source);
-        const shared = withShare(then, after.home, source);
-        all.push({
-          principal: name,
-          source,
-          ...(after.visible(secrets[0]?.name ?? "") && { secret: secrets[0]?.name ?? "" }),
-          isLiftedByShare: shared !== undefined && secrets.every((each) => mayRead(shared, each)),
-        });
-      }
+      all.push(...lockOutsOf(name, then, after, lacked));
     }
     return { all, isWhole: !isPartial };
   }
+}
+
+function lockOutsOf(
+  name: string,
+  then: CallerInState,
+  after: Outline,
+  lacked: readonly Need[],
+): readonly LockOut[] {
+  const all: LockOut[] = [];
+  for (const source of new Set(lacked.map((each) => each.source))) {
+    const secrets = lacked.filter((each) => each.source === source);
+    const shared = withShare(then, after.home, source);
+    all.push({
+      principal: name,
+      source,
+      ...(after.visible(secrets[0]?.name ?? "") && { secret: secrets[0]?.name ?? "" }),
+      isLiftedByShare: shared !== undefined && secrets.every((each) => mayRead(shared, each)),
+    });
+  }
+  return all;
 }
 
 function needsIn({ links, snapshot, home }: Outline): Map<string, Need> {

@@ -19,6 +19,7 @@ describe("an import that reads back wrong in part", () => {
         const responses = {
           GetEnvironment: { folders: [{ prefix: "p/", secrets }] },
           ListSecrets: { secretList },
+          CheckPermissions: { allowed: [true, true] },
           GetSecretValue: value,
         };
         return Promise.resolve(new Map(Object.entries(responses)).get(operation) ?? {});

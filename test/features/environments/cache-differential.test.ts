@@ -53,7 +53,9 @@ const purge = (secretId: string) =>
   call("DeleteSecret", { secretId, forceDeleteWithoutRecovery: true });
 const grant = (holder: string, prefix: string, durationSeconds?: number) =>
   call("PutGrant", { holder, prefix, level: "read", durationSeconds });
-const wait = async () => regions.fleet.clock.leap(hourMs);
+const wait = async () => {
+  regions.fleet.clock.leap(hourMs);
+};
 const restrict = (...statements: object[]) => {
   const tagged = deny("*", "*", { StringEquals: { "aws:ResourceTag/closed": "yes" } });
   const batch = allow("secretsmanager:BatchGetSecretValue");
@@ -222,7 +224,12 @@ describe("a cached read of an environment", () => {
     const [node] = nodes;
     await call("DeleteGrant", { holder: `readers/${name}`, prefix: "keys/" });
     await grant(role, "keys/", 60);
-    const accessNotes = { ...node.accessNotes, note: () => regions.fleet.clock.leap(60_000) };
+    const accessNotes = {
+      ...node.accessNotes,
+      note: () => {
+        regions.fleet.clock.leap(60_000);
+      },
+    };
     const { subject } = await observe({ ...node, accessNotes }, session("one"), get);
     assert.ok(subject.reads);
     await compare(node, session("one"), get);

@@ -64,7 +64,9 @@ describe("the cache of environments", () => {
   it("is wiped when the node is sealed, and not refilled by a read in progress", async () => {
     await read();
     assert.ok(cache.bytes > 0);
-    duringListing(shop.group.view, async () => shop.keys.lock());
+    duringListing(shop.group.view, async () => {
+      shop.keys.lock();
+    });
     await assertRefused(shop.call("GetEnvironment", { folders: ["shared/"] }), "node_locked");
     assert.equal(cache.bytes, 0);
   });
