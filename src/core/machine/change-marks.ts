@@ -8,9 +8,7 @@ import type { RowChange } from "./state-view.ts";
 const slots = 65_536;
 const slash = 47;
 
-/**
- * A region writes these whenever it receives a replica's change. No cached read depends on them.
- */
+/** A region writes these for each change that it receives. No cached read depends on them. */
 const progressTables: ReadonlySet<string> = new Set(["region-announcement", "region-cursor"]);
 
 /** One step of FNV-1a. */

@@ -5,11 +5,13 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { epochMs } from "../../../src/base/ids.ts";
 import { sessionCaller, type Session } from "../../../src/core/access/principal.ts";
 import { ownFeatureLevel } from "../../../src/core/machine/feature-level.ts";
+import { purgedTable } from "../../../src/core/machine/history.ts";
 import type { ServiceDeps } from "../../../src/core/services/deps.ts";
 import { openDatabase, type Database } from "../../../src/core/storage/leveldb/database.ts";
 import { readsOf } from "../../../src/features/environments/cached-reads.ts";
 import type { SecretChange } from "../../../src/generated/public-contract.ts";
 import { policyText } from "../../core/access/example-policy.ts";
+import { issuer, someKeys } from "../../core/services/access/known-identity.ts";
 import { administrator, token } from "../../core/services/service-node.ts";
 import { Random } from "../../nemesis/random.ts";
 import { folderInMemory, type TemporaryFolder } from "../../support/temporary-folder.ts";
@@ -33,6 +35,7 @@ const reads: readonly Read[] = [
   ["GetEnvironment", { name, view: "sources", only: "OWN" }],
   ["GetEnvironment", { name, view: "sources", overridden: ["MAIL"] }],
   ["GetEnvironment", { name, view: "names" }],
+  ["GetEnvironment", { name, view: "secrets" }],
   ["GetEnvironment", { name, view: "secrets", withDetails: true }],
 ];
 
@@ -142,7 +145,12 @@ const stories: Readonly<Record<string, Story>> = {
     wait,
     restrict,
   ],
-  snapshot: [() => write("shared/HOST").then(() => follower.installSnapshot())],
+  snapshot: [
+    () =>
+      write("shared/HOST")
+        .then(() => regions.settle())
+        .then(() => follower.installSnapshot()),
+  ],
 };
 
 async function compare(node: ServiceDeps, reader: Reader, read: Read, when = ""): Promise<void> {
@@ -220,16 +228,10 @@ describe("a cached read of an environment", () => {
     }
   });
 
-  it("does not outlast a grant that expires after the read's last decision", async () => {
+  it("does not outlast a condition on the time that changes after the read's last decision", async () => {
     const [node] = nodes;
-    await call("DeleteGrant", { holder: `readers/${name}`, prefix: "keys/" });
-    await grant(role, "keys/", 60);
-    const accessNotes = {
-      ...node.accessNotes,
-      note: () => {
-        regions.fleet.clock.leap(60_000);
-      },
-    };
+    await stories["time"]?.[0]?.();
+    const accessNotes = { ...node.accessNotes, note: () => void wait() };
     const { subject } = await observe({ ...node, accessNotes }, session("one"), get);
     assert.ok(subject.reads);
     await compare(node, session("one"), get);
@@ -262,7 +264,37 @@ describe("a cached read of an environment", () => {
   it("follows the region's feature level", async () => {
     for (const level of [ownFeatureLevel, 15]) {
       regions.america.announceLevel(level);
-      await compare(follower.parts, session("one"), ["GetEnvironment", { folders: [name] }]);
+      await compare(follower.parts, { principal: administrator }, [
+        "GetEnvironment",
+        { folders: ["shared/"] },
+      ]);
+    }
+  });
+
+  it("follows the history when it drops the record of a purge", async () => {
+    const { view } = regions.america.group;
+    await wait();
+    await purge("shared/URL");
+    await compare(follower.parts, session("one"), get);
+    const [{ id } = assert.fail()] = await view.records({
+      table: purgedTable,
+      prefix: "",
+      after: undefined,
+      limit: 1,
+    });
+    view.absorb([{ row: "record", place: { table: purgedTable, id }, record: undefined }]);
+    await compare(follower.parts, session("one"), get);
+  });
+
+  it("does not extend a group's grant to other people in the same role", async () => {
+    const provider = { provider: "provider/corp", issuer, audience: "a", keys: someKeys() };
+    await call("PutIdentityProvider", provider);
+    await call("DeleteGrant", { holder: `readers/${name}`, prefix: "keys/" });
+    await grant("corp:group/mail", "keys/");
+    for (const subject of ["mail", "other"]) {
+      const signOn = { provider: "corp", names: [`group/${subject}`] };
+      const person = { issuer: new URL(issuer).host, subject, sessionsEnded: 0, signOn };
+      await compare(follower.parts, session("one", { person }), get);
     }
   });
 
@@ -279,7 +311,6 @@ describe("a cached read of an environment", () => {
       for (const [title, steps] of order.filter((_, at) => at % 3 === part)) {
         const [node, reader] = [random.one(nodes), random.one([session("one"), ...readers])];
         const chosen: (readonly [ServiceDeps, Reader, Read])[] = [
-          ...nodes.map((each) => [each, session("one"), get] as const),
           ...readers.map((each) => [node, each, get] as const),
           ...shuffled(reads, random)
             .slice(0, 4)
@@ -288,7 +319,10 @@ describe("a cached read of an environment", () => {
         // The first round fills the cache.
         for (const [at, step] of [undefined, ...steps].entries()) {
           await step?.().then(() => regions.settle());
-          for (const each of shuffled(chosen, random)) await compare(...each, `${title} ${at}`);
+          for (const each of nodes) await compare(each, session("one"), get, `${title} ${at}`);
+          // All read first, so that each of them could get another's response.
+          for (const each of shuffled(chosen, random)) await observe(...each);
+          for (const each of step ? chosen : []) await compare(...each, `${title} ${at}`);
         }
       }
       for (const node of nodes) assert.ok(readsOf(node).cache.hits > 0);

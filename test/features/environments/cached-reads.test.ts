@@ -79,6 +79,24 @@ describe("the cache of environments", () => {
     assert.equal(lastAccessedDate, shop.clock.now());
   });
 
+  it("notices a write between the capture of the secrets and the end of the snapshot", async () => {
+    const { view } = shop.group;
+    const namesByOrder = view.namesByOrder.bind(view);
+    duringListing(view, () => shop.store(put("other/NEW")));
+    view.namesByOrder = async (range) => {
+      await shop.store(put("dev/KEY", "later"));
+      return namesByOrder(range);
+    };
+    await read();
+    assert.match((await read()).secretString ?? "", /later/);
+  });
+
+  it("is not used while the index is rebuilt", async () => {
+    await read();
+    shop.group.view.isIndexComplete = () => false;
+    await assertRefused(read(), "index_rebuilding");
+  });
+
   it("serves the reads that waited for their turn", async () => {
     await Promise.all(times(20, () => read()));
     assert.equal(cache.misses, admissionLimits.running);
