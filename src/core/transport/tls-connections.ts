@@ -31,7 +31,8 @@ export interface ConnectionLimits {
 export const defaultConnectionLimits: ConnectionLimits = {
   connections: 4_000,
   connectionsPerAddress: 200,
-  handshakes: 500,
+  // The instances of a restarting fleet are slow to finish, and must not displace each other.
+  handshakes: 2_000,
   handshakeMs: 5_000,
   ageMs: 30 * 60_000,
 };

@@ -62,8 +62,8 @@ afterEach(() => {
 });
 
 describe("limitConnections, with handshakes that do not end", () => {
-  it("allows 500 unless said otherwise", () => {
-    assert.equal(defaultConnectionLimits.handshakes, 500);
+  it("allows 2,000 unless said otherwise", () => {
+    assert.equal(defaultConnectionLimits.handshakes, 2_000);
   });
 
   it("closes the oldest of them for each one too many, and serves whoever means it", async () => {
