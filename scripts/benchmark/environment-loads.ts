@@ -42,7 +42,7 @@ export const environmentLoads: readonly EnvironmentLoad[] = [
   { name: "env-audit-off", usesVault: true, measure: printWithSettingOff },
 ];
 
-const [rounds, measuredMs] = [3, 2_000];
+const [rounds, measuredMs, warmUpMs] = [5, 2_000, 8_000];
 const fleet = { sessions: 2_000, addresses: 20 };
 /** The AWS SDK for JavaScript retries a throttled call like this by default. */
 const sdkRetries = { attempts: 3, firstMs: 500, mostMs: 20_000 };
@@ -89,6 +89,8 @@ async function measureReads(setup: Setup): Promise<Reached> {
   const ratioFor = async (size: number): Promise<number> => {
     const [ours] = await readers(region, `reads-${size}`, size);
     const theirs = await atVault(vault, ours);
+    // Node.js takes several seconds of load to compile the path of a read.
+    for (const each of [ours, theirs]) await rate(workers, { ...each, measuredMs: warmUpMs });
     return compare(
       `reads of ${size} a second, and Vault's`,
       () => rate(workers, ours),

@@ -17,7 +17,7 @@ Starts a region of three nodes, measures it, and prints a table and its conditio
 Where Vault and etcd are installed, three nodes of each take turns with ours.
 
   --quick         about a minute, instead of about thirty
-  --vault         only the runs against Vault, in about eight minutes
+  --vault         only the runs against Vault, in about ten minutes
     --only REGEX  only the environment loads whose names match, such as env or env-cpu
   --front-end F   serves gRPC with F: grpc-js, or lean
   --json FILE     also writes the results as JSON

@@ -85,7 +85,7 @@ function encode(reads: Reads): EncodedList | undefined {
 /** Returns undefined if the record would be too large. */
 export function compactEvents(call: AuditEvent, list: EncodedList): AuditEvent[] | undefined {
   const bytes = Buffer.byteLength(eventText(call)) + list.bytes;
-  return bytes > maxEventBytes ? undefined : [{ ...call, sourcesJson: list.json }];
+  return bytes > maxEventBytes ? undefined : [Object.assign(call, { sourcesJson: list.json })];
 }
 
 export function fullEvents(call: AuditEvent, reads: Reads, uuid: () => string): AuditEvent[] {
