@@ -1,5 +1,5 @@
 // Reads of whole environments at the leader, beside Vault with the same keys in one secret. An
-// environment inherits half of its variables, and its reader is a role with one grant and a share.
+// environment inherits half of its variables, and its reader has one grant and a share.
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
@@ -87,7 +87,7 @@ async function measureReads(setup: Setup): Promise<Reached> {
   const { region, vault, workers } = setup;
   if (vault === undefined) return {};
   const ratioFor = async (size: number): Promise<number> => {
-    const [ours] = await readers(region, `reads-${size}`, size);
+    const ours = await userReading(region, size);
     const theirs = await atVault(vault, ours);
     // Node.js takes several seconds of load to compile the path of a read.
     for (const each of [ours, theirs]) await rate(workers, { ...each, measuredMs: warmUpMs });
@@ -246,6 +246,17 @@ async function readers(
   const order = { ...(await singleReads(region)), folder, concurrency: 16, perSecond: undefined };
   const orderOf = (access: Access): LoadOrder => ({ ...order, access });
   return [orderOf(first), ...others.map(orderOf)];
+}
+
+/** Like Vault's reader, this one has a stored credential. */
+async function userReading(region: BenchRegion, size: number): Promise<LoadOrder> {
+  const [principal, folder] = [`user/reader-${size}`, `bench/of${size}/`];
+  using client = region.client();
+  await client.createPrincipal({ principal });
+  await client.putGrant({ holder: principal, level: "read", prefix: folder });
+  const { accessKeyId = "", secretAccessKey = "" } = await client.createAccessKey({ principal });
+  const access = { ...region.access, accessKeyId, secretAccessKey };
+  return { ...(await singleReads(region)), access, folder, concurrency: 16, perSecond: undefined };
 }
 
 /** With this order, the administrator reads other applications' secrets 20 times a second. */
