@@ -214,7 +214,9 @@ const subjectFields =
 function accessChangeIn(event: AuditEvent): ReturnType<View> {
   const { eventName, errorCode, additionalEventData, requestParameters } = event;
   const isChange = sharing.test(eventName) || additionalEventData?.["grantsAccessTo"] !== undefined;
-  if (!isChange || errorCode !== undefined) return undefined;
+  if (!isChange || errorCode !== undefined || requestParameters?.["dryRun"] === true) {
+    return undefined;
+  }
   const words = subjectFields.split(" ").flatMap((name) => textOr(requestParameters?.[name]) ?? []);
   return words.length === 0 ? undefined : { target: words.join(" ") };
 }

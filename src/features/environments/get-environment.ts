@@ -64,7 +64,12 @@ function targetOf(
 
 export const toGetEnvironment: Requirements<"GetEnvironment"> = (scope, request) => {
   const target = targetOf(scope, request);
-  if (typeof target !== "string") return [toList(scope)];
+  if (typeof target !== "string") {
+    const [toListAny, { name, view }] = [toList(scope), request];
+    if (name === undefined || !returnsValues(view) || isMet(scope, [toListAny])) return [toListAny];
+    // The call is denied in any case, and this denial names the grant that the caller lacks.
+    return [...toReadEnvironment(scope, name), toListAny];
+  }
   return returnsValues(request.view)
     ? toReadEnvironment(scope, target)
     : [toSeeDefinition(scope, target)];

@@ -150,6 +150,12 @@ describe("sharing the sources of an environment", () => {
       await space.as("lead", "write APP/prod/"),
       await space.as("platform", "manage APP/shared/"),
     ];
+    const planner = await space.as("planner", "manage APP/");
+    await planner.ok(`${include} --share --dry-run`);
+    assert.doesNotMatch(
+      (await space.type("access offboard user/planner-APP --dry-run")).stdout,
+      /readers\//,
+    );
     await lead.fails(`${include} --share`, new RegExp(`access grant ${share}`));
     assert.match((await platform.type(`access grant ${share}`)).stderr, /name was not checked/);
     await lead.ok(`${include} --share`);

@@ -184,6 +184,9 @@ describe("access to an environment", () => {
           "Access denied. You have list on APP/dev/, and this needs read. Ask a manager of APP/dev/ for that grant.",
         );
       }
+      await (
+        await admin.as("none")
+      ).fails(run, /You have no grant on APP\/dev\/, and this needs read/);
       for (const name of ["KEY", "NONE"]) {
         const { stderr } = await dana.type(`secret get APP/keys/${name}`);
         assert.match(stderr, /You have no grant on APP\/keys\/, and this needs read/);
