@@ -12,16 +12,20 @@ import { manageGrantOf } from "../grants/requirements.ts";
 import { outsiders } from "./outside-callers.ts";
 import { incidentRequirements } from "./requirements.ts";
 import { sightOf } from "./secret-access.ts";
+import type { Principal } from "../../core/access/principal.ts";
 
 export function knownCallers(call: OperationCall): CallersAround {
-  const { deps } = call;
+  const [{ deps }, { principal }] = [call, call.caller];
+  // The configuration file's administrator has more rights than the user with its ARN.
+  const isCaller = ({ arn }: Principal): boolean =>
+    principal.kind === "administrator" && arn === principal.arn;
   const find: CallersAround = async (folder) => {
     const all = (await allOf(deps.group.view, recordTables.principal)).map(([each]) => each);
     const { sees, seesHolders } = sightOf(call, definitionName(folder), all);
     const principals = all.filter(sees);
     const others = seesHolders ? (await outsiders(deps, principals)).map(([name]) => name) : [];
     const callers = [...principals.map(entityId), ...others].flatMap((name) =>
-      callersNamed(deps, name).map((each) => [name, each] as const),
+      callersNamed(deps, name).map((each) => [name, isCaller(each) ? principal : each] as const),
     );
     return { callers, isPartial: principals.length < all.length || !seesHolders };
   };

@@ -14,15 +14,15 @@ const mutants: readonly (PlantedBug & { readonly finding: RegExp })[] = [
   {
     name: "a review shows values to someone who may only list them",
     file: "src/features/proposals/review.ts",
-    find: ' === "values" && !isWithheld',
-    replace: ' === "values"',
+    find: "!isWithheld &&",
+    replace: "",
     finding: /is revealed/,
   },
   {
     name: "a proposal is checked against values that its proposer may not read",
     file: "src/features/proposals/create-proposal.ts",
-    find: '"skip"',
-    replace: '"peek"',
+    find: 'planned, "skip"',
+    replace: 'planned, "peek"',
     finding: /a guess is confirmed/,
   },
   {
