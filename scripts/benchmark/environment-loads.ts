@@ -255,7 +255,9 @@ async function userReading(region: BenchRegion, size: number): Promise<LoadOrder
   await client.createPrincipal({ principal });
   await client.putGrant({ holder: principal, level: "read", prefix: folder });
   const { accessKeyId = "", secretAccessKey = "" } = await client.createAccessKey({ principal });
-  const access = { ...region.access, accessKeyId, secretAccessKey };
+  // The workers tell their callers apart by token.
+  const { token = "" } = await client.createToken({ principal });
+  const access = { ...region.access, token, accessKeyId, secretAccessKey };
   return { ...(await singleReads(region)), access, folder, concurrency: 16, perSecond: undefined };
 }
 
