@@ -39,7 +39,7 @@ function warnOfUnshared(shares: readonly Share[], self: Command): void {
   for (const share of shares) printWarning(unsharedText(share), self);
 }
 
-/** For `--share`. Throws `CommandFailure` unless the caller can make every share. */
+/** Plans the shares of `--share`. Throws `CommandFailure` unless the caller can make them all. */
 export async function requireShares(
   client: HoldfastClient,
   shares: readonly Share[],
@@ -80,7 +80,7 @@ export async function offerShares(
   return [];
 }
 
-/** For a grant or a rule that is stored already. Returns the shares that it has made. */
+/** Offers the shares that a stored grant or rule lacks, and returns those that it has made. */
 export async function shareMissing(
   client: HoldfastClient,
   missing: readonly MissingShare[],
