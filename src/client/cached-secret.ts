@@ -3,6 +3,7 @@
 import { inspect } from "node:util";
 import { textOf, utf8 } from "../base/bytes.ts";
 import type { GetSecretValueResponse } from "../generated/public-contract.ts";
+import { stampOfValue, type Stamp } from "./environment-stamp.ts";
 import { loginExpiry } from "./leased-login.ts";
 
 /** The metadata of a version. */
@@ -24,6 +25,7 @@ export class KeptValue implements Disposable {
   readonly validUntil: number;
   /** Empty unless the value is an environment's: see environment-sources.ts. */
   readonly sources: readonly string[];
+  readonly stamp: Stamp | undefined;
   readonly #kind: "text" | "binary";
   readonly #bytes: Uint8Array;
 
@@ -34,6 +36,7 @@ export class KeptValue implements Disposable {
     this.readAt = readAt;
     this.validUntil = loginExpiry(response);
     this.sources = response.environment?.sources ?? [];
+    this.stamp = stampOfValue(response);
     this.#kind = response.secretBinary === undefined ? "text" : "binary";
     this.#bytes = response.secretBinary?.slice() ?? utf8(response.secretString ?? "");
     response.secretBinary?.fill(0);

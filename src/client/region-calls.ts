@@ -19,8 +19,8 @@ import type { WatchOptions } from "./watch.ts";
 type Region = Pick<ClientCalls, "call" | "watch" | "name">;
 type ValueStamp = Pick<GetSecretValueResponse, "arn" | "createdDate">;
 
-/** Regions are tried in this order. */
-const conditions = ["serving", "on hold", "down"] as const;
+/** Regions are tried in this order. "inactive": the nearest is back, but its fallback is active. */
+const conditions = ["serving", "inactive", "on hold", "down"] as const;
 type Condition = (typeof conditions)[number];
 
 /** The region is unavailable. */
@@ -69,6 +69,8 @@ export class RegionCalls {
   readonly #conditions = new Map<Region, Condition>();
   readonly #probed = new Set<Region>();
   readonly #pause: () => Promise<void>;
+  /** The region that last served a call while the nearest was not serving. */
+  #fallback: Region | undefined;
   #isClosed = false;
 
   constructor(near: Region, others: readonly Region[], pause = untilNextProbe) {
@@ -172,8 +174,11 @@ export class RegionCalls {
     try {
       const reply = await callIn(region, call, meant);
       if (call.unlessOnHold !== true) return reply;
-      this.#note(region, "serving");
+      this.#note(region, await this.#conditionWhenUp(region));
       if (reply === undefined) return undefined;
+      if (region !== this.#near && this.#conditionOf(this.#near) !== "serving") {
+        this.#fallback = region;
+      }
       this.#sources.set(subjectOf(call), region);
       if (call.repeatability !== "read") this.#homes.set(subjectOf(call), region);
       if (call.method !== "GetSecretValue") return reply;
@@ -223,6 +228,18 @@ export class RegionCalls {
     return this.#conditions.get(region) ?? "serving";
   }
 
+  /** A region that is back catches up secret by secret, so calls stay with an active fallback. */
+  async #conditionWhenUp(region: Region): Promise<Condition> {
+    const fallback = this.#fallback;
+    if (region !== this.#near || fallback === undefined) return "serving";
+    const isUp = this.#conditionOf(fallback) === "serving";
+    if (isUp && (await isActiveFor(fallback, region, "or took over").catch(() => false))) {
+      return "inactive";
+    }
+    this.#fallback = undefined;
+    return "serving";
+  }
+
   #note(region: Region, condition: Condition): void {
     this.#conditions.set(region, condition);
     if (condition !== "serving" && !this.#probed.has(region)) void this.#probe(region);
@@ -233,7 +250,11 @@ export class RegionCalls {
     for (;;) {
       await this.#pause();
       if (this.#isClosed || this.#conditionOf(region) === "serving") break;
-      this.#conditions.set(region, await probedCondition(region));
+      const found = await probedCondition(region);
+      this.#conditions.set(
+        region,
+        found === "serving" ? await this.#conditionWhenUp(region) : found,
+      );
     }
     this.#probed.delete(region);
   }
@@ -304,14 +325,19 @@ async function callIn(
   return mayAsk ? region.call({ ...call, request }) : undefined;
 }
 
-/** Whether one of the two is the other's standby, and `region` is the active one. */
-async function isActiveFor(region: Region, meant: Region): Promise<boolean> {
+/**
+ * Whether one of the two is the other's standby, and `region` is the active one. With `also`, a
+ * takeover of every secret counts where there is no standby.
+ */
+async function isActiveFor(region: Region, meant: Region, also?: "or took over"): Promise<boolean> {
   const statusOf = (each: Region): Promise<Partial<StatusResponse>> =>
     each.call({ method: "Status", request: {}, repeatability: "read" });
-  const { region: own, standby } = await statusOf(region);
-  if (standby === undefined || standby.activeRegion !== own) return false;
+  const { region: own, standby, replacedRegion } = await statusOf(region);
+  if (standby === undefined ? !(also && replacedRegion) : standby.activeRegion !== own) {
+    return false;
+  }
   const name = meant.name ?? (await statusOf(meant).catch(() => undefined))?.region;
-  return name !== undefined && standby.otherRegions.includes(name);
+  return name !== undefined && (standby?.otherRegions ?? [replacedRegion]).includes(name);
 }
 
 /** Two regions may have unrelated secrets of the same name. */

@@ -27,6 +27,7 @@ import {
   isUnauthenticated,
   type CallErrorCode,
 } from "./call-errors.ts";
+import { keepsEnvironment } from "./environment-stamp.ts";
 import { isLoginUnavailable, moveDelayMs, recheckMs, type TimedVersion } from "./leased-login.ts";
 import type { WatchOptions } from "./watch.ts";
 
@@ -247,13 +248,19 @@ export class SecretCache implements Disposable {
     });
   }
 
-  /** The value to serve: `current`, or the previous period's login until this cache's turn. */
+  /**
+   * The value to serve: `current`, a newer state of an environment unless that has failed to
+   * authenticate, or the previous period's login until this cache's turn.
+   */
   #choose({ key, waiters }: Reading, current: KeptValue): { value: KeptValue; forMs: number } {
     const now = this.#wallTime();
     const held = this.#store.find(key)?.value ?? current;
     const timed = ({ facts, validUntil }: KeptValue): TimedVersion => ({ ...facts, validUntil });
-    const forMs = moveDelayMs(timed(held), timed(current), now, this.#turn);
-    const isUrgent = waiters.some(({ cause }) => cause === "requested" || cause === "auth_failure");
+    const isKept = keepsEnvironment(held.stamp, current.stamp);
+    const forMs = isKept ? Infinity : moveDelayMs(timed(held), timed(current), now, this.#turn);
+    const isUrgent = waiters.some(
+      ({ cause }) => cause === "auth_failure" || (cause === "requested" && !isKept),
+    );
     if (forMs === 0 || isUrgent) return { value: current, forMs: recheckMs(current, now) };
     held.readAt = current.readAt;
     current[Symbol.dispose]();

@@ -2,6 +2,7 @@
 // region serve an earlier version, as a deliberate rollback does. The difference is that after a
 // rollback the region still has the later version. Also paces the move to a new leased login.
 import type {
+  GetEnvironmentResponse,
   GetSecretValueRequest,
   GetSecretValueResponse,
 } from "../generated/public-contract.ts";
@@ -9,6 +10,7 @@ import { systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy } from "../base/entropy.ts";
 import { LruCache } from "../base/lru-cache.ts";
 import { codeOf, isOutage } from "./call-errors.ts";
+import { keepsEnvironment, stampOfSources, stampOfValue, type Stamp } from "./environment-stamp.ts";
 import {
   lastLoginNotice,
   loginExpiry,
@@ -18,8 +20,9 @@ import {
 } from "./leased-login.ts";
 import type { CacheWorld, SecretSource } from "./secret-cache.ts";
 
-interface Seen {
-  readonly response: GetSecretValueResponse;
+interface Seen<Response = GetSecretValueResponse> {
+  readonly response: Response;
+  readonly stamp: Stamp | undefined;
   isReported?: true;
   isExpiryReported?: true;
 }
@@ -34,6 +37,7 @@ export class SeenVersions {
   readonly #turn: number;
   /** When each leased login needs another read, in epoch milliseconds. */
   readonly #dueAt = new Map<string, number>();
+  #environment: Seen<GetEnvironmentResponse> | undefined;
 
   /** `onKept` is called once for a version in use that the region lacks, or whose login ends. */
   constructor(
@@ -60,6 +64,16 @@ export class SeenVersions {
     return { getSecretValue: (request) => this.#read(source, request) };
   }
 
+  /** Returns `response`, or all of an earlier one that is newer. It follows one environment. */
+  environment(response: GetEnvironmentResponse): GetEnvironmentResponse {
+    const [seen, stamp] = [this.#environment, stampOfSources(response)];
+    if (seen !== undefined && keepsEnvironment(seen.stamp, stamp)) {
+      return this.#keep(seen, response.folders.at(-1)?.prefix);
+    }
+    this.#environment = { response, stamp };
+    return response;
+  }
+
   async #read(
     source: SecretSource,
     request: GetSecretValueRequest,
@@ -72,19 +86,23 @@ export class SeenVersions {
     const seen = this.#seen.get(key);
     const held = seen?.response ?? response;
     if (this.#keepsLogin(key, held, response)) return held;
-    if (
-      seen === undefined ||
-      loginExpiry(held) <= this.#clock.now() ||
-      !isOlder(response, seen.response) ||
-      (await knows(source, request, seen))
-    ) {
-      this.#seen.set(key, { response });
-      this.#reportLastLogin(response, seen);
-      return response;
+    const stamp = stampOfValue(response);
+    if (seen !== undefined && loginExpiry(held) > this.#clock.now()) {
+      const isKept =
+        stamp?.clusterId === undefined
+          ? isOlder(response, held) && !(await knows(source, request, seen))
+          : keepsEnvironment(seen.stamp, stamp);
+      if (isKept) return this.#keep(seen, response.name);
     }
+    this.#seen.set(key, { response, stamp });
+    this.#reportLastLogin(response, seen);
+    return response;
+  }
+
+  #keep<Response>(seen: Seen<Response>, name = ""): Response {
     if (seen.isReported === undefined) {
       this.#onKept(
-        `The region has only an older version of ${response.name ?? ""}. The newer one stays in use until the next change or start.`,
+        `The region has only an older version of ${name}. The newer one stays in use until the next change or start.`,
       );
     }
     seen.isReported = true;

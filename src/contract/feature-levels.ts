@@ -52,6 +52,8 @@ export const since = {
   environments: 16,
   /** The site of each member. */
   sites: 17,
+  /** Definitions whose own or included folder starts with a slash. */
+  leadingSlash: 17,
   /** Which regions were rebuilt, and have therefore lost their audit logs. */
   regionPast: 17,
   /** Grants to the readers of a folder. */
@@ -62,4 +64,6 @@ export const since = {
   effects: 17,
   /** One audit record for a repeated read of an environment, which every reader must expand. */
   compactAudit: 17,
+  /** The rotation history says which function finished a run. */
+  finishedRuns: 17,
 } as const;

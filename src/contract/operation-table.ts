@@ -338,7 +338,7 @@ export const publicRows: {
     isRelayed: true,
     kind: "read",
     on: "*",
-    audit: ["accepted"],
+    audit: ["accepted", "acceptOnly"],
     isPage: true,
     since: 14,
   },
@@ -388,7 +388,7 @@ export const publicRows: {
     on: "*",
     action: "secretsmanager:ListSecrets",
     rate: "listSecrets",
-    audit: ["prefix", "source"],
+    audit: ["prefix", "source", "check"],
     nearOnly: false,
   },
 
@@ -427,12 +427,16 @@ export const publicRows: {
   AdoptOrphan: {
     kind: "write",
     on: "*",
-    audit: ["id", "label", "dryRun"],
+    audit: ["id", "label", "dryRun", "prefixes", "force"],
+    since: 17,
+    newFields: ["prefixes"],
   },
   DiscardOrphan: {
     kind: "write",
     on: "*",
-    audit: ["id", "dryRun"],
+    audit: ["id", "dryRun", "prefixes"],
+    since: 17,
+    newFields: ["prefixes"],
   },
 
   // Rotation
@@ -754,7 +758,7 @@ export const publicRows: {
   Offboard: {
     kind: "write",
     on: "arn",
-    audit: ["who", "dryRun", "withoutSource", "accepted"],
+    audit: ["who", "dryRun", "withoutSource", "accepted", "acceptOnly"],
     since: 14,
     isRelayed: true,
   },

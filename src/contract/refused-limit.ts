@@ -24,6 +24,7 @@ export const limitOf: LimitOf = {
   access_denied: ({ denial }) => (denial === "too_costly" ? "policy_cost" : undefined),
   backup_under_way: "backups",
   batch_too_large: "change_bytes",
+  too_many_orphans: "change_bytes",
   proposal_too_large: "change_bytes",
   too_many_proposals: "proposed_changes",
   low_space: "disk_space",

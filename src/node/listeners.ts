@@ -103,6 +103,7 @@ function pipelineOf(deps: NodeDeps, administrator: CredentialStore): Pipeline {
     isOnHold: () => known.isOnHold(),
     caDigest: () => known.sharedCas(deps.services.ownCa()).digest,
     isUnconfirmed: () => activity?.isUnconfirmed() === true,
+    misdirected: deps.features.all("misdirected")[0],
     authenticator: new Authenticator({
       credentials,
       console: deps.features.all("console")[0]?.credentials ?? { principalOf: () => undefined },

@@ -86,6 +86,7 @@ describe("holdfast region", () => {
       ["FailOver", { prefix: "app/", dryRun: true }],
       ["FailOver", { prefix: "app/" }],
       ["FailOver", { prefix: "app/" }],
+      ["ListEnvironments", { check: true }],
     ]);
   });
 
@@ -177,7 +178,7 @@ describe("holdfast region", () => {
   });
 
   it("lists the proposals that a switchover cancels, before it is confirmed", async () => {
-    for (const flags of [[], ["--dry-run"]]) {
+    for (const flags of [[], ["--dry-run"], ["--yes", "--wait", "0"]]) {
       const { stderr } = await run(["switchover", "--to", "us-east-1", ...flags]);
       assert.match(stderr, /cancels these proposals:\n {2}p1 for shop\//);
     }
@@ -193,7 +194,9 @@ describe("holdfast region", () => {
     );
     assert.equal(exitCode, 1);
     assert.deepEqual(requests.slice(1), [
+      ["SwitchOver", { to: "us-east-1", prefix: "db", name: "db", dryRun: true }],
       ["SwitchOver", { to: "us-east-1", prefix: "db", name: "db" }],
+      ["ListEnvironments", { check: true }],
     ]);
   });
 });

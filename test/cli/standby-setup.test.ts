@@ -22,6 +22,17 @@ describe("setting up a standby", () => {
   const invite = async (): Promise<string> =>
     (await must(america, "region invite --standby")).trim();
 
+  /** Runs the lines that `region join` has printed. */
+  async function signIn(node: DevNode, printed: string, entered = ""): Promise<typeof signedIn> {
+    const [, unset = "", HOLDFAST_PROFILE = "", login = ""] =
+      /unset (.*)\n +export HOLDFAST_PROFILE=(.*)\n +holdfast (.*)/.exec(printed) ?? [];
+    const kept = Object.entries(node.environment).filter(([name]) => !unset.includes(name));
+    const home = { HOME: node.folder, XDG_CONFIG_HOME: node.folder };
+    const shell = { environment: { ...Object.fromEntries(kept), ...home, HOLDFAST_PROFILE } };
+    await must(shell, login, `${entered}\n`);
+    return shell;
+  }
+
   before(async () => {
     america = await startDevNode();
     europe = await startDevNode({ region: "eu-west-1" });
@@ -63,12 +74,7 @@ describe("setting up a standby", () => {
     const printed = await must(europe, `region join ${token}`, "yes\n");
 
     assert.match(printed, /eu-west-1 is ready to take over from us-east-1.* 1 of 1/);
-    const [, unset = "", HOLDFAST_PROFILE = "", login = ""] =
-      /unset (.*)\n +export HOLDFAST_PROFILE=(.*)\n +holdfast (.*)/.exec(printed) ?? [];
-    const kept = Object.entries(europe.environment).filter(([name]) => !unset.includes(name));
-    const home = { HOME: europe.folder, XDG_CONFIG_HOME: europe.folder };
-    signedIn = { environment: { ...Object.fromEntries(kept), ...home, HOLDFAST_PROFILE } };
-    await must(signedIn, login, `${america.environment["HOLDFAST_TOKEN"]}\n`);
+    signedIn = await signIn(europe, printed, america.environment["HOLDFAST_TOKEN"]);
     assert.equal(await must(signedIn, "secret get app/db --value-only"), "value");
     assert.match(await must(signedIn, "region rules"), /stands in for us-east-1/);
   });
@@ -105,5 +111,34 @@ describe("setting up a standby", () => {
     assert.equal(exitCode, 1);
     assert.match(stdout, /1 of 1[^]*not linked with.*\n {2}eu-west-1/);
     assert.match((await run(america, "region switchover --yes")).stderr, /--to.*ap-south-1, eu/);
+  });
+
+  it("signs the operator in to a rebuilt primary, and each move names a broken environment", async () => {
+    await using survivor = await startDevNode({ region: "eu-west-1" });
+    const inviter = { environment: { ...survivor.environment } };
+    const move = async (shell: typeof signedIn, name: string): Promise<void> => {
+      const { exitCode, stdout, stderr } = await run(shell, `region ${name} --yes -o json`);
+      assert.equal(exitCode, 0, stderr);
+      assert.equal((JSON.parse(stdout) as { Complete: boolean }).Complete, true);
+      assert.match(stderr, /would take over\. Secrets: \d+\.\nerror +environments +shop\/ cannot/);
+    };
+    {
+      await using lost = await startDevNode();
+      await lost.holdfast("env create shop/");
+      await lost.client.createSecret({ name: "shop/URL", secretString: "{{holdfast:./GONE}}" });
+      const { ticket } = await lost.client.inviteRegion({ standby: true });
+      await must(survivor, `region join ${ticket} --yes`);
+      inviter.environment["HOLDFAST_TOKEN"] = lost.environment["HOLDFAST_TOKEN"] ?? "";
+    }
+    await move(inviter, "failover");
+    await using rebuilt = await startDevNode();
+    const invitation = (await must(inviter, "region invite --standby")).trim();
+
+    const printed = await must(rebuilt, `region join ${invitation} --yes`);
+
+    assert.match(printed, /the HOLDFAST_TOKEN that created the invitation/);
+    const shell = await signIn(rebuilt, printed, inviter.environment["HOLDFAST_TOKEN"]);
+    await move(inviter, "failback");
+    await move(shell, "switchover");
   });
 });

@@ -155,6 +155,33 @@ describe("a region that is known to be down", () => {
     });
   }
 
+  const active = { region: "far", standby: { activeRegion: "far", otherRegions: ["near"] } };
+  for (const [end, status] of [
+    ["a failback", active],
+    ["an outage", active],
+    ["a takeover ends", { replacedRegion: "near" }],
+  ] as const) {
+    it(`is not used again while its fallback is active, until ${end}`, async () => {
+      const { near, other, probe, calls } = outage("unreachable");
+      near.name = "near";
+      other.status = status;
+      await calls.call(read);
+      near.refusal = undefined;
+      await probe();
+      other.refusal = "secret_not_found";
+      assert.deepEqual(await calls.call(read), { from: near });
+      other.refusal = undefined;
+      assert.deepEqual(await calls.call(read), { from: other });
+
+      if (end === "an outage") other.refusal = "unreachable";
+      else {
+        other.status = { region: "far", standby: { activeRegion: "near", otherRegions: ["near"] } };
+      }
+      await probe();
+      assert.deepEqual(await calls.call(read), { from: near });
+    });
+  }
+
   it("is still tried for what no other region can do, and its error is reported", async () => {
     const { near, other, calls } = outage("unreachable");
     await calls.call(read);

@@ -4,6 +4,7 @@ import { rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it } from "mocha";
+import { define, put } from "../features/environments/shop.ts";
 import { until } from "../support/waiting.ts";
 import { button } from "./actions.ts";
 import { choose, dialogOf, shown, submitDialog } from "./steps.ts";
@@ -99,6 +100,8 @@ describeConsole(
     });
 
     it("switches one secret over, and adds a protection rule", async () => {
+      const changes = [define("broken/"), put("broken/URL", "{{holdfast:./GONE}}")];
+      await harness.clientFor({}).changeSecrets({ changes });
       const page = await harness.open("/regions/switchover");
       await choose(page, "Secrets", "Secrets with a name prefix");
       await page.getByLabel("Name prefix", { exact: true }).fill("shop/api");
@@ -108,6 +111,7 @@ describeConsole(
       await page.getByLabel("To confirm").fill(standby);
       await button(page, "Switch over").click();
       await shown(page, `Moved 1 secret to ${standby}.`);
+      await shown(page, /broken\/URL does not resolve/);
 
       await page.getByRole("link", { name: "Regions and cluster" }).first().click();
       await page.getByRole("tab", { name: "Protection rules" }).click();

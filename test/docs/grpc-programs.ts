@@ -12,7 +12,7 @@ import { Server } from "../support/server-machine.ts";
 export const languages = ["Go", "Python", "Java"] as const;
 type Language = (typeof languages)[number];
 
-const python = "/opt/grpc-python/bin";
+export const python = "/opt/grpc-python/bin";
 const jars = [
   ..."api context core netty protobuf protobuf-lite stub".split(" ").map((part) => `grpc-${part}`),
   ..."buffer codec codec-http codec-http2 common handler handler-proxy resolver tcnative transport"

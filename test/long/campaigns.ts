@@ -142,6 +142,12 @@ export const campaigns: readonly Campaign[] = [
     figures: { seeds: /(\d+) seeds/ },
   },
   {
+    command: "campaign -- regions environments --plays 100",
+    smallest: "--plays 1",
+    seedOption,
+    figures: { seeds: /(\d+) seeds/ },
+  },
+  {
     command: "campaign -- regions oracle --plays 25",
     smallest: "--plays 1",
     seedOption,

@@ -1,5 +1,6 @@
 // The program of `npm run campaign -- regions`.
 import { Argument, Command } from "commander";
+import { EnvironmentPlay } from "../features/replication/environment-play.ts";
 import { FleetPlay } from "../features/replication/fleet-play.ts";
 import { StandbyPlay } from "../features/replication/standby-play.ts";
 import { judge } from "../features/replication/oracle/oracle.ts";
@@ -10,7 +11,16 @@ import { measureCut, measureLag } from "./measure-link.ts";
 import { FarRegions } from "./far-regions.ts";
 import { measureProtect } from "./measure-protect.ts";
 
-const campaigns = ["lag", "cut", "protect", "drills", "plays", "standby", "oracle"] as const;
+const campaigns = [
+  "lag",
+  "cut",
+  "protect",
+  "drills",
+  "plays",
+  "standby",
+  "environments",
+  "oracle",
+] as const;
 type Name = (typeof campaigns)[number];
 
 const program = new Command("npm run campaign -- regions")
@@ -28,11 +38,16 @@ const program = new Command("npm run campaign -- regions")
   .option("--drills <count>", "drills: how many failovers", wholeNumber, 50)
   .option(
     "--plays <count>",
-    "plays, standby and oracle: how many seeds to simulate",
+    "plays, standby, environments and oracle: how many seeds to simulate",
     wholeNumber,
     100,
   )
-  .option("--seed <seed>", "plays, standby and oracle: the first seed", wholeNumber, 1)
+  .option(
+    "--seed <seed>",
+    "plays, standby, environments and oracle: the first seed",
+    wholeNumber,
+    1,
+  )
   .parse();
 const values =
   program.opts<
@@ -118,6 +133,10 @@ const commands: Readonly<Record<Name, () => Promise<void>>> = {
   },
   plays: () => playSeeds((seed, regions) => FleetPlay.run(seed, regions)),
   standby: () => playSeeds((seed, regions) => StandbyPlay.run(seed, regions)),
+  environments: async () => {
+    await playSeeds((seed, regions) => EnvironmentPlay.run(seed, regions));
+    console.log(EnvironmentPlay.counts);
+  },
   oracle: async () => {
     const [first, plays] = [values.seed, values.plays];
     const total = { failed: 0, compared: 0, lost: 0, unsure: 0 };

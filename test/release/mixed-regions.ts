@@ -2,10 +2,12 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { after, before, describe, it } from "mocha";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
+import { define, put as putting } from "../features/environments/shop.ts";
 import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { ownHost, startNodeForProvider, type InitializedNode } from "./initialized-node.ts";
@@ -211,5 +213,50 @@ function describeRegions(version: Version, older: string): void {
       await put(primaryRegion, "third");
       await untilHas(replicaRegion, "third");
     });
+
+    if (version === "0.6.0") {
+      it("end equal after a failover that loses a batch in an environment", async () => {
+        const clientOf = (region: Region) =>
+          new HoldfastClient(optionsFromEnvironment(environmentOf(region)));
+        const valuesIn = async (region: Region): Promise<unknown> => {
+          using client = clientOf(region);
+          return await client.getSecretValue({ secretId: "shop/" }).then(
+            ({ secretString = "" }) => JSON.parse(secretString) as unknown,
+            () => `unreadable in ${region}`,
+          );
+        };
+        const untilEqual = () =>
+          until("the environments are equal", async () =>
+            isDeepStrictEqual(await valuesIn(primaryRegion), await valuesIn(replicaRegion)),
+          );
+        using primary = clientOf(primaryRegion);
+        await primary.changeSecrets({
+          changes: [define("shop/"), putting("shop/OLD"), putting("shop/KEPT", "replicated")],
+        });
+        await untilEqual();
+        await nodes.get(replicaRegion)?.[Symbol.asyncDispose]();
+        await primary.changeSecrets({
+          changes: [
+            putting("shop/NEW"),
+            putting("shop/KEPT", "lost"),
+            { name: "shop/OLD", action: "delete" },
+          ],
+        });
+        await nodes.get(primaryRegion)?.[Symbol.asyncDispose]();
+        await start(replicaRegion);
+
+        await holdfast(replicaRegion, `region failover --to ${replicaRegion} --yes`);
+        assert.deepEqual(await valuesIn(replicaRegion), { KEPT: "replicated", OLD: "text" });
+        await put(replicaRegion, "fourth");
+        await start(primaryRegion);
+        await untilHas(primaryRegion, "fourth");
+        await holdfast(replicaRegion, "region failback --yes");
+
+        await put(primaryRegion, "fifth");
+        await untilHas(replicaRegion, "fifth");
+        await untilEqual();
+        assert.match(JSON.stringify(await valuesIn(primaryRegion)), /"KEPT":"replicated"/);
+      });
+    }
   });
 }

@@ -14,6 +14,7 @@ import type {
 export class ListedMembership implements RegionMembership {
   list: readonly Member[] = [];
   isChanging = false;
+  clusterId = clusterId("cluster-1");
   /** Every change that was asked for, by its method, with its arguments. */
   readonly asked: (readonly [method: string, node: string, options: object])[] = [];
   readonly #group: Pick<RaftGroup, "leadership">;
@@ -26,7 +27,7 @@ export class ListedMembership implements RegionMembership {
 
   members(): MembersView {
     return {
-      clusterId: clusterId("cluster-1"),
+      clusterId: this.clusterId,
       leader: nodeId("n1"),
       lastIndex: logIndex(9),
       isChanging: this.isChanging,

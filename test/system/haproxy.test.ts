@@ -8,10 +8,16 @@ import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  SecretsManager,
+  type SecretsManagerServiceException,
+} from "@aws-sdk/client-secrets-manager";
 import { after, before, describe, it } from "mocha";
 import { readEnvFile } from "../../cluster/local/env-file.ts";
 import { ownHost } from "../release/initialized-node.ts";
 import { baseEnvironment, holdfastProgram, runHoldfast, type Run } from "../cli/run-holdfast.ts";
+import { python, shell } from "../docs/grpc-programs.ts";
 import { requireProgram } from "../support/private-server.ts";
 import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
 import { Server } from "../support/server-machine.ts";
@@ -22,6 +28,9 @@ import type { SdkAnswer } from "./sdk-program.ts";
 /** Each machine is the last number of its address in the manual. */
 const [balancer, us, eu] = [5, 11, 21];
 const america = [us, 12, 13];
+/** The number must be a multiple of 50. */
+const movedSecrets = Number(process.env["MOVED_SECRETS"] ?? 200);
+const writeIntervalMs = 100;
 const doubt = /has had no contact with its standby/;
 
 describe("a region and its standby behind HAProxy", function () {
@@ -32,6 +41,7 @@ describe("a region and its standby behind HAProxy", function () {
   let home: string;
   let joinTokens: readonly string[];
   let sdkProgram: ChildProcess;
+  let proxy: Server;
   let watcher: Server;
   let provider: ScriptedProvider;
 
@@ -118,13 +128,17 @@ describe("a region and its standby behind HAProxy", function () {
     return response?.resume().statusCode;
   }
 
+  async function sdkOnce(operation: string, request: object): Promise<SdkAnswer> {
+    sdkProgram.send({ operation, request });
+    return ((await once(sdkProgram, "message")) as [SdkAnswer])[0];
+  }
+
   /** Has the SDK program repeat a call until it succeeds. */
   async function sdk(operation: string, request: object): Promise<unknown> {
     let answer = { exception: "" } as SdkAnswer;
     await eventually(
       async () => {
-        sdkProgram.send({ operation, request });
-        [answer] = (await once(sdkProgram, "message")) as [SdkAnswer];
+        answer = await sdkOnce(operation, request);
         return "reply" in answer;
       },
       () => JSON.stringify(answer),
@@ -139,6 +153,39 @@ describe("a region and its standby behind HAProxy", function () {
     const startMs = performance.now();
     await step();
     console.log(`      ${what}: ${((performance.now() - startMs) / 1_000).toFixed(1)} s`);
+  }
+
+  async function startPythonExample(): Promise<Server> {
+    const env = {
+      ...readEnvFile(fileOf(us, "admin.env")),
+      HOLDFAST: projectFolder(),
+      HOLDFAST_ENDPOINT: `${ownHost(balancer)}:7400`,
+      HOLDFAST_CA_FILE: bothCas(),
+    };
+    await shell(
+      { cwd: home, env },
+      `${python}/python -m grpc_tools.protoc -I "$HOLDFAST/proto" --python_out=. --grpc_python_out=. "$HOLDFAST"/proto/holdfast/v1/*.proto
+      cp "$HOLDFAST"/{proto/service-config.json,docs/examples/grpc/example.py} .`,
+    );
+    const child = spawn(`${python}/python`, ["example.py", "example/"], { cwd: home, env });
+    child.stdin.on("error", () => undefined);
+    cleanups.push(() => child.kill());
+    return new Server(child).printed(/^read /m);
+  }
+
+  /** Writes until the move is over, prints the longest write, and returns the errors. */
+  async function writeDuring(move: Promise<unknown>, what: string, put: () => Promise<unknown>) {
+    const isOver = move.then(() => true);
+    const errors: string[] = [];
+    let longestMs = 0;
+    do {
+      const startMs = performance.now();
+      await put().catch((error: unknown) => errors.push(String(error).slice(-400)));
+      longestMs = Math.max(longestMs, performance.now() - startMs);
+    } while (!(await Promise.race([isOver, sleep(writeIntervalMs, false)])));
+    const seconds = (longestMs / 1_000).toFixed(1);
+    console.log(`      ${what}: longest pause ${seconds} s, ${errors.length} errors`);
+    return errors;
   }
 
   async function warningAt(node: number): Promise<string> {
@@ -180,9 +227,10 @@ describe("a region and its standby behind HAProxy", function () {
     const page = readFileSync(join(projectFolder(), "docs/operate/proxies.md"), "utf8");
     const configuration = (/```haproxy\n([^]*?)```/.exec(page)?.[1] ?? "")
       .replace(/10\.0\.0\.(\d+)/g, (_, node: string) => ownHost(Number(node)))
+      .replace("nbsrv(standby) eq 3", "nbsrv(standby) eq 1")
       .replace("/etc/haproxy", home);
     writeFileSync(join(home, "haproxy.cfg"), configuration);
-    const proxy = new Server(spawn(haproxy, ["-db", "-f", join(home, "haproxy.cfg")]));
+    proxy = new Server(spawn(haproxy, ["-db", "-f", join(home, "haproxy.cfg")]));
     cleanups.push(() => proxy.stop("SIGKILL"));
     await proxy.printed(/holdfast\/eu1 is DOWN/);
   });
@@ -244,6 +292,55 @@ describe("a region and its standby behind HAProxy", function () {
     });
   });
 
+  it(`fails no write during a switchover and a failback of ${movedSecrets} secrets`, async function () {
+    requireProgram(this, { places: [`${python}/python`], install: ".ci/run installs it" });
+    await output(operator(us, "access grant user/dev write bulk/"));
+    await output(operator(us, "env create example/"));
+    const nameOf = (at: number): string => `bulk/${Math.floor(at / 50)}/KEY_${at % 50}`;
+    const variables = Array.from({ length: 50 }, (_, at) => `KEY_${at}=first`).join(" ");
+    for (let at = 0; at < movedSecrets; at += 50) {
+      await output(operator(us, `set -e bulk/${at / 50}/ ${variables}`));
+    }
+    const example = await startPythonExample();
+    await until("the standby has the secrets", async () => {
+      return (await operator(eu, `get KEY_49 -e bulk/${movedSecrets / 50 - 1}/`)).exitCode === 0;
+    });
+    let [puts, lines] = [0, 0];
+    const bySdk = async (): Promise<void> => {
+      // The stride reaches secrets that move early and secrets that move late.
+      const SecretId = nameOf(((puts += 1) * 7_919) % movedSecrets);
+      const answer = await sdkOnce("PutSecretValue", { SecretId, SecretString: "next" });
+      assert.ok("reply" in answer, JSON.stringify(answer));
+    };
+    const byExample = async (): Promise<void> => {
+      // The example stops writing at its first error.
+      if (example.output.includes("Traceback")) return;
+      example.output = "";
+      // Every tenth line creates a secret.
+      example.child.stdin?.write(`KEY_${Math.floor((lines += 1) / 10)}=next\n`);
+      await example.printed(/wrote |Traceback/);
+      assert.ok(!example.output.includes("Traceback"), example.output);
+    };
+
+    const errors: string[][] = [];
+    for (const [node, command] of [
+      [us, "switchover"],
+      [eu, "failback"],
+    ] as const) {
+      proxy.output = "";
+      const move = printTime(`The ${command}`, () =>
+        output(operator(node, `region ${command} --yes`)),
+      ).then(() =>
+        proxy.printed(node === us ? /(holdfast\/us\d is DOWN[^]*){3}/ : /holdfast\/eu1 is DOWN/),
+      );
+      const writers = [writeDuring(move, "AWS SDK", bySdk), writeDuring(move, "Python", byExample)];
+      errors.push(...(await Promise.all(writers)));
+    }
+
+    await example.stop();
+    assert.deepEqual([...new Set(errors.flat())], []);
+  });
+
   it("serves reads from the standby when that region is killed", async () => {
     await printTime("From the kill to a read", () => kill(...america).then(() => read("PORT")));
 
@@ -298,6 +395,30 @@ describe("a region and its standby behind HAProxy", function () {
     await printTime("Signing in again", signInWithSso);
 
     assert.equal(await output(ssoUser("get ADDED -e shop/")), "after");
+  });
+
+  it("gives our own client in the old region the error on which it reroutes", async () => {
+    const { stderr } = await operator(eu, "secret delete jobs/CURSOR --yes");
+    assert.match(stderr, /not permitted on a replica secret/);
+  });
+
+  it("closes the connection of an SDK that writes in the old region", async () => {
+    const admin = readEnvFile(fileOf(us, "admin.env"));
+    const client = new SecretsManager({
+      endpoint: `https://${ownHost(eu)}:7401`,
+      region: "us-east-1",
+      credentials: {
+        accessKeyId: admin["AWS_ACCESS_KEY_ID"] ?? "",
+        secretAccessKey: admin["AWS_SECRET_ACCESS_KEY"] ?? "",
+      },
+      requestHandler: { httpsAgent: { ca: readFileSync(bothCas()), keepAlive: true } },
+      maxAttempts: 1,
+    });
+    await assert.rejects(
+      client.createSecret({ Name: "jobs/NEW", SecretString: "new" }),
+      ({ $response }: SecretsManagerServiceException) =>
+        $response?.headers["connection"] === "close",
+    );
   });
 
   it("does not warn after a rolling restart, even while the standby is down", async () => {

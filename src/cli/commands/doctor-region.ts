@@ -3,7 +3,8 @@
 import { without } from "../../base/objects.ts";
 import { oneLine } from "../../base/terminal.ts";
 import type { ClientOptions } from "../../client/client.ts";
-import type { Finding } from "../../contract/health/finding.ts";
+import { checkEnvironments } from "../../contract/health/environments.ts";
+import { notChecked, type Finding } from "../../contract/health/finding.ts";
 import {
   healthObstacle,
   regionFindings,
@@ -71,6 +72,16 @@ export async function checkRegionNow(
   using client = await connect(without(briefly(options), "onAnswer"));
   await Promise.allSettled(standbys.map((to) => client.checkReadiness({ to })));
   return await checkRegion(options, survey);
+}
+
+export async function environmentFindings(
+  options: ClientOptions,
+  survey: RegionSurvey,
+): Promise<Finding[]> {
+  const obstacle = healthObstacle(survey.first);
+  if (obstacle !== undefined) return [{ check: "environments", ...notChecked(obstacle) }];
+  using client = await connect(without(briefly(options), "onAnswer"));
+  return await checkEnvironments((request) => client.listEnvironments(request));
 }
 
 /** Of this region and those that the leader has tried to reach, the ones the caller may check. */

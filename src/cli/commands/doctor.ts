@@ -25,7 +25,13 @@ import { exitCodes, isCallError, isSettingsError, SilentExit } from "../core/err
 import { reply, type Output } from "../core/output.ts";
 import { namedProfile } from "../core/profiles.ts";
 import { callNode, NodeUnreachable, requireNode } from "../local/operator-socket.ts";
-import { checkRegionNow, findingLines, findingsJson, surveyRegion } from "./doctor-region.ts";
+import {
+  checkRegionNow,
+  environmentFindings,
+  findingLines,
+  findingsJson,
+  surveyRegion,
+} from "./doctor-region.ts";
 import { endpointProblem } from "../../contract/health/sites.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 
@@ -143,6 +149,7 @@ async function diagnoseRegion(options: ClientOptions, clusterId?: string): Promi
     if (isOther) return [skipped("HOLDFAST_ENDPOINT names another cluster")];
     const problem = endpointProblem(survey.first.members, options.endpoints);
     const findings = await checkRegionNow(options, survey);
+    findings.push(...(await environmentFindings(options, survey)));
     return problem === undefined ? findings : [...findings, { check: "connection", ...problem }];
   } catch (error) {
     if (!isCallError(error)) throw error;

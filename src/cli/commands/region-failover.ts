@@ -2,6 +2,7 @@
 import { Option, type Command } from "commander";
 import { printErr, oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
+import { checkEnvironments } from "../../contract/health/environments.ts";
 import {
   defaultMoveWaitSeconds,
   moveScope,
@@ -19,8 +20,9 @@ import { command } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, UsageError, CommandFailure } from "../core/errors.ts";
 import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
-import { printWarning, reply, type Output } from "../core/output.ts";
+import { print, printWarning, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
+import { findingLines } from "./doctor-region.ts";
 import { findingsText, onlyLinked } from "./region-protection.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -59,22 +61,19 @@ export const failoverCommands = [
     .option("--to <region>", "the new primary region, if there are several others")
     .addOptions(moveOptions)
     .option("--force", "even if that region has errors that stop applications")
-    .call(async (client, flags: FailoverFlags & { readonly force?: true }) => {
+    .call(async (client, flags: FailoverFlags & { readonly force?: true }, self: Command) => {
       const { to = await onlyLinked(client) } = flags;
       await reportReadiness(
         client,
         to,
         flags.force === true || flags.dryRun === true ? "warn" : "fail",
       );
-      if ((flags.yes ?? flags.dryRun) === undefined) {
-        printCancelled(await client.switchOver({ to, ...scopeOf(flags), dryRun: true }));
-      }
-      await confirm(flags, to, `${to} will become the primary for this region's secrets.`);
-      const moved = await move(flags, (scope) => client.switchOver({ to, ...scope }));
-      printCancelled(moved);
+      const send = (scope: FailBackRequest) => client.switchOver({ to, ...scope });
+      const plan = await send({ ...scopeOf(flags), dryRun: true });
+      const moved = await move(flags, { to, plan, send });
       const hint = flags.to === undefined && !moved.secrets ? await alreadyActive(client, to) : "";
       const text = movedText(flags, moved, to) + hint;
-      return moveOutput("SwitchOverResponse", flags, moved, text);
+      await printResult(client, moveOutput("SwitchOverResponse", flags, moved, text), self);
     }, regionTimeout),
 
   command("region failover", "promote replicas whose primary region is unavailable", "--dry-run")
@@ -89,7 +88,9 @@ export const failoverCommands = [
         try {
           const { region = "" } = await client.clusterStatus();
           const isMeant = flags.to === undefined ? await mayTakeOver(client) : region === flags.to;
-          if (isMeant) return await failOver(client, { ...flags, to: region });
+          if (!isMeant) continue;
+          await printResult(client, await failOver(client, { ...flags, to: region }), self);
+          return;
         } catch (error) {
           if (!isCallError(error) || error.code !== "unreachable") throw error;
           unreachable = error;
@@ -120,24 +121,22 @@ export const failoverCommands = [
         "leave the secrets that were created during the takeover here",
       ).hideHelp(),
     ])
-    .call(async (client, { keepNew, takeNew, ...flags }: FailbackFlags) => {
-      const { to, ...plan } = await client.failBack({
-        ...scopeOf(flags),
-        keepNew,
-        takeNew,
-        dryRun: true,
-      });
-      printCancelled(plan);
-      const back = to.join(", ");
-      if (to.length > 0) await confirm(flags, back, `Secrets will fail back to ${back}.`);
-      const moved = await move(flags, (scope) => client.failBack({ ...scope, keepNew, takeNew }));
+    .call(async (client, { keepNew, takeNew, ...flags }: FailbackFlags, self: Command) => {
+      const send = (scope: FailBackRequest) => client.failBack({ ...scope, keepNew, takeNew });
+      const plan = await send({ ...scopeOf(flags), dryRun: true });
+      const [{ to }, back] = [plan, plan.to.join(", ")];
+      const moved = await move(flags, { to: back, plan, send });
       const isBack = moved.complete === true && flags.dryRun !== true && to.length > 0;
       const next = isBack
         ? `Run ${quotedCommand("doctor")} here and in ${back}: it lists what is left to do.\n`
         : "";
       const hint = to.length === 0 && moved.problems.length === 0 ? failbackHint : "";
       const text = movedText(flags, moved, back) + problemsText(moved) + next + hint;
-      return moveOutput("FailBackResponse", flags, { ...moved, to }, text);
+      await printResult(
+        client,
+        moveOutput("FailBackResponse", flags, { ...moved, to }, text),
+        self,
+      );
     }, regionTimeout),
 ];
 
@@ -183,11 +182,9 @@ async function failOver(
   flags: FailoverFlags & { readonly to: string; readonly isStolen?: true },
 ): Promise<Output> {
   const { to, from } = flags;
-  const preview = await client.failOver({ from, ...scopeOf(flags), dryRun: true });
-  const consulted = consultedText(preview, "would be");
-  printErr(`${reportText(preview)}${riskText(preview)}${flags.dryRun ? "" : consulted}`);
-  await confirm(flags, to, `${to} would take over. Secrets: ${preview.secrets ?? 0}.`);
-  const moved = await move(flags, (scope) => client.failOver({ from, ...scope }));
+  const send = (scope: FailBackRequest) => client.failOver({ from, ...scope });
+  const plan = await send({ ...scopeOf(flags), dryRun: true });
+  const moved = await move(flags, { to, plan, send });
   const after = consultedText(moved, flags.dryRun ? "would be" : "were") + problemsText(moved);
   const losses = lossText(moved) + (flags.isStolen ? "" : orphansText(moved));
   const advice = balancerText(flags, moved) + standInText(moved);
@@ -216,11 +213,6 @@ function consultedText(
     .join("");
 }
 
-function printCancelled(plan: Pick<SwitchOverResponse, "cancelledProposals">): void {
-  const list = plan.cancelledProposals.map((each) => `  ${oneLine(each)}\n`).join("");
-  if (list !== "") printErr(`The move cancels these proposals:\n${list}`);
-}
-
 function problemsText({ problems }: { readonly problems: readonly string[] }): string {
   return problems.map((each) => `Problem: ${oneLine(each)}\n`).join("");
 }
@@ -231,11 +223,46 @@ function scopeOf({ prefix, secret: name, dryRun }: MoveFlags): FailBackRequest {
 
 type Moved = SwitchOverResponse | FailOverResponse | FailBackResponse;
 
+interface Move<Response> {
+  /** The new primary regions. It is empty if a failback has nothing to return. */
+  readonly to: string;
+  readonly plan: Response;
+  readonly send: (scope: FailBackRequest) => Promise<Response>;
+}
+
+/** Prints the plan, also with `--yes`, and carries it out once it is confirmed. */
 async function move<Response extends Moved>(
   flags: MoveFlags,
-  send: (scope: FailBackRequest) => Promise<Response>,
+  { to, plan, send }: Move<Response>,
 ): Promise<Response> {
-  return untilComplete(() => send(scopeOf(flags)), flags.dryRun === true ? -1 : flags.wait);
+  printErr(planText(flags, plan));
+  if (flags.dryRun === true) return { ...plan, secrets: plan.secrets ?? 0 };
+  if (to !== "") {
+    printErr(`${oneLine(to)} would take over. Secrets: ${plan.secrets ?? 0}.\n`);
+    await confirm(flags, to);
+  }
+  return untilComplete(() => send(scopeOf(flags)), flags.wait);
+}
+
+function planText({ dryRun }: MoveFlags, plan: Moved): string {
+  if ("consulted" in plan) {
+    return reportText(plan) + riskText(plan) + (dryRun ? "" : consultedText(plan, "would be"));
+  }
+  const list = plan.cancelledProposals.map((each) => `  ${oneLine(each)}\n`).join("");
+  return list && `The move cancels these proposals:\n${list}`;
+}
+
+/** The check of the environments comes last, and affects neither the result nor the exit code. */
+async function printResult(client: HoldfastClient, result: Output, self: Command): Promise<void> {
+  try {
+    await print(result, self);
+  } finally {
+    if (self.opts<PlanOptions>().dryRun !== true) {
+      printErr(
+        findingLines(await checkEnvironments((request) => client.listEnvironments(request))),
+      );
+    }
+  }
 }
 
 function movedText({ dryRun }: MoveFlags, response: Moved, to: string): string {

@@ -1,28 +1,24 @@
-// `holdfast region`: links between regions, shared identities, and orphans (writes that were not
-// replicated before a failover).
+// `holdfast region`: links between regions, and shared identities.
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import { oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { command, formerOption, group, lifetimeOptions } from "../core/command.ts";
-import { allPages } from "../core/connection.ts";
+import { command, group, lifetimeOptions } from "../core/command.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";
 import {
-  confirm,
   confirmPlan,
-  dryRunOption,
   planOptions,
   yesOption,
   type PlanOptions,
+  isInteractive,
 } from "../core/input.ts";
-import { isStructured, printWarning, reply } from "../core/output.ts";
+import { printWarning, reply } from "../core/output.ts";
 import { failoverCommands, regionTimeout } from "./region-failover.ts";
 import { forgetCommand } from "./region-forget.ts";
 import { protectionCommands } from "./region-protection.ts";
 import { followPlan, joinAsStandby, standbyInviter } from "./region-standby.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
-
-const orphanArgument = ["<id>", 'the ID from "region orphans list", quoted'] as const;
+import { orphanCommands } from "./region-orphans.ts";
 
 export const commands = [
   command("region status", "list the linked regions and their replication lag", "").call(
@@ -176,67 +172,8 @@ export const commands = [
       regionTimeout,
     ),
 
-  group("region orphans", "recover writes that were not replicated before a failover"),
-
-  command("region orphans list", "list the orphans (unreplicated writes) in this region", "")
-    .option("--prefix <prefix>", "only secrets whose names start with this")
-    .option("--next-token <token>", "only orphans after this ID")
-    .addOption(formerOption("--after <token>", "nextToken"))
-    .call(async (client, { prefix, nextToken }: { prefix?: string; nextToken?: string }) => {
-      const page = (after = nextToken) => client.listOrphans({ prefix, after });
-      return reply("ListOrphansResponse", await allPages("orphans", page, "next"), {
-        columns: [
-          "Orphans",
-          "Id",
-          "Name",
-          "VersionId",
-          "WrittenIn",
-          "WrittenAt",
-          "Labels",
-          "WrittenBy",
-        ],
-      });
-    }),
-
-  command("region orphans show", "print an orphan's value or settings", "'ORPHAN-ID'")
-    .argument(...orphanArgument)
-    .call(async (client, id: string) => reply("GetOrphanResponse", await client.getOrphan({ id }))),
-
-  command(
-    "region orphans adopt",
-    "store an orphan as a new version; run in the region that lists it",
-    "'ORPHAN-ID'",
-  )
-    .argument(...orphanArgument)
-    .option("--label <label>", "the new version's staging label; AWSCURRENT by default")
-    .addOptions(planOptions)
-    .call(async (client, id: string, options: PlanOptions & { label?: string }, self: Command) => {
-      const { label, dryRun } = options;
-      const plan = await client.adoptOrphan({ id, label, dryRun: true });
-      for (const warning of plan.warnings) {
-        printWarning(`${warning} Repeat it first, or more callers may read this value.`, self);
-      }
-      if (plan.warnings.length > 0 && isInteractive(self)) await confirm(options, "yes");
-      const message = dryRun === true ? plan : await client.adoptOrphan({ id, label });
-      const has = dryRun === true ? "would have" : "has";
-      const text = `${message.name ?? ""} ${has} it as version ${message.versionId ?? ""}.`;
-      return reply("AdoptOrphanResponse", message, text);
-    }),
-
-  command("region orphans delete", "delete an orphan permanently", "'ORPHAN-ID'")
-    .alias("discard")
-    .argument(...orphanArgument)
-    .addOption(dryRunOption)
-    .call(async (client, id: string, { dryRun }: PlanOptions) => {
-      const text = `The orphan ${dryRun === true ? "would be" : "is"} permanently deleted.`;
-      return reply("DiscardOrphanResponse", await client.discardOrphan({ id, dryRun }), text);
-    }),
+  ...orphanCommands,
 ];
-
-/** Scripts written for earlier releases do not expect a prompt. */
-function isInteractive(self: Command): boolean {
-  return process.stdin.isTTY && process.stdout.isTTY && !isStructured(self);
-}
 
 /** `waiting` is set if the other region does not share its identities, so that none will arrive. */
 async function followIdentities(

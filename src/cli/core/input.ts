@@ -132,7 +132,7 @@ export interface PlanOptions {
   readonly yes?: true;
 }
 
-export const dryRunOption = new Option("--dry-run", "show the plan and change nothing");
+const dryRunOption = new Option("--dry-run", "show the plan and change nothing");
 export const yesOption = new Option("-y, --yes", "do not prompt for confirmation");
 export const breakOption = new Option(
   "--force",
@@ -188,6 +188,11 @@ export async function confirm(
 export function mayPrompt(self: Command): boolean {
   const { yes, dryRun } = self.opts<PlanOptions>();
   return process.stdin.isTTY && process.stderr.isTTY && !(yes ?? dryRun) && !isStructured(self);
+}
+
+/** Scripts written for earlier releases do not expect a prompt. */
+export function isInteractive(self: Command): boolean {
+  return process.stdin.isTTY && process.stdout.isTTY && !isStructured(self);
 }
 
 /** Prompts for an offer, which the person can decline without ending the command. */

@@ -44,6 +44,8 @@ export class Listing implements SecretSource {
   watchPrefixes: readonly string[] = [];
   /** Whether its region accepts definitions, and checks a batch against environments. */
   isUpgraded = false;
+  /** Whether the last environment has a stamp, so that it replaces the one before it whole. */
+  isStamped = false;
   readonly #values = new Map<string, GetSecretValueResponse>();
   #wasDefined = false;
   /** Those of every listing so far that have variables, by name. */
@@ -63,6 +65,7 @@ export class Listing implements SecretSource {
     this.#values.clear();
     this.watchPrefixes = response?.watchPrefixes ?? environment.folders;
     this.isUpgraded = response?.isUpgraded === true;
+    this.isStamped = response?.changedDate !== undefined;
     if (response === undefined) return this.#listEach(environment);
     for (const { mark, ...each } of [
       ...response.used,
@@ -77,6 +80,8 @@ export class Listing implements SecretSource {
     }
     const folders = foldersIn(response);
     this.#wasDefined = folders.at(-1)?.definition !== undefined;
+    const replaced = this.isStamped ? folders.flatMap(({ prefix }) => this.known(prefix)) : [];
+    for (const { name } of replaced) this.#secrets.delete(name);
     for (const { secrets } of folders) this.#note(secrets);
     return folders.map((each) => ({ ...each, notice: partialNotice(each.prefix, each) }));
   }

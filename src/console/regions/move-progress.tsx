@@ -4,7 +4,9 @@ import Button from "@cloudscape-design/components/button";
 import ProgressBar from "@cloudscape-design/components/progress-bar";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import TextContent from "@cloudscape-design/components/text-content";
+import { useQuery } from "@tanstack/react-query";
 import { useRef, useState, type ReactNode } from "react";
+import { checkEnvironments } from "../../contract/health/environments.ts";
 import {
   defaultMoveWaitSeconds,
   untilComplete,
@@ -12,7 +14,7 @@ import {
   describeTornBatch,
 } from "../../contract/region-moves.ts";
 import type { FailOverResponse } from "../../generated/public-contract.ts";
-import { queryClient } from "../ui/calls.ts";
+import { queryClient, read } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { Properties, Panel } from "../ui/panels.tsx";
 import { PageLink } from "../ui/text.tsx";
@@ -131,6 +133,7 @@ function Afterwards({
   const canList = useCan("ListOrphans") === true;
   return (
     <SpaceBetween size="l">
+      <EnvironmentFindings />
       <Panel title="Next steps">
         <TextContent>
           <ol>
@@ -165,6 +168,31 @@ function Afterwards({
       </Panel>
       {failover ? <Missing {...failover} /> : canList && <Orphans />}
     </SpaceBetween>
+  );
+}
+
+const alertTypes = { ok: "success", skipped: "info", warning: "warning", error: "error" } as const;
+
+function EnvironmentFindings(): ReactNode {
+  const { data: findings } = useQuery({
+    queryKey: ["environment findings"],
+    queryFn: ({ signal }) =>
+      checkEnvironments((request) => read("ListEnvironments", request, signal)),
+    // The check is expensive, so it runs once for each move and not after every change.
+    staleTime: "static",
+    gcTime: 0,
+  });
+  if (findings?.length === 0) return null;
+  return (
+    <Panel title="Environments">
+      <SpaceBetween size="s">
+        {findings?.map(({ status, message, remedy }) => (
+          <Alert key={message} type={alertTypes[status]}>
+            {message} {remedy}
+          </Alert>
+        )) ?? "Checking whether they resolve…"}
+      </SpaceBetween>
+    </Panel>
   );
 }
 

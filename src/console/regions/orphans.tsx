@@ -2,7 +2,9 @@
 import Alert from "@cloudscape-design/components/alert";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
+import { orphanGroups } from "../../contract/environment/orphans.ts";
 import type { GetOrphanResponse, OrphanEntry } from "../../generated/public-contract.ts";
+import { breakable } from "../ui/breakable.tsx";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
 import { ChangeButton } from "../ui/change-button.tsx";
@@ -12,6 +14,7 @@ import { PageLink, Secondary } from "../ui/text.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
 import { useWholeList } from "../ui/whole-list.ts";
+import { GroupButton } from "./orphan-groups.tsx";
 
 export function Orphans(): ReactNode {
   const { data: linked } = useCall(
@@ -20,6 +23,8 @@ export function Orphans(): ReactNode {
     { enabled: useCan("ListRegions") === true, refetchMs: 5000 },
   );
   const others = linked?.regions.filter(({ hasOrphans }) => hasOrphans === true) ?? [];
+  const orphans = useWholeList("ListOrphans");
+  const groups = orphanGroups(orphans.data?.items ?? []);
   return (
     <SpaceBetween size="l">
       {others.map(({ region }) => (
@@ -27,7 +32,31 @@ export function Orphans(): ReactNode {
           {region} retains unreplicated writes. Review them in that region's console.
         </Alert>
       ))}
-      <Loaded query={useWholeList("ListOrphans")}>
+      {groups.length > 0 && (
+        <ListPanel
+          {...orphans.data}
+          items={groups}
+          title="Environments to recover"
+          description="Decide once for each. Adopt after the failback."
+          textOf={({ prefix }) => prefix}
+          empty=""
+          columns={{
+            Environment: ({ prefix, summary }) => (
+              <div className="wrap">
+                {prefix}
+                <Secondary>{breakable(summary, /(?<=\/|::)/)}</Secondary>
+              </div>
+            ),
+            Actions: ({ prefix }) => (
+              <>
+                <GroupButton action="Adopt" prefix={prefix} />
+                <GroupButton action="Discard" prefix={prefix} />
+              </>
+            ),
+          }}
+        />
+      )}
+      <Loaded query={orphans}>
         {(list) => (
           <ListPanel
             {...list}

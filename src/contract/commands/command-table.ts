@@ -5,10 +5,10 @@ type Word = string | number;
 export interface CommandTable {
   "setup": [[Word?], never, "force" | "dryRun" | "yes"];
   "import": [[Word?], "into" | "prefix" | "plain" | "kmsKey" | "reason" | "environment" | "format" | "dialect" | "existing" | "rate", "currentOnly" | "noPolicies" | "force" | "propose" | "skipInvalid" | "dryRun" | "yes"];
-  "run": [[...Word[]], "environment" | "project" | "from" | "fromPrefix" | "env" | "envFile" | "fromFile" | "set" | "overrides" | "overridesIfExists" | "dialect" | "pollInterval" | "stopTimeout", "noProject" | "upcase" | "noMask" | "offline" | "watch"];
-  "list": [[], "environment", never];
+  "run": [[...Word[]], "environment" | "project" | "from" | "fromPrefix" | "env" | "envFile" | "fromFile" | "set" | "overrides" | "overridesIfExists" | "dialect" | "file" | "pollInterval" | "stopTimeout", "noProject" | "upcase" | "noMask" | "offline" | "watch"];
+  "list": [[], "environment", "showValues"];
   "get": [[Word?], "environment", never];
-  "set": [[...Word[]], "environment" | "reason", "plain" | "force" | "propose" | "dryRun" | "yes"];
+  "set": [[...Word[]], "note" | "expires" | "environment" | "reason", "plain" | "generate" | "force" | "propose" | "dryRun" | "yes"];
   "unset": [[...Word[]], "environment" | "reason", "force" | "propose" | "dryRun" | "yes"];
   "edit": [[], "environment" | "reason", "force" | "propose" | "yes"];
   "history": [[Word?], "environment", never];
@@ -52,7 +52,7 @@ export interface CommandTable {
   "copy": [[Word?, Word?], "key" | "kmsKey", "overwrite" | "withTags" | "dryRun" | "yes" | "atomic"];
   "restore": [[], "prefix" | "at", "skipRotated" | "deleteNew" | "dryRun" | "yes" | "atomic"];
   "scan": [[...Word[]], "commit" | "exclude" | "prefix" | "secret" | "ignoreField", "staged" | "history" | "includePlain" | "readableOnly" | "reuse" | "installHook" | "hook"];
-  "rotation setup": [[Word?], "every" | "superuser" | "engine" | "trust" | "sameServer" | "environment", "noTls" | "dryRun" | "yes"];
+  "rotation setup": [[Word?], "every" | "superuser" | "engine" | "trust" | "sameServer" | "accept" | "environment", "noTls" | "dryRun" | "yes"];
   "rotation list": [[], "limit" | "nextToken", "failed" | "overdue"];
   "rotation show": [[Word?], never, never];
   "rotation preview": [[Word?], "schedule" | "duration", never];
@@ -93,7 +93,7 @@ export interface CommandTable {
   "access people": [[Word?], never, never];
   "access reassign": [[Word?, Word?], "provider", "samePerson" | "dryRun" | "yes"];
   "access who-can": [[Word?], "action", "localOnly"];
-  "access offboard": [[Word?], "accept" | "since" | "archive", "dryRun" | "failIfAny" | "rotate" | "includePlain" | "localOnly"];
+  "access offboard": [[Word?], "accept" | "acceptFile" | "since" | "archive", "dryRun" | "failIfAny" | "rotate" | "strict" | "includePlain" | "localOnly"];
   "access reinstate": [[...Word[]], never, never];
   "access suggest": [[Word?], "since" | "archive", "localOnly"];
   "access list": [[], never, never];
@@ -180,7 +180,7 @@ export interface CommandTable {
   "cluster inspect": [[], "dataDir", never];
   "cluster force-new-cluster": [[], "dataDir" | "peerDataDir" | "clusterId" | "yesITyped", never];
   "cluster resume": [[], never, "dryRun" | "yes"];
-  "cluster exposed": [[], "limit" | "accept", "failIfAny" | "includePlain"];
+  "cluster exposed": [[], "limit" | "accept" | "acceptFile", "failIfAny" | "strict" | "includePlain"];
   "cluster credentials": [[Word?], "clusterSecretFile" | "to", never];
   "cluster make-administrator": [[Word?], "account", never];
   "unseal": [[], "dataDir" | "config" | "socket" | "node" | "file", never];
@@ -211,6 +211,6 @@ export interface CommandTable {
   "region identities follow": [[Word?], never, "force" | "dryRun" | "yes"];
   "region orphans list": [[], "prefix" | "nextToken", never];
   "region orphans show": [[Word?], never, never];
-  "region orphans adopt": [[Word?], "label", "dryRun" | "yes"];
-  "region orphans delete": [[Word?], never, "dryRun"];
+  "region orphans adopt": [[Word?], "prefix" | "label", "force" | "dryRun" | "yes"];
+  "region orphans delete": [[Word?], "prefix", "dryRun" | "yes"];
 }

@@ -43,9 +43,21 @@ export function concernsDefinition(name: string): boolean {
   return name.endsWith("/") || definedFolder(name) !== undefined;
 }
 
+export const folderRule =
+  "a folder has up to 500 letters, digits and characters of /_+=.@!-, and its first part is not empty and does not start with !";
+
+/** The feature that a node needs to parse a definition, given its folder and its sources. */
+export function featureOf(names: readonly string[]): "environments" | "leadingSlash" {
+  return names.some((name) => /^\/.*\/$/.test(name)) ? "leadingSlash" : "environments";
+}
+
 /** Listed in docs/reference/limits.md. */
 const lists = {
-  include: { max: 8, form: /^[\w+=.@-][\w/+=.@!-]{0,500}\/$/, of: "folders that end with a slash" },
+  include: {
+    max: 8,
+    form: /^\/?[\w+=.@-][\w/+=.@!-]{0,500}\/$/,
+    of: "folders that end with a slash",
+  },
   uses: { max: 100, form: /^[\w/+=.@!-]{1,512}$/, of: "names of secrets" },
   allow: { max: 100, form: /^[\w.-]{1,256}$/, of: "names of variables" },
 } as const;
@@ -73,7 +85,9 @@ export function definitionText({ include, uses, allow, offline }: Partial<Defini
 /** Returns why it is malformed instead, without quoting it. */
 export function parseDefinition(folder: string, text: string): Definition | string {
   const content = jsonIfAny(text);
-  if (!lists.include.form.test(folder)) return "its folder does not have a valid name";
+  if (!lists.include.form.test(folder)) {
+    return `its folder does not have a valid name: ${folderRule}`;
+  }
   if (!isObject(content)) return "it is not a JSON object";
   if (repeatedKeys(text).next().done !== true) return "it has a key twice";
   if (!Object.keys(content).every((key) => keys.includes(key))) {

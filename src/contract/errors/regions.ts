@@ -7,6 +7,7 @@ import {
   notFound,
   unavailable,
   type ErrorStatus,
+  limitExceeded,
 } from "./error-row.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 
@@ -54,6 +55,10 @@ export const regionErrors = {
     invalidState,
     ({ region }) =>
       `This region is on standby, and ${region} is active. Create and delete secrets there. If ${region} is lost, run ${quotedCommand("region failover")} here.`,
+  ),
+  region_moving: error(
+    unavailable,
+    "Secrets are moving between this region and another. Nothing was changed; retry the request.",
   ),
   stand_in_required: error<{ region: string }>(
     invalidState,
@@ -195,10 +200,29 @@ export const regionErrors = {
   ),
   orphan_without_secret: error(
     notFound,
-    "The orphan's secret is deleted. Create a secret of its name, then adopt the orphan.",
+    `The orphan's secret does not exist. Run ${quotedCommand("region orphans adopt", { prefix: "NAME" })}, or create a secret of its name first.`,
   ),
   orphan_without_value: error(
     invalidState,
-    "This orphan holds only settings, so it has no value to adopt. Apply the settings manually, then discard it.",
+    `This orphan holds only settings, so it has no value to adopt. Run ${quotedCommand("region orphans adopt", { prefix: "NAME" })}, or apply the settings manually and discard it.`,
+  ),
+  orphans_ambiguous: error(
+    invalidParameter,
+    "Give either an orphan's ID or prefixes. A label needs an ID.",
+  ),
+  orphans_of_replica: error<{ name: string; region: string }>(
+    invalidState,
+    ({ name, region }) =>
+      `Nothing was adopted, because ${region} is the primary region of ${name}. Adopt the folder here after ${quotedCommand("region failback")} or ${quotedCommand("region switchover")} in ${region}.`,
+  ),
+  orphans_changed_since: error<{ names: readonly string[] }>(
+    invalidState,
+    ({ names }) =>
+      `Nothing was adopted, because these secrets have changed since their writes were lost: ${names.slice(0, 10).join(", ")}${names.length > 10 ? " and others" : ""}. Force the adoption to replace those changes, or delete the orphans of these secrets first.`,
+  ),
+  too_many_orphans: error<{ limit: number }>(
+    limitExceeded,
+    ({ limit }) =>
+      `One call handles at most ${limit} orphans. Nothing was changed; choose a narrower folder.`,
   ),
 };

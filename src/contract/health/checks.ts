@@ -48,10 +48,11 @@ const node = {
   node: { finds: "A running node that is sealed, knows no leader, or would not unseal again" },
 } as const satisfies Readonly<Record<string, Check>>;
 
-/** Run by `doctor` while it connects to the region. */
+/** Run by `doctor` with its own connection to the region. */
 const client = {
   connection: { finds: "No node responds" },
   credentials: { finds: "The token is rejected" },
+  environments: { finds: "An environment that cannot be read" },
 } as const satisfies Readonly<Record<string, Check>>;
 
 /** Need only `Status`, so a client can also evaluate them while there is no leader. */

@@ -18,7 +18,6 @@ import type { Entropy } from "../../base/entropy.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import type { CallName, PublicOperationName, StreamName } from "../../contract/operations.ts";
-import type { DeadlineLimit } from "../../contract/limit-names.ts";
 import type { NodeMetrics } from "../observability/node-metrics.ts";
 import { callerOf, type Caller, type Origin } from "../services/authorization/caller.ts";
 import { wipeBinary } from "../services/dispatch/dispatcher.ts";
@@ -41,7 +40,7 @@ import {
   type RequestHeaders,
   type SignatureClaim,
 } from "./auth/sigv4.ts";
-import { refusedLimits } from "../../contract/refused-limit.ts";
+import { countFailure } from "./count-failure.ts";
 
 export type UnaryName = Exclude<CallName, StreamName>;
 
@@ -59,10 +58,18 @@ export interface Handlers {
   >;
 }
 
+/** The writes that are rejected because a standby rule leaves them to another region. */
+export interface MisdirectedWrites {
+  includes(error: RefusedError, caller: Caller): boolean;
+  /** Around a move, it waits and returns `region_moving`. At other times, it returns `error`. */
+  hold(error: RefusedError, caller: Caller): Promise<RefusedError>;
+}
+
 export interface PipelineDeps {
   readonly isSealed: () => boolean;
   readonly isOnHold: () => boolean;
   readonly isUnconfirmed: () => boolean;
+  readonly misdirected?: MisdirectedWrites | undefined;
   readonly authenticator: Pick<Authenticator, keyof Authenticator>;
   readonly caDigest: () => string | undefined;
   readonly throttle: Pick<LoginThrottle, "hold">;
@@ -93,6 +100,8 @@ export interface RequestHead {
   readonly deadline: number | undefined;
   /** The caller has another region to try, and wants no response from a region on hold. */
   readonly unlessOnHold?: boolean;
+  /** The caller does not reroute a write to another region, but can retry it after a move. */
+  readonly waitsForMove?: boolean;
 }
 
 export interface CallTime {
@@ -111,6 +120,8 @@ export interface ApiRequest {
   readonly isOnHold: boolean;
   /** Whether it comes from a region that its standby may have replaced. */
   readonly isUnconfirmed: boolean;
+  /** Whether the caller should reconnect, so that a load balancer chooses the active region. */
+  readonly isMisdirected?: boolean;
   /** The decision ID of each denial. A successful batch has one for each secret it withholds. */
   readonly denials: readonly string[] | undefined;
   /** Changes with the CAs of the regions that share identities. */
@@ -184,6 +195,7 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
   readonly requestId: string;
   index: LogIndex | undefined;
   denials: string[] | undefined;
+  isMisdirected = false;
   readonly #deps: PipelineDeps;
   readonly #head: RequestHead;
   #operation: string | undefined;
@@ -350,7 +362,8 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
         response = await handlers.dispatcher.call(operation, record.caller, draft);
         const reads = record.countReads();
         if (reads) this.#limitRate(shareOf(caller.principal), "GetSecretValue", reads);
-      } catch (error) {
+      } catch (thrown) {
+        const error = await this.#holdIfMisdirected(thrown, record.caller);
         await record.failed(error);
         throw error;
       }
@@ -362,6 +375,15 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
       this.#releaseSignature(error);
       throw this.#report(error);
     }
+  }
+
+  /** Returns the error to audit and report. */
+  async #holdIfMisdirected(error: unknown, caller: Caller): Promise<unknown> {
+    const { misdirected } = this.#deps;
+    if (this.#head.waitsForMove !== true || !(error instanceof RefusedError)) return error;
+    if (misdirected?.includes(error, caller) !== true) return error;
+    this.isMisdirected = true;
+    return misdirected.hold(error, caller).catch((failure: unknown) => failure);
   }
 
   /** Clients poll it to find the leader, so only its failures are audited and counted. */
@@ -470,8 +492,9 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
   #report(error: unknown): unknown {
     if (this.#isHandled(error)) return error;
     const { requestId } = this;
+    const call = { operation: this.#operation, durationMs: this.#durationMs() };
     // A handler may fail after the transport has timed out: the request is still counted once.
-    if (this.#failure === undefined) this.#count(error);
+    if (this.#failure === undefined) countFailure(this.#deps, this.#head, error, call);
     this.#failure = { error };
     if (!(error instanceof RefusedError)) {
       this.#deps.onInternalError(error, { requestId, operation: this.#operation });
@@ -489,24 +512,4 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
   #durationMs(): number | undefined {
     return this.#startMs === undefined ? undefined : this.#deps.clock.monotonicMs() - this.#startMs;
   }
-
-  #count(error: unknown): void {
-    const { metrics, clock } = this.#deps;
-    const refusal = error instanceof RefusedError ? error.refusal : undefined;
-    const outcome = refusal?.code ?? "internal_error";
-    metrics.countRequest(this.#operation ?? "unknown", outcome, this.#durationMs());
-    for (const limit of refusal === undefined ? [] : refusedLimits(refusal)) {
-      metrics.countLimit(limit === "deadline" ? deadlineLimit(this.#head.deadline, clock) : limit);
-    }
-  }
-}
-
-/** A timer runs on another clock, and may end a call this much before its deadline. */
-const earlyMs = 50;
-
-/** Which limit ended a call that timed out. */
-function deadlineLimit(deadline: number | undefined, clock: Clock): DeadlineLimit {
-  if (deadline === undefined) return "deadline";
-  if (!Number.isFinite(deadline)) return "unnamed_deadline";
-  return deadline - clock.now() > earlyMs ? "longest_deadline" : "deadline";
 }

@@ -22,6 +22,7 @@ import type { AuthenticatorDeps } from "../api/auth/authenticator.ts";
 import { Pipeline } from "../api/pipeline.ts";
 import { TrustedProxies } from "../api/auth/client-address.ts";
 import type { RouteHandler } from "../transport/https/listen.ts";
+import type { MisdirectedWrites } from "../api/pipeline.ts";
 import type { StoredTable } from "../storage/codecs/record-table.ts";
 import type { FindConditions } from "../services/conditions.ts";
 import type { RequirementTable, PendingRequirements } from "../services/requirements.ts";
@@ -64,6 +65,7 @@ export interface Running {
   readonly servePeer?: (request: ReceivedRequest) => Promise<ForwardedResponse> | undefined;
   readonly console?: WebConsole;
   readonly activity?: Activity;
+  readonly misdirected?: MisdirectedWrites;
   readonly provides?: unknown;
 
   /** Opens its ports, once every feature has started. */

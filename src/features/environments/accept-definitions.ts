@@ -1,21 +1,26 @@
 // Checks a definition whenever one takes effect, by whichever operation. An operator with wide
 // rights reads an environment for its developers, so nobody may add a source that they cannot read.
 import { unmintedArn } from "../../base/arn.ts";
-import { definedFolder, type Definition } from "../../contract/environment/definition.ts";
+import {
+  definedFolder,
+  featureOf,
+  type Definition,
+} from "../../contract/environment/definition.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
-import { applyStep, type Step } from "../../core/machine/change-secrets.ts";
+import { applyStep } from "../../core/machine/change-secrets.ts";
 import { requireSupport } from "../../core/machine/feature-level.ts";
 import {
   definesEnvironment,
   hasDefinitionTag,
 } from "../../core/secrets/commands/accept-definition.ts";
 import { isHiddenTombstone } from "../../core/secrets/placement.ts";
-import { currentLabel, type SealedValue, type SecretRecord } from "../../core/secrets/secret.ts";
+import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { requireKeyring } from "../../core/services/deps.ts";
 import type { Environments } from "../../core/services/extensions.ts";
 import { propose, type OperationCall } from "../../core/services/operation-call.ts";
 import { enforce, own, required } from "../../core/services/requirements.ts";
+import { plannedValue } from "../../core/services/secrets/batch-steps.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { findDefinition, readDefinition } from "./definitions.ts";
@@ -26,11 +31,6 @@ import { Sources } from "./sources.ts";
 function offeredVersion(secret: SecretRecord | undefined): string | undefined {
   if (secret === undefined || secret.deletion !== undefined) return undefined;
   return hasDefinitionTag(secret) ? secret.labels.get(currentLabel) : undefined;
-}
-
-export function plannedValue(steps: readonly Step[], versionId: string): SealedValue | undefined {
-  const versions = steps.map((step) => ("version" in step ? step.version : undefined));
-  return versions.find((each) => each?.versionId === versionId)?.value;
 }
 
 export const acceptanceOf: Environments["acceptanceOf"] = async (
@@ -51,6 +51,7 @@ export const acceptanceOf: Environments["acceptanceOf"] = async (
   // A step that repeats a stored version's ID is a retry, and stores nothing.
   const stored = before?.versions.has(versionId) ? undefined : plannedValue(steps, versionId);
   const definition = readDefinition(call, after, stored);
+  requireSupport(view, featureOf([folder, ...definition.include]));
   const previous = before && definesEnvironment(before) ? readDefinition(call, before) : undefined;
   const namesake = view.secret(folder);
   if (previous === undefined && namesake !== undefined && !isHiddenTombstone(namesake)) {

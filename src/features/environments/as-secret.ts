@@ -41,7 +41,10 @@ export const readAsSecret: Environments["readAsSecret"] = async (call, { name, a
       versionStages: [label],
       createdDate: changedAt,
       secretString,
-      environment: { sources: sourcesOf(reader, snapshot) },
+      environment: {
+        sources: sourcesOf(reader, snapshot),
+        clusterId: call.deps.membership.members().clusterId,
+      },
     };
   };
   const response = await cachedRead(call, {

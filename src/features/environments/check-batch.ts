@@ -7,10 +7,11 @@ import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
 import type { PlannedSecret } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
+import type { EnvironmentCheck } from "../../generated/public-contract.ts";
 import { missingFolders, Resolution } from "./resolution.ts";
 import type { Target } from "./snapshot.ts";
-import { isDescribable, ReadLimitError, Sources } from "./sources.ts";
-import { PlannedBatch, type State } from "./planned-batch.ts";
+import { isDescribable, ReadLimitError, Sources, type SourceCache } from "./sources.ts";
+import { PlannedBatch, State } from "./planned-batch.ts";
 
 const maxNamed = 5;
 
@@ -53,6 +54,22 @@ export async function newProblems(
   return new Map([...found].filter(([key]) => !earlier.has(key)));
 }
 
+/** Checks the present state. The result quotes no part of a value, so no read is recorded. */
+export async function checkEnvironment(
+  call: OperationCall,
+  folder: string,
+  cache: SourceCache,
+): Promise<EnvironmentCheck> {
+  const state = new State(call, cache);
+  const problems = [...new Set((await problemsOf(state, folder, "health")).values())];
+  if (problems.length > 0 || !state.has(folder)) {
+    return { omittedProblems: problems.splice(maxNamed).length, problems };
+  }
+  const [{ folders, used }, sources] = [await state.snapshot(folder), new Sources(call, cache)];
+  const secrets = [...folders.flatMap(({ members }) => members), ...used.values()];
+  return { problems, hasUnreadable: secrets.some((each) => each && !sources.mayRead(each)) };
+}
+
 async function isReadable(state: State, target: Target): Promise<boolean> {
   if (!state.has(target)) return true;
   try {
@@ -68,7 +85,11 @@ async function isReadable(state: State, target: Target): Promise<boolean> {
 }
 
 /** By variable, or by the problem itself if it is the whole environment's. */
-async function problemsOf(state: State, target: Target): Promise<ReadonlyMap<string, string>> {
+async function problemsOf(
+  state: State,
+  target: Target,
+  purpose: "plan" | "health" = "plan",
+): Promise<ReadonlyMap<string, string>> {
   const { call, cache } = state;
   const problems = new Map<string, string>();
   const isDefined = typeof target === "string";
@@ -77,7 +98,9 @@ async function problemsOf(state: State, target: Target): Promise<ReadonlyMap<str
     const snapshot = await state.snapshot(target);
     for (const each of missingFolders(snapshot)) problems.set(each, each);
     const rules = { unreadable: "peek", outside: isDefined ? "reject" : "skip", cache } as const;
-    const resolution = new Resolution(call, snapshot, rules);
+    // An environment that refers to a leased secret is healthy, because `run` can deliver it.
+    const leased = purpose === "health" ? "skip" : rules.outside;
+    const resolution = new Resolution(call, snapshot, { ...rules, leased });
     for (const variable of (await resolution.variables()).values()) {
       // Only the command line reads a list of folders, and it can deliver more than the server.
       const trying = isDefined
@@ -85,7 +108,8 @@ async function problemsOf(state: State, target: Target): Promise<ReadonlyMap<str
         : resolution.render(variable).then(() => referenceTo(variable));
       await trying.catch((error: unknown) => {
         if (!isProblem(error) || error instanceof ReadLimitError) throw error;
-        problems.set(variable.name, described(call, resolution, variable, error));
+        const reason = purpose === "plan" ? error : undefined;
+        problems.set(variable.name, described(call, resolution, variable, reason));
       });
     }
   } catch (error) {
@@ -100,19 +124,19 @@ export function isProblem(error: unknown): error is Error {
   return isUnreadable || error instanceof ResolveError;
 }
 
-/** The reason quotes references, which are part of the value. */
+/** The reason quotes references, which are part of a value. Without it, this names secrets. */
 function described(
   call: OperationCall,
   resolution: Resolution,
   variable: Variable,
-  error: Error,
+  reason: Error | undefined,
 ): string {
   const secrets = [variable, ...variable.rivals].flatMap(
     ({ secret }) => resolution.member(secret.name) ?? [],
   );
-  if (secrets.every((each) => resolution.sources.mayRead(each))) {
-    return `${variable.name}: ${forecastOf(error)}`;
+  if (reason && secrets.every((each) => resolution.sources.mayRead(each))) {
+    return `${variable.name}: ${forecastOf(reason)}`;
   }
   const names = secrets.filter((each) => isDescribable(call, each)).map(({ name }) => name);
-  return `${names.join(" and ") || "a secret that you may not describe"} would not resolve`;
+  return `${names.join(" and ") || "a secret that you may not describe"} ${reason ? "would" : "does"} not resolve`;
 }

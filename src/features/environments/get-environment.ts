@@ -197,16 +197,24 @@ class Views {
         if (!(error instanceof ResolveError) || error instanceof ReadLimitError) throw error;
       });
     }
+    const stamp = await this.#stamp();
     sources.record();
     const used = [...this.#snapshot.used.values()].flatMap((each) =>
       each && sources.current(each) ? this.#secret(each, sources) : [],
     );
-    return this.#response({ used }, (folder) => ({
+    return this.#response({ used, ...stamp }, (folder) => ({
       ...(!this.#isDefined && this.#partial(folder)),
       secrets: folder.members
         .filter((each) => !each.deletion && (sources.current(each) ?? this.#isShown(each)))
         .map((each) => this.#secret(each, sources)),
     }));
+  }
+
+  /** A partial folder has no stamp, which would reveal when its hidden secrets change. */
+  async #stamp(): Promise<Response> {
+    if (this.#isPartial()) return {};
+    const { changedAt } = await versionOf(this.#call, this.#snapshot);
+    return { changedDate: changedAt, clusterId: this.#call.deps.membership.members().clusterId };
   }
 
   /** Reads a variable's own secret in the last folder. True if no other secret can matter then. */
@@ -229,9 +237,11 @@ class Views {
 
   /** Otherwise the choice between a denial and an empty result would reveal a folder's secrets. */
   #requireWhole(): void {
-    if (this.#isDefined) return;
-    const isPartial = this.#snapshot.folders.some((folder) => this.#partial(folder).isPartial);
-    if (isPartial) enforce(this.#call, [listing]);
+    if (this.#isPartial()) enforce(this.#call, [listing]);
+  }
+
+  #isPartial(): boolean {
+    return !this.#isDefined && this.#snapshot.folders.some((each) => this.#partial(each).isPartial);
   }
 
   #partial({ prefix, members }: StoredFolder): FolderView {

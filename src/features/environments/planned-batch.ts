@@ -7,12 +7,14 @@ import type { PlannedSecret } from "../../core/services/extensions.ts";
 import { partialNotice } from "../../core/services/listing/visible-secrets.ts";
 import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
 import type { CallerInState } from "../../core/services/requirements.ts";
-import { overriding } from "../../core/services/secrets/batch-steps.ts";
-import { plannedValue } from "./accept-definitions.ts";
+import { overriding, plannedView } from "../../core/services/secrets/batch-steps.ts";
 import { findDefinition, indexedDefinitions, maySeeDefinition } from "./definitions.ts";
 import { takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
 import { SourceCache, Sources } from "./sources.ts";
 import { reachedFolders } from "../../contract/environment/reach.ts";
+import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
+import { definitionName } from "../../contract/environment/definition.ts";
 
 export class State {
   readonly call: OperationCall;
@@ -59,13 +61,7 @@ export class PlannedBatch {
       callWith(call, {
         deps: { ...call.deps, group: overriding(group, { view: overriding(view, members) }) },
       });
-    const afterwards = seeing({
-      indexed,
-      secret: (name) => (secrets.has(name) ? secrets.get(name)?.after : view.secret(name)),
-      sealedValue: (name, versionId) =>
-        plannedValue(secrets.get(name)?.steps ?? [], versionId) ??
-        view.sealedValue(name, versionId),
-    });
+    const afterwards = seeing({ indexed, ...plannedView(view, secrets) });
     // A tag that is only planned must not open a secret to the caller.
     const present = new Sources(call);
     const closed = [...secrets.values()].flatMap(({ before }) =>
@@ -106,15 +102,28 @@ export async function reachedBy(
   call: CallerInState,
   names: readonly string[],
 ): Promise<readonly string[]> {
+  const folders = (await definitionsReached(call.deps.group.view, names)).map(({ name }) =>
+    folderOf(name),
+  );
+  return folders.filter((folder) => findDefinition(call, folder) !== undefined);
+}
+
+/** The definitions of those environments, whichever region a request addresses. */
+export async function definitionsReached(
+  view: QueryView,
+  names: readonly string[],
+): Promise<readonly SecretRecord[]> {
   const dependents = async (sources: ReadonlySet<string>): Promise<readonly string[]> => {
     const found: string[] = [];
     for (const source of sources) {
-      for await (const { name } of indexedDefinitions(call.deps.group.view, sourceTerm(source))) {
+      for await (const { name } of indexedDefinitions(view, sourceTerm(source))) {
         found.push(folderOf(name));
       }
     }
     return found;
   };
   const all = await reachedFolders(names, dependents);
-  return [...all].filter((folder) => findDefinition(call, folder) !== undefined);
+  return [...all]
+    .flatMap((folder) => view.secret(definitionName(folder)) ?? [])
+    .filter(definesEnvironment);
 }

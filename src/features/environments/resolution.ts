@@ -47,8 +47,10 @@ export interface Rules {
    * `inspect` reads it in any case.
    */
   readonly unreadable: "deny" | "skip" | "peek" | "inspect";
-  /** `skip` leaves references to outside and leased secrets to the client. */
-  readonly outside: "reject" | "skip";
+  /** `skip` leaves references to outside and leased secrets to the client. `follow` reads them. */
+  readonly outside: "reject" | "skip" | "follow";
+  /** Overrides `outside` for leased secrets. */
+  readonly leased?: "reject" | "skip";
   readonly cache?: SourceCache;
   /** Receives each value that is needed, under the name of its reference. */
   readonly links?: Map<string, Link>;
@@ -131,9 +133,9 @@ export class Resolution {
     );
   }
 
-  /** Reads what the variable needs. */
-  async trace(variable: Variable): Promise<void> {
-    if (this.#literal(variable) === undefined) await this.render(variable);
+  /** Reads what the variable needs. In the result, a skipped secret is the empty string. */
+  async trace(variable: Variable): Promise<Content> {
+    return this.#literal(variable) ?? (await this.render(variable));
   }
 
   /** Most values have neither a reference nor JSON, and need no evaluation. */
@@ -175,7 +177,11 @@ export class Resolution {
   #supply(need: Need): Stored {
     const [{ reference, chain }, { used }, { links }] = [need, this.#snapshot, this.#rules];
     const find = (name: string): SecretRecord | undefined =>
-      this.#members.get(name) ?? used.get(name);
+      this.#members.get(name) ??
+      used.get(name) ??
+      (this.#rules.outside === "follow"
+        ? this.#call.deps.group.view.secret(name, "once")
+        : undefined);
     // An ARN of any region names the local secret, so that a standby gives the same result.
     const name = exactNameIn(reference.secretId, (each) => find(each)?.arn);
     const secret = find(name);
@@ -203,7 +209,8 @@ export class Resolution {
     secret: SecretRecord | undefined,
   ): Stored {
     const { folders, contains } = this.#snapshot;
-    if (from !== undefined && !contains(name) && !isUsable(folders, name, from)) {
+    const isOutside = from !== undefined && !contains(name) && !isUsable(folders, name, from);
+    if (isOutside && this.#rules.outside !== "follow") {
       if (this.#rules.outside === "skip") return { name };
       const remedy = quotedCommand("env update", folders.at(-1)?.prefix ?? "", {
         use: secretNameIn(reference.secretId),
@@ -237,7 +244,7 @@ export class Resolution {
   }
 
   #read(secret: SecretRecord, version: Version, chain: readonly string[]): Stored {
-    const [{ unreadable, outside }, { name }] = [this.#rules, secret];
+    const [{ unreadable, outside, leased = outside }, { name }] = [this.#rules, secret];
     if (unreadable === "deny" && !this.sources.mayRead(secret, version)) {
       const folder = this.#snapshot.folders.find(({ prefix }) => name.startsWith(prefix));
       this.sources.requireReadable(secret, version, folder?.prefix, this.#readFor(name));
@@ -245,7 +252,7 @@ export class Resolution {
     const versionId = versionIdOf(secret, version);
     if (versionId === undefined) throw missingError(chain, "it is deleted, or has no such version");
     if (!hasStoredValue(secret)) {
-      if (outside === "skip") return { name };
+      if (leased === "skip") return { name };
       throw new UnresolvedError(
         chain,
         `that secret is leased, so only ${quotedCommand("run")} and templates can use it`,

@@ -19,7 +19,7 @@ import {
 } from "../../core/services/requirements.ts";
 import { decrypted } from "./definitions.ts";
 
-/** Of stored values. Listed in docs/reference/limits.md. */
+/** The most bytes of stored values that one read may decrypt. See docs/reference/limits.md. */
 const maxBytesRead = 2 * 1024 * 1024;
 
 export type Version = Pick<Reference, "versionId" | "versionStage">;

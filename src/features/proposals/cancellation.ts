@@ -3,9 +3,9 @@
 // only rise, so comparing them cancels a proposal permanently, even before its record is closed.
 import type { QueryView } from "../../core/machine/state-view.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
-import { decidingRegion, identityHomeId } from "../../core/services/regions/identity-home.ts";
+import { decidingRegion } from "../../core/services/regions/identity-home.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
-import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../core/storage/codecs/record-tables.ts";
 import type { ProposalEpochs, StoredProposal } from "../../generated/record-types.ts";
 
 /** What has never been shared with another region is in epoch 1. */

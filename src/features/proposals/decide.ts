@@ -1,9 +1,6 @@
 // Approves, rejects and withdraws. Each closes the proposal only if its record is unchanged, so one
 // of several concurrent decisions wins, and the others find it closed.
-import { concat } from "../../base/bytes.ts";
-import { encodeResponse } from "../../contract/codec.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { currentLabel } from "../../core/secrets/secret.ts";
 import {
   changeRecords,
   PlannedRecords,
@@ -11,7 +8,6 @@ import {
 } from "../../core/services/change-records.ts";
 import type { AuthorizedCall } from "../../core/services/operation-call.ts";
 import { activeRegion, standbyStatus } from "../../core/services/regions/new-secrets.ts";
-import { receiptDigestBytes } from "../../core/services/secrets/batch-change.ts";
 import { recordsIn, type RecordReader } from "../../core/storage/codecs/record-table.ts";
 import type { StoredProposal } from "../../generated/record-types.ts";
 import { applyAttributed } from "./attribution.ts";
@@ -20,6 +16,7 @@ import { planApproval } from "./planning.ts";
 import { closeProposal, outcomeOf, type Outcome } from "./records.ts";
 import { isByCaller, maySee, stepOf } from "./requirements.ts";
 import { proposalTables } from "./tables.ts";
+import { pinnedBatch } from "../../core/services/secrets/batch-change.ts";
 
 /** Throws `proposal_not_found`, or in a standby `region_inactive`. */
 export function needProposal(
@@ -54,7 +51,8 @@ export function approve(call: AuthorizedCall, id: string): Promise<StoredProposa
     requirePending(outcomeNow(call, proposal));
 
     using batch = openBatch(call, id);
-    // Planning yields. If it was overtaken, the next attempt says by what.
+    // While planning awaits, another call may close or outdate the proposal, or change the active
+    // region. `records_changed` causes a retry, which returns the specific error for that case.
     const planned = await planApproval(call, proposal, batch).finally(() => {
       const isPending = outcomeNow(call, needProposal(call, id)).status === "pending";
       if (!isPending || activeRegion(group.view) !== active) {
@@ -62,26 +60,9 @@ export function approve(call: AuthorizedCall, id: string): Promise<StoredProposa
       }
     });
     const applied = closeProposal(records, proposal, { status: "applied", decided });
-    // Replication reads from a batch's receipt which secrets belong together.
     const results = planned.map(({ result }) => result);
-    const content = concat([
-      new Uint8Array(receiptDigestBytes),
-      encodeResponse("ChangeSecrets", { results }),
-    ]);
-    await applyAttributed(
-      call,
-      { proposal, changes: batch.changes, results },
-      {
-        kind: "change_secrets",
-        secrets: planned.map(({ batched, secret: { before } }) => ({
-          ...batched,
-          expectedVersionId: before?.labels.get(currentLabel) ?? "",
-          expectedChangedAt: before?.changedAt,
-        })),
-        receipt: { id: `proposal ${id}`, content },
-        records: { expected: records.expected, writes: records.writes },
-      },
-    );
+    const command = pinnedBatch(planned, `proposal ${id}`, records);
+    await applyAttributed(call, { proposal, changes: batch.changes, results }, command);
     for (const event of planned.flatMap(({ events }) => events)) trail.record(...event);
     return applied;
   });

@@ -67,27 +67,51 @@ export function allAsOrphans(
 }
 
 /** Deletes the secrets that this region's backup brought back and `region` reports as deleted. */
-export async function repeatDeletions(
+export function repeatDeletions(
   call: ProposingCall,
   region: string,
   reported: readonly SecretRecord[],
 ): Promise<void> {
+  return retainAndDelete(call, region, reported, (now) => isFromBackup(call.deps.group.view, now));
+}
+
+/** Replaces the secrets whose creation `region` reports as lost by their orphans. */
+export function orphanCreations(
+  call: ProposingCall,
+  region: string,
+  reported: readonly SecretRecord[],
+): Promise<void> {
+  // A secret that has changed since it was sent is sent, and reported, again.
+  return retainAndDelete(
+    call,
+    region,
+    reported,
+    (now, sent) => now.placement?.generation === sent.placement?.generation,
+  );
+}
+
+async function retainAndDelete(
+  call: ProposingCall,
+  region: string,
+  reported: readonly SecretRecord[],
+  isUnchanged: (now: SecretRecord, sent: SecretRecord) => boolean,
+): Promise<void> {
   const { group, clock } = call.deps;
   const { view } = group;
   const now = clock.now();
-  const isRevived = (secret: SecretRecord): boolean =>
-    !isReplica(secret) && isFromBackup(view, secret);
-  const revived = reported.filter(({ name, arn }) => {
-    const secret = view.secret(name);
-    return secret?.arn === arn && isRevived(secret);
-  });
-  const orphans = revived.flatMap((secret) => allAsOrphans(view, secret, now));
+  const byName = new Map(reported.map((sent) => [sent.name, sent]));
+  const isMeant = (secret: SecretRecord): boolean => {
+    const sent = byName.get(secret.name);
+    return sent?.arn === secret.arn && !isReplica(secret) && isUnchanged(secret, sent);
+  };
+  const meant = reported.flatMap(({ name }) => view.secret(name) ?? []).filter(isMeant);
+  const orphans = meant.flatMap((secret) => allAsOrphans(view, secret, now));
   await storeOrphans(call, orphans);
   const plan = (secret: SecretRecord): PlacementChange | undefined =>
-    secret.placement && isRevived(secret) ? deletionOf(secret, region, now) : undefined;
+    secret.placement && isMeant(secret) ? deletionOf(secret, region, now) : undefined;
   await placeSecrets(
     call,
-    revived.map(({ name }) => name),
+    meant.map(({ name }) => name),
     plan,
   );
 }

@@ -2,7 +2,7 @@
 import { type NodeParts, defineFeature } from "../../core/feature/feature.ts";
 import type { PeerCertificates } from "../../core/consensus/peers/peer-identity.ts";
 import { type LinkCallReceived, serveLinkCall } from "./receiving/serve-link-call.ts";
-import { standbyStatus } from "../../core/services/regions/new-secrets.ts";
+import { standbyStatus, takeoverStatus } from "../../core/services/regions/new-secrets.ts";
 import { people } from "../people/feature.ts";
 import { rotation } from "../rotation/feature.ts";
 import { regionRequirements } from "./operations/requirements.ts";
@@ -26,8 +26,10 @@ import { requireNotOnHold } from "../../core/storage/recovery-hold.ts";
 import type { RegionServiceDeps } from "./known-regions.ts";
 import { healthSource } from "./protection/health-source.ts";
 import { proposals } from "../proposals/feature.ts";
+import { StandbyWrites } from "./misdirected-writes.ts";
 import { ActiveRegion } from "./active-region.ts";
 import { shareCheck } from "./share-support.ts";
+import { environments } from "../environments/feature.ts";
 
 interface Settings {
   readonly raft: { readonly tickMs: number; readonly electionTicks: number };
@@ -46,7 +48,7 @@ export type PortRoute = (received: LinkCallReceived) => Promise<Uint8Array> | un
 
 export const replication = defineFeature({
   name: "replication",
-  needs: [people, proposals, rotation],
+  needs: [environments, people, proposals, rotation],
   requirements: { ...regionRequirements, ...orphanRequirements },
   tables: replicationTables,
   conditions: laggingRegions,
@@ -65,6 +67,7 @@ export const replication = defineFeature({
     const primaries = new RemotePrimaries(wire);
     const { tickMs, electionTicks } = node.configuration.raft;
     const activity = new ActiveRegion(node, wire, tickMs * electionTicks);
+    const misdirected = new StandbyWrites(node);
     const routes: PortRoute[] = [];
     const opened: Record<"close", () => Promise<void>>[] = [];
     return {
@@ -78,12 +81,14 @@ export const replication = defineFeature({
       checks: replicationChecks({ list: listRegions({ service, links }), protection }),
       status: () => ({
         ...standbyStatus(services.group.view),
+        ...takeoverStatus(services.group.view),
         ...(activity.isUnconfirmed() && { unconfirmed: true }),
       }),
       metrics: regionMetrics({ services, links, protection, clock }),
       isPrimaryIn: (region, name) => primaries.isPrimaryIn(services.group.view, region, name),
       shareCheck: shareCheck(wire, links.featureLevelOf.bind(links)),
       activity,
+      misdirected,
       servePeer: activity.serve.bind(activity),
       provides: { wire, routes },
       async listen() {
@@ -103,8 +108,7 @@ export const replication = defineFeature({
         opened.push(...(await openRegionPort(node, serve)));
       },
       poll() {
-        links.poll();
-        activity.poll();
+        for (const each of [links, activity, misdirected]) each.poll();
       },
       async close() {
         const [port, ...rest] = opened;

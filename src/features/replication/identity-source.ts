@@ -2,9 +2,9 @@
 // claims, the later (epoch, region) wins.
 import type { IdentityHome } from "../../generated/record-types.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
-import { decidingRegion, identityHomeId } from "../../core/services/regions/identity-home.ts";
+import { decidingRegion } from "../../core/services/regions/identity-home.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
-import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../core/storage/codecs/record-tables.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
 

@@ -127,7 +127,7 @@ function originAfter(
 }
 
 /** The region that was made its primary and has not confirmed that yet. */
-function nextPrimaryOf({ placement }: SecretRecord): string | undefined {
+export function nextPrimaryOf({ placement }: SecretRecord): string | undefined {
   const isOnItsWay = (copy: RegionCopy): boolean =>
     copy.task === "lead" && placement !== undefined && isOwed(copy, placement);
   return placement?.copies.find(isOnItsWay)?.region;

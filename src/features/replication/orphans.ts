@@ -24,7 +24,7 @@ import { encodeSecret } from "../../core/storage/codecs/row-codec.ts";
 import { isSameVersion, type OfferedVersion } from "./offered-secret.ts";
 import { propose, type ProposingCall } from "../../core/services/operation-call.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { hasStoredValue } from "../../core/secrets/owning-service.ts";
+import { hasStoredValue, owningServiceOf } from "../../core/secrets/owning-service.ts";
 
 /**
  * The ID starts with the name and a space, which no name contains, so one prefix finds a secret.
@@ -34,6 +34,11 @@ function orphanId(orphan: Orphan, versionId: VersionId | undefined): string {
   // A recreated secret's generations start again, so the ID includes its ARN's suffix.
   const suffix = arnSuffix(storedSecretArn(arn));
   return [name, epoch, home, grantedBy, generation, suffix, versionId ?? ""].join(" ");
+}
+
+/** Something outside the region depends on such a secret, so it cannot wait as an orphan. */
+export function isExempt(secret: SecretRecord): boolean {
+  return secret.rotation !== undefined || owningServiceOf(secret) !== undefined;
 }
 
 /** The document that replaces a secret. */

@@ -4,17 +4,13 @@ import { hasSameBytes } from "../../base/bytes.ts";
 import type { KnownRegion } from "../../generated/record-types.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
 import { changeRecords, type PlannedRecords } from "../../core/services/change-records.ts";
-import {
-  identityHomeId,
-  decidesHere,
-  decidingRegion,
-} from "../../core/services/regions/identity-home.ts";
+import { decidesHere, decidingRegion } from "../../core/services/regions/identity-home.ts";
 import type { ProposingCall, OperationCall } from "../../core/services/operation-call.ts";
 import { counterOf, type Fields } from "../../core/storage/codecs/internal-codec.ts";
 import { readRecord, recordsIn } from "../../core/storage/codecs/record-table.ts";
 import { identityHome } from "./identity-source.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../core/storage/codecs/record-tables.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 const { region: regions, identityHome: homes } = recordTables;

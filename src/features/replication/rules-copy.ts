@@ -14,7 +14,7 @@ import type { ProposingCall } from "../../core/services/operation-call.ts";
 import { bytesOr } from "../../core/storage/codecs/message-fields.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { LinkResponse, LinkRequest, RegionWire } from "./region-wire.ts";
-import { rulesFor, standbyRules } from "../../core/services/regions/protection-rules.ts";
+import { rulesFor, standbyRules } from "../../core/services/authorization/protection-rules.ts";
 import { isSameFilter, maxRules, otherStandbys, writeStandIn } from "./stored-rules.ts";
 import { isSharedWith } from "./peer-gaps.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";

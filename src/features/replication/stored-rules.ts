@@ -9,7 +9,7 @@ import {
   rulesFor,
   standbyRules,
   type RuleFilter,
-} from "../../core/services/regions/protection-rules.ts";
+} from "../../core/services/authorization/protection-rules.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { identityHome } from "./identity-source.ts";
 

@@ -13,6 +13,9 @@ import { without } from "../../base/objects.ts";
 import { isWithin } from "../../core/access/policy-overlap.ts";
 import type { FoundRecord } from "../../core/machine/record-place.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { isExempt } from "./orphans.ts";
+import { definitionsReached } from "../environments/planned-batch.ts";
+import { folderOf } from "../../contract/references.ts";
 
 const { orphan: table } = recordTables;
 const maxNamed = 20;
@@ -22,6 +25,8 @@ const maxExamined = 1_000;
 interface Undone extends Problem {
   /** Whether callers may have access that the orphaned settings did not give them. */
   readonly mayBeWider: boolean;
+  /** Whether it is a deletion that an adoption would repeat. */
+  readonly isDeletion: boolean;
 }
 
 export async function undoneSettings(view: QueryView): Promise<Problem[]> {
@@ -30,7 +35,7 @@ export async function undoneSettings(view: QueryView): Promise<Problem[]> {
   const all = [...undoneIn(view, found.slice(0, maxExamined))].sort(
     (one, other) => Number(other.mayBeWider) - Number(one.mayBeWider),
   );
-  const problems: Problem[] = all.slice(0, maxNamed).map((each) => without(each, "mayBeWider"));
+  const problems = await Promise.all(all.slice(0, maxNamed).map((each) => problemOf(view, each)));
   if (all.length > maxNamed) {
     const message = `A failover or a restore has affected ${all.length - maxNamed} more changes of secrets.`;
     problems.push(warningOf(message, "They are named as you deal with the others."));
@@ -40,6 +45,16 @@ export async function undoneSettings(view: QueryView): Promise<Problem[]> {
     problems.push(warningOf(message, "They are examined as you adopt or discard the others."));
   }
   return problems;
+}
+
+/** Repeated alone, the deletion in a lost rename would break its environment. */
+async function problemOf(view: QueryView, undone: Undone): Promise<Problem> {
+  const problem = without(without(undone, "mayBeWider"), "isDeletion");
+  const { secret: name = "", isDeletion } = undone;
+  if (!isDeletion || (await definitionsReached(view, [name])).length === 0) return problem;
+  const prefix = folderOf(name) || name;
+  const remedy = `An environment may need it. When this region is its primary, an administrator runs ${quotedCommand("region orphans adopt", { prefix })} or ${quotedCommand("region orphans delete", { prefix })} here.`;
+  return { ...problem, remedy };
 }
 
 /** Why more callers may read an orphaned value once it is adopted. */
@@ -62,6 +77,7 @@ function* undoneIn(view: QueryView, orphans: readonly FoundRecord[]): Generator<
         secret: name,
         ...warningOf(`A failover or a restore ${message}.`, remedy),
         mayBeWider,
+        isDeletion: mayBeWider && pair.kept.deletion !== undefined && !isExempt(secret),
       };
     }
   }
@@ -156,6 +172,6 @@ function wasRepeated({ view, secret }: Pair, kind: "deleted" | "policy"): boolea
   return last !== undefined && isByNode(last);
 }
 
-function tagsOf({ tags = [] }: SecretRecord): ReadonlyMap<string, string> {
+export function tagsOf({ tags = [] }: Partial<SecretRecord>): ReadonlyMap<string, string> {
   return new Map(tags.map(({ key, value }) => [key, value]));
 }

@@ -5,6 +5,8 @@ import { OpenError } from "../../core/crypto/open-error.ts";
 import type { KeyringRecord } from "../../core/keys/keyring-record.ts";
 import {
   exposedValueIds,
+  namesRecordedId,
+  proposedNameId,
   recordedId,
   valueDigests,
 } from "../../core/services/exposure/exposed-values.ts";
@@ -96,6 +98,7 @@ export async function* rowsUnderNewKeys(
     auditHeads: [],
     formerAuditKeys: [],
     linkedRegions: new Set(),
+    proposedNames: new Set(),
   };
   for await (const row of rows) {
     const kind = rowKindOf(row.key);
@@ -143,7 +146,7 @@ async function convertSecret({ key, payload }: SnapshotRow, run: Run): Promise<S
         const digests = valueDigests(run.keys.to, secret, plaintext).filter(
           (digest) => !recorded.has(digest) && recorded.add(digest),
         );
-        const ids = exposedValueIds(digests, name, versionId);
+        const ids = exposedValueIds(digests, secret, versionId);
         rows.push(...ids.map((id) => recordRow(recordTables.exposedValue, id, {})));
       },
     );
@@ -169,7 +172,8 @@ function* addedRecords(run: Run): Generator<SnapshotRow> {
   const former = { publicKey: hex(keys.from.auditSigner.publicKey), heads };
   const formerAuditKeys = [former, ...run.formerAuditKeys];
   yield recordRow(recordTables.keyReplacement, keyReplacementId, { at, formerAuditKeys });
-  yield recordRow(recordTables.exposedValue, recordedId(at), {});
+  const ids = [recordedId(at), namesRecordedId(at), ...[...run.proposedNames].map(proposedNameId)];
+  for (const id of ids) yield recordRow(recordTables.exposedValue, id, {});
   if (linkedRegions.size === 0) return;
   const holder = [...linkedRegions].join(" ");
   const revocation = { kind: "keys-replaced", subject: run.keyring.sealId, holder, count: 1, at };

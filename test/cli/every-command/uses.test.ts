@@ -9,8 +9,8 @@ import { uses } from "./uses.ts";
 
 /** The placeholders that name nothing which the region could list. */
 const otherKinds = new Set(
-  `|action|address|application|arn|backup|characters|cidr|cluster-id|command|count|days|decision
-  |destination|dialect|digits|dir|dir|s3-url|duration|engine|expression|field|file|format|grouping|hex|host:port
+  `|risk|action|address|application|arn|backup|characters|cidr|cluster-id|command|count|days|decision
+  |destination|dialect|digits|dir|dir|s3-url|duration|engine|expression|field|file|folder|format|grouping|hex|host:port
   |host[:port]|hours|id|id=host[:port]|json|key|key=file|key=value|kind|label|level|month|name
   |name=value|number|octal|order|outcome|path|pattern|position|profile|project|release|resource
   |revision|sha1|shell|source|state|step|subject|template|text|time|token|type|url|user:group

@@ -1,6 +1,7 @@
 // One ordinary use of each listed command, for the tests that walk the table of commands.
 // They run in this order, in the first of two linked regions. FILES is a folder of sample files.
 import type { CommandPath } from "../../../src/contract/commands/remedy.ts";
+import { freePort } from "../../support/private-server.ts";
 
 export interface Use {
   /** What follows the command's name. Together, they give every parameter that takes a name. */
@@ -144,7 +145,9 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "rotation setup": use(
     "DATABASE_URL -e shop/db/ --superuser shop/json --same-server DATABASE_URL --dry-run",
     {
-      before: ["set DATABASE_URL=postgres://app:a-password@127.0.0.1/shop -e shop/db/"],
+      before: [
+        `set DATABASE_URL=postgres://app:a-password@127.0.0.1:${await freePort()}/shop -e shop/db/`,
+      ],
     },
   ),
   "rotation list": use(""),

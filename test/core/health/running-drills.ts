@@ -1,4 +1,5 @@
 // The drills of processes, key files and configuration. Each starts where the last one ended.
+import assert from "node:assert/strict";
 import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConfigurationFile } from "../../../src/node/config/config.ts";
@@ -76,6 +77,20 @@ export const runningDrills: readonly Drill<RunningSite>[] = [
     cause: (site) => (site.token = site.europe.environment["HOLDFAST_TOKEN"]),
     prints: /^error: .* Set HOLDFAST_TOKEN to a valid access token/,
     remedy: (site) => (site.token = undefined),
+  },
+  {
+    check: "client/environments",
+    when: "a reference to a missing variable",
+    cause: async (site) => {
+      using client = site.client();
+      await site.holdfast(from, ["env", "create", "broken/"]);
+      await client.createSecret({ name: "broken/URL", secretString: "{{holdfast:./GONE}}" });
+    },
+    prints: /^error: broken\/ cannot be read in this region: broken\/URL does not resolve/,
+    remedy: async (site, follow) => {
+      await assert.rejects(follow("secret get"), /GONE/);
+      await site.holdfast(from, ["set", "-e", "broken/", "GONE=back"]);
+    },
   },
   {
     check: "node/node",

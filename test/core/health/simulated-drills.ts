@@ -258,8 +258,9 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     prints: /^warning: us-east-1 retains unreplicated writes/,
     remedy: async ({ america }, follow) => {
       await follow("region orphans list");
-      for (const { id = "" } of (await america.call("ListOrphans", {})).orphans ?? []) {
-        await follow("region orphans delete", { ID: id });
+      const { orphans = [] } = await america.call("ListOrphans", {});
+      for (const FOLDER of new Set(orphans.map(({ group = "" }) => group))) {
+        await follow("region orphans delete", { FOLDER }, "--yes");
       }
     },
   },

@@ -163,6 +163,7 @@ describe("the command line", () => {
 
     assert.match(stdout, /AWSPREVIOUS .*user\/ann/);
     assert.match(stdout, /AWSCURRENT .*user\/bob/);
-    assert.equal(stdout.match(/user\/bob/g)?.length, 2, "he also made the last change");
+    assert.equal(stdout.match(/│.*user\/bob/g)?.length, 2, "he also made the last change");
+    assert.match(stdout, /: 1 variable, by .*user\/bob/);
   });
 });

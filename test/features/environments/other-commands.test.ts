@@ -25,8 +25,11 @@ describe("an environment", () => {
       await read(grpc, aws, `${space.app}/dev/`);
       await grpc.getSecretValue({ secretId: `${space.app}/dev/.environment` });
       const report = await space.ok(`access offboard user/${way} --dry-run -o json`);
-      const names = [...new Set(report.match(/APP\/[\w/.]*/g))].sort();
-      assert.deepEqual(names, ["APP/base/TOKEN", "APP/dev/OWN", "APP/keys/KEY"]);
+      const lists = JSON.parse(report) as Record<string, { Name: string }[]>;
+      const namesIn = (list: string) => lists[list]?.map(({ Name }) => Name).sort();
+      const stored = ["APP/base/TOKEN", "APP/dev/OWN", "APP/keys/KEY"];
+      assert.deepEqual(namesIn("Secrets"), stored);
+      assert.deepEqual(namesIn("Checklist"), ["APP/base/KEY", ...stored]);
     });
   }
 

@@ -142,7 +142,11 @@ describe("a stored proposal", () => {
     shop.group.view.forgottenTimes = () => [{ after: now, until: now }];
     assert.equal(await statusOf(id), "cancelled");
     assert.ok(typeof table.withNewKeys === "function");
-    const converted = table.withNewKeys(table.encode(await firstRecord()), undefined as never, "");
+    const converted = table.withNewKeys(
+      table.encode(await firstRecord()),
+      { proposedNames: new Set() } as never,
+      "",
+    );
     assert.equal(table.decode(converted ?? assert.fail()).status, "cancelled");
   });
 

@@ -48,6 +48,17 @@ describe("the definition of an environment", () => {
     assert.equal(await read(europe), '{"A":"1"}');
   });
 
+  it("stays out of a region at level 16 if its folder starts with a slash", async () => {
+    const regions = await ProtectedFleet.open();
+    const { america, europe } = regions;
+    europe.announceLevel(16);
+    await america.call("CreateSecret", { name: `/${secretId}`, tags, ...valued("{}") });
+    await regions.protect();
+    assert.equal(europe.group.view.secret(`/${secretId}`), undefined);
+    assert.ok((await examples(regions, "release_too_old")).includes("environment /dev/"));
+    assert.equal(await outcomeOf(america.call("SwitchOver", { to })), "region_too_old");
+  });
+
   it("reaches an older region as an ordinary secret once it has lost its tag", async () => {
     const regions = await ProtectedFleet.open();
     regions.europe.announceLevel(15);

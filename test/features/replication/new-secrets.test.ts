@@ -164,3 +164,26 @@ describe("an inactive region", () => {
     assert.equal(await outcomeOf(create((await pair({})).europe, "app/new")), "ok");
   });
 });
+
+describe("an absent name in a region that has taken over", () => {
+  for (const standby of [true, false]) {
+    it(`is authorized as its replica would be only under a standby rule: ${standby}`, async () => {
+      const regions = await pair({ standby, prefix: "app/" });
+      const keyId = await regions.createKey();
+      const regional = allow("*", `arn:aws:*:${from}:*`);
+      const job = await regions.user("job", regional);
+      const confined = await regions.user("confined", regional, deny("*", `arn:aws:*:${to}:*`));
+      const { europe } = await takeOver(regions);
+
+      const outcomes = [
+        await outcomeOf(europe.call("DescribeSecret", { secretId: "app/new" }, job)),
+        await outcomeOf(create(europe, "app/new", job, keyId)),
+      ];
+
+      const denied = "access_denied";
+      assert.deepEqual(outcomes, standby ? ["secret_not_found", "ok"] : [denied, denied]);
+      await assertRefused(create(europe, "other/new", job), denied);
+      await assertRefused(create(europe, "app/denied", confined), denied);
+    });
+  }
+});

@@ -1,4 +1,5 @@
 import { describe, it } from "mocha";
+import { EnvironmentPlay } from "./environment-play.ts";
 import { FleetPlay } from "./fleet-play.ts";
 import { StandbyPlay } from "./standby-play.ts";
 
@@ -45,6 +46,17 @@ describe("a region and its standbys, whose clients go on creating and deleting",
   it("leave nothing behind, and end with one primary and equal replicas", async () => {
     for (const seed of standbySeeds) {
       await StandbyPlay.run(
+        seed,
+        ["us-east-1", "eu-west-1", "ap-south-1"].slice(0, 2 + (seed % 2)),
+      );
+    }
+  });
+});
+
+describe("environments in a region and its standbys", () => {
+  it("stay whole through moves, and regain their lost edits by adoption", async () => {
+    for (const seed of seeds) {
+      await EnvironmentPlay.run(
         seed,
         ["us-east-1", "eu-west-1", "ap-south-1"].slice(0, 2 + (seed % 2)),
       );

@@ -18,11 +18,15 @@ const names = Array.from({ length: 10 }, (_, at) => `shop/V${at}`);
 
 type Act = (region: RegionInProcess, other: RegionInProcess) => unknown;
 type Written = Readonly<Record<"name" | "suffix" | "versionId", string>>;
-type Moved = Partial<{ complete: boolean | undefined; problems: readonly string[] | undefined }>;
+export type Moved = Partial<{
+  complete: boolean | undefined;
+  problems: readonly string[] | undefined;
+}>;
 
 export class StandbyPlay {
   readonly #fleet: FleetInProcess;
   readonly #chance: Chance;
+  readonly #rulesChance: Chance;
   readonly #origin: string;
   readonly #client: Principal;
   readonly #trace: string[] = [];
@@ -36,6 +40,7 @@ export class StandbyPlay {
   private constructor(fleet: FleetInProcess, seed: number, client: Principal) {
     this.#fleet = fleet;
     this.#chance = new Chance(seed);
+    this.#rulesChance = this.#chance.split("rules");
     this.#origin = fleet.regions[0]?.name ?? "";
     this.#client = client;
     this.#loss = this.#chance.strength(0.15);
@@ -51,17 +56,11 @@ export class StandbyPlay {
 
   static async #open(seed: number, regions: readonly string[]): Promise<StandbyPlay> {
     const fleet = await FleetInProcess.open(...regions);
-    const [origin, ...standbys] = fleet.regions;
+    const [origin] = fleet.regions;
     assert.ok(origin !== undefined);
     const node = { parts: origin.parts, clock: fleet.clock };
     const { principal } = await addUser(node, "client", { statements: [allow("*")] });
-    for (const standby of standbys) {
-      await origin.call("ProtectRegion", { to: standby.name, standby: true });
-      await standby.call("FollowIdentities", { region: origin.name });
-      await fleet.settle();
-      await standby.call("SetStandIn", { region: origin.name, enabled: true });
-    }
-    await fleet.settle();
+    await addStandbys(fleet);
     return new StandbyPlay(fleet, seed, principal);
   }
 
@@ -175,7 +174,7 @@ export class StandbyPlay {
   }
 
   async #push(region: RegionInProcess, { name }: RegionInProcess): Promise<void> {
-    await orRefused(region.applyRules(name));
+    if (this.#rulesChance.happens(0.5)) await orRefused(region.applyRules(name));
     await orRefused(region.push(name));
   }
 
@@ -267,6 +266,19 @@ export class StandbyPlay {
     }
     return false;
   }
+}
+
+/** Makes every other region a standby of the first. */
+export async function addStandbys(fleet: FleetInProcess): Promise<void> {
+  const [origin, ...standbys] = fleet.regions;
+  assert.ok(origin !== undefined);
+  for (const standby of standbys) {
+    await origin.call("ProtectRegion", { to: standby.name, standby: true });
+    await standby.call("FollowIdentities", { region: origin.name });
+    await fleet.settle();
+    await standby.call("SetStandIn", { region: origin.name, enabled: true });
+  }
+  await fleet.settle();
 }
 
 function live({ group }: RegionInProcess, name: string) {

@@ -29,7 +29,7 @@ export interface CreateSecret extends SecretTarget {
   readonly regionSecretLimit?: number | undefined;
   /** Absent in commands that predate `creationToken`, so that replaying them stores no token. */
   readonly keepsToken?: true;
-  /** Set if this region creates the secret on behalf of another. From feature level 13. */
+  /** Set if the secret has a standby, or is created for another region. From feature level 13. */
   readonly placement?: Placement | undefined;
   /** The service that manages it. From feature level 13. */
   readonly owningService?: string | undefined;

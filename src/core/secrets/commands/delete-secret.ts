@@ -45,7 +45,7 @@ function withoutRuleReplicas(secret: SecretRecord, at: EpochMs): SecretRecord {
   return { ...secret, placement: { ...placement, copies } };
 }
 
-export function isEmptied({ deletion }: SecretRecord): boolean {
+export function isEmptied({ deletion }: Pick<SecretRecord, "deletion">): boolean {
   return deletion !== undefined && deletion.scheduledFor === deletion.requestedAt;
 }
 

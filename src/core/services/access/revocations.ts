@@ -12,7 +12,6 @@ import { supports } from "../../machine/feature-level.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import { type RecordTable, readRecord, recordsIn } from "../../storage/codecs/record-table.ts";
 import type { PlannedRecords } from "../change-records.ts";
-import { identityHomeId } from "../regions/identity-home.ts";
 import { sessionKeyId } from "../authorization/session-key.ts";
 import { putKey } from "../keys/change-key.ts";
 import { putRevocation, revocationCount, revocationId } from "../regions/revocation-records.ts";
@@ -26,7 +25,7 @@ import { distrustStolen } from "../regions/distrust.ts";
 import { narrowingsIn } from "./narrowings.ts";
 import { personRevocation } from "../authorization/known-principals.ts";
 import { since } from "../../../contract/feature-levels.ts";
-import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 
 const { accessKey, accessToken, identityHome, identityProvider, principal } = recordTables;
 const { accessRequest, key: kmsKey, revocation: table } = recordTables;

@@ -15,7 +15,7 @@ import {
 } from "../../access/decide.ts";
 import type { Principal } from "../../access/principal.ts";
 import type { EpochMs } from "../../../base/ids.ts";
-import { arnIn, secretRegionIn } from "../../../base/arn.ts";
+import { arnIn, secretNameIn, secretRegionIn } from "../../../base/arn.ts";
 import {
   copyRegions,
   homeRegionOf,
@@ -26,6 +26,7 @@ import {
   hasSameKeyIn,
 } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
+import { isMatched } from "./protection-rules.ts";
 import type { Requester } from "./authorization.ts";
 import type { Resource } from "./resource.ts";
 import type { EffectivePolicies } from "./effective-policies.ts";
@@ -274,7 +275,7 @@ function isRepair({ principal }: Requester, action: string): boolean {
 // their result can differ between regions. Two features must not change the result:
 //
 // - A replica created by a protection rule is authorized as in its origin region, except that an
-//   explicit deny for this region wins.
+//   explicit deny for this region wins. So is an absent name that a standby rule matches.
 // - A region that stands in for a lost region authorizes requests addressed to that region as the
 //   lost region would.
 
@@ -285,7 +286,10 @@ export function evaluationOf(permission: PermissionRequest, state: EvaluationSta
   const secret = secretOf(permission, state);
   const evaluate = (region: string): Evaluation => evaluationIn(permission, state, region);
   const addressed = addressedRegion(known, requester.principal, resource?.named);
-  if (secret === undefined) return evaluate(addressed ?? here);
+  if (secret === undefined) {
+    if (addressed !== undefined) return evaluate(addressed);
+    return evaluateByRule(originOfAbsent(permission, state), here, evaluate);
+  }
   if (secret.placement === undefined) return evaluate(here);
   if (addressed === undefined || !isHolder(secret, addressed)) {
     return evaluateLocally(secret, state, evaluate);
@@ -306,6 +310,20 @@ function secretOf(
   return resource?.secret ?? resource?.placed;
 }
 
+/** The region whose standby rule matches the absent secret that the request is about. */
+function originOfAbsent(
+  { requester: { context = {} }, resource }: PermissionRequest,
+  { known, region }: EvaluationState,
+): string | undefined {
+  const origins = known.standbyRules();
+  if (origins.length === 0 || resource === undefined) return undefined;
+  const arn = context.keyUse?.secretArn ?? resource.arn;
+  if (secretRegionIn(arn) !== region || known.secretWithArn(arn) !== undefined) return undefined;
+  const name = secretNameIn(arn).replace(/-\?+$/, "");
+  const tags = context.keyUse ? context.tags : tagsOf(resource, context);
+  return origins.find(({ rules }) => isMatched(rules, { name, tags }))?.origin;
+}
+
 type Evaluate = (region: string) => Evaluation;
 
 /**
@@ -324,8 +342,15 @@ function evaluateLocally(
 }
 
 function evaluateAs({ placement }: SecretRecord, region: string, evaluate: Evaluate): Evaluation {
+  return evaluateByRule(ruleOrigin(placement, region), region, evaluate);
+}
+
+function evaluateByRule(
+  origin: string | undefined,
+  region: string,
+  evaluate: Evaluate,
+): Evaluation {
   const evaluation = evaluate(region);
-  const origin = ruleOrigin(placement, region);
   if (origin === undefined) return evaluation;
   const outcome = outcomeOf(evaluation);
   return outcome === "allowed" || outcome === "no_allow" ? evaluate(origin) : evaluation;

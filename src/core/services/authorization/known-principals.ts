@@ -17,6 +17,7 @@ import type {
   SessionKey,
   SharedPolicy,
   Grant,
+  StoredRule,
 } from "../../../generated/record-types.ts";
 import type { StateView } from "../../machine/state-view.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
@@ -39,7 +40,7 @@ import {
 import { compileGrant, type GrantTerms } from "../../access/grant-policy.ts";
 import { prefixText, secretOf, withoutExceptions } from "../../access/grant-scope.ts";
 import { readyMadePolicy } from "../../access/ready-made-policies.ts";
-import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 import {
   derivedFrom,
   firstSegment,
@@ -48,9 +49,15 @@ import {
   storedHolderOf,
   type Share,
 } from "./shares.ts";
+import { rulesFrom, standbyRules } from "./protection-rules.ts";
 import { shareHolder } from "../../../base/share-holders.ts";
 
 type RecordsView = Pick<StateView, "record" | "counters" | "resourcePolicy" | "secret">;
+
+interface RulesOfOrigin {
+  readonly origin: string;
+  readonly rules: readonly StoredRule[];
+}
 
 export interface KnownPrincipal {
   readonly record: PrincipalRecord;
@@ -92,6 +99,7 @@ export class KnownPrincipals {
   readonly #grants: Cached<readonly GrantedPolicy[]>;
   readonly #shares: Cached<readonly Share[]>;
   readonly #standsInFor: Cached<readonly string[]>;
+  readonly #standbyRules: Cached<readonly RulesOfOrigin[]>;
   readonly #isOnHold: Cached<boolean>;
   readonly #sharedCas: Cached<SharedCas>;
   readonly #sessionKey: Cached<SessionKey | undefined>;
@@ -117,6 +125,7 @@ export class KnownPrincipals {
     this.#grants = cache.section(maxCachedRecords);
     this.#shares = cache.section(maxCachedRecords);
     this.#standsInFor = cache.section(2);
+    this.#standbyRules = cache.section(2);
     this.#isOnHold = cache.section(2);
     this.#sharedCas = cache.section(2);
     this.#sessionKey = cache.section(2);
@@ -277,6 +286,15 @@ export class KnownPrincipals {
     return this.#standsInFor(
       "",
       (view) => readRecord(view, recordTables.standIn, standInId)?.regions ?? [],
+    );
+  }
+
+  /** The rules by which other regions have made this one their standby. */
+  standbyRules(): readonly RulesOfOrigin[] {
+    return this.#standbyRules("", (view) =>
+      (readRecord(view, recordTables.identityHome, identityHomeId)?.regions ?? []).map(
+        (origin) => ({ origin, rules: standbyRules(rulesFrom(view, origin)) }),
+      ),
     );
   }
 

@@ -15,6 +15,8 @@ import { readRecord } from "../../storage/codecs/record-table.ts";
 import { keyReplacement, revealedUntil } from "./key-replacement.ts";
 import { partsIn, type StoredPart } from "./stored-parts.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { isMarkedAsDefinition } from "../../../contract/environment/definition.ts";
+import { hasStoredValue } from "../../secrets/owning-service.ts";
 
 const { exposedValue: table } = recordTables;
 /** Release 0.4.0 recorded a shorter value for its own secret only. */
@@ -22,7 +24,7 @@ const formerSharedBytes = 16;
 
 type Named = Pick<SecretRecord, "name" | "tags">;
 
-interface WrittenValue {
+export interface WrittenValue {
   readonly secret: Named;
   readonly versionId: string;
   readonly plaintext: Plaintext;
@@ -50,6 +52,22 @@ export function recordedId(at: number): string {
   return `parts-2 ${at}`;
 }
 
+/** The record with this ID says that the stolen names are recorded too. Release 0.6.0 kept none. */
+export function namesRecordedId(at: number): string {
+  return `names ${at}`;
+}
+
+/** The records with this prefix keep a secret's row after its stolen versions are gone. */
+export const namePrefix = "name ";
+
+export function stolenNameId(name: string, versionId: string): string {
+  return `${namePrefix}${name} ${versionDigest(name, versionId)}`;
+}
+
+export function proposedNameId(name: string): string {
+  return `${namePrefix}${name} proposed`;
+}
+
 function versionDigest(name: string, versionId: string): string {
   return digestOf(`${name} ${versionId}`).slice(0, 16);
 }
@@ -57,10 +75,13 @@ function versionDigest(name: string, versionId: string): string {
 /** A value may occur in many versions, and a restore must not write one key twice. */
 export function exposedValueIds(
   digests: readonly string[],
-  name: string,
+  secret: Named,
   versionId: string,
 ): readonly string[] {
-  return [...new Set(digests)].map((digest) => `${digest} ${versionDigest(name, versionId)}`);
+  const { name } = secret;
+  const ids = [...new Set(digests)].map((digest) => `${digest} ${versionDigest(name, versionId)}`);
+  const hasRow = hasStoredValue(secret) && !isMarkedAsDefinition(secret);
+  return hasRow ? [...ids, stolenNameId(name, versionId)] : ids;
 }
 
 /** When the value of a version was first written, if it was recorded as exposed. */
@@ -98,7 +119,7 @@ export function exposedValueWrites(
 ): readonly RecordWrite[] {
   if (writtenAt > (revealedUntil(deps) ?? -1) || !supports(deps.group.view, "followUps")) return [];
   const digests = valueDigests(requireKeyring(deps.keys), secret, plaintext);
-  return exposedValueIds([...digests, "version"], secret.name, versionId).map((id) => ({
+  return exposedValueIds([...digests, "version"], secret, versionId).map((id) => ({
     table: table.name,
     id,
     content: table.encode({ writtenAt }),

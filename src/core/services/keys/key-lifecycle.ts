@@ -12,7 +12,7 @@ import type { QueryView } from "../../machine/state-view.ts";
 import { keyIdOf } from "../../secrets/data-keys.ts";
 import { copyRegions, isLinkedByRule } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
-import { decidingRegion, identityHomeId } from "../regions/identity-home.ts";
+import { decidingRegion } from "../regions/identity-home.ts";
 import {
   accepted,
   changeKey,
@@ -28,7 +28,7 @@ import type { Handler } from "../operation-call.ts";
 import type { ServiceDeps } from "../deps.ts";
 import { WorkSlices } from "../work-slices.ts";
 import { nameVisibleTo } from "../listing/visible-secrets.ts";
-import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 
 /** AWS: EnableKey. */
 export const enableKey: Handler<"EnableKey"> = async (call, { keyId }) => {

@@ -24,10 +24,9 @@ import { openPosition, sealPosition } from "../page-token.ts";
 import { completeTags, requireDistinctKeys } from "../request-tags.ts";
 import { isWithin } from "../../access/policy-overlap.ts";
 import { supports } from "../../machine/feature-level.ts";
-import { identityHomeId } from "../regions/identity-home.ts";
 import { narrowingOf, putRevocation } from "../regions/revocation-records.ts";
 import { recordsOf } from "../all-records.ts";
-import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 
 const keysMax = 10_000;
 const standardPageSize = 100;

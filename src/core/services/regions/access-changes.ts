@@ -24,8 +24,7 @@ import { audiencesOf } from "../authorization/outside-identity.ts";
 import { changeRecords, type PlannedRecords } from "../change-records.ts";
 import { putFollowUp } from "../follow-ups.ts";
 import type { ProposingCall } from "../operation-call.ts";
-import { identityHomeId } from "./identity-home.ts";
-import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 import {
   inlinePolicy,
   isAsStrict,

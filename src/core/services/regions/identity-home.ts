@@ -3,10 +3,7 @@
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { IdentityHome } from "../../../generated/record-types.ts";
 import type { PlannedRecords } from "../change-records.ts";
-import { identityHomePlace, recordTables } from "../../storage/codecs/record-tables.ts";
-
-/** The ID of the table's only record. */
-export const identityHomeId = identityHomePlace.id;
+import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 
 /**
  * Reads through the change's own plan, so the change fails if another region takes over meanwhile.

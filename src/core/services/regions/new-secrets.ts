@@ -8,12 +8,12 @@ import type { StateView } from "../../machine/state-view.ts";
 import { isHiddenTombstone, type Placement } from "../../secrets/placement.ts";
 import type { SecretRecord } from "../../secrets/secret.ts";
 import { readRecord } from "../../storage/codecs/record-table.ts";
-import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 import { addressedRegion } from "../authorization/evaluation.ts";
 import type { ServiceDeps } from "../deps.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { enforce, isMet, type CallerInState, type Requirement } from "../requirements.ts";
-import { decidingRegion, identityHomeId } from "./identity-home.ts";
+import { decidingRegion } from "./identity-home.ts";
 import {
   isMatched,
   matchesAll,
@@ -22,7 +22,8 @@ import {
   standbyRules,
   standbyRulesWith,
   type Matchable,
-} from "./protection-rules.ts";
+  withRuleReplica,
+} from "../authorization/protection-rules.ts";
 import { takenFrom } from "./stand-in.ts";
 
 type View = Pick<StateView, "record">;
@@ -49,6 +50,14 @@ export function standbyStatus(view: View): Pick<StatusResponse, "standby"> {
     ...(readRecord(view, recordTables.protectionCopy, each)?.otherStandbys ?? []),
   ]);
   return { standby: { activeRegion: decidingRegion(home), otherRegions } };
+}
+
+/** Tells a client that has fallen back to stay, also under a protection rule without a standby. */
+export function takeoverStatus(view: View): Pick<StatusResponse, "replacedRegion"> {
+  const replacedRegion = homeIn(view)?.regions.find(
+    (each) => isTakeoverOpen(view, each) && rulesFrom(view, each).some(matchesAll),
+  );
+  return replacedRegion === undefined ? {} : { replacedRegion };
 }
 
 /** Throws `region_inactive` if a standby rule leaves this secret to another region. */
@@ -81,8 +90,27 @@ export function placementOfNew(
   requireActive(deps, secret);
   const lender =
     addressedRegion(deps.access.known, caller.principal) ?? lenderToJoin(call, secret, needs);
-  if (lender === undefined) return {};
-  return { placement: takenFrom(call, lender, { arn: secret.arn, placement: before?.placement }) };
+  const placement =
+    lender === undefined
+      ? withStandbys(call, secret, before?.placement)
+      : takenFrom(call, lender, { arn: secret.arn, placement: before?.placement });
+  return placement === undefined ? {} : { placement };
+}
+
+/** A standby's replica is pending from the start, so that no later write overtakes the creation. */
+function withStandbys(
+  { deps: { group, clock }, keyring }: OperationCall,
+  secret: Matchable & Pick<SecretRecord, "arn">,
+  inherited: Placement | undefined,
+): Placement | undefined {
+  let placement: Placement | undefined;
+  for (const region of homeIn(group.view)?.regions ?? []) {
+    if (!isMatched(standbyRules(rulesFor(group.view, region)), secret)) continue;
+    const known = placement ?? inherited;
+    const placed = { arn: secret.arn, deletion: undefined, ...(known && { placement: known }) };
+    placement = withRuleReplica(placed, { region, keyring, now: clock.now() }) ?? placement;
+  }
+  return placement;
 }
 
 /** The lender's policies will decide who reads the secret, so they must allow its creation too. */

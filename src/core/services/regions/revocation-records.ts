@@ -2,8 +2,7 @@
 import { digestOf } from "../../crypto/digest.ts";
 import type { Revocation } from "../../../generated/record-types.ts";
 import type { PlannedRecords } from "../change-records.ts";
-import { identityHomeId } from "./identity-home.ts";
-import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../storage/codecs/record-tables.ts";
 
 const { identityHome, revocation: table } = recordTables;
 

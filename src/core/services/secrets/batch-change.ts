@@ -5,13 +5,14 @@ import { Plaintext } from "../../../base/plaintext.ts";
 import { decodeResponse, encodeRequest, encodeResponse } from "../../../contract/codec.ts";
 import { aboutSecret, refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
-import { receiptTable } from "../../machine/change-secrets.ts";
+import { receiptTable, type ChangeSecrets } from "../../machine/change-secrets.ts";
 import { requireSupport, supports } from "../../machine/feature-level.ts";
-import { planUntilApplied } from "../change-records.ts";
+import { planUntilApplied, PlannedRecords } from "../change-records.ts";
 import { propose, requireToken, type Handler, type OperationCall } from "../operation-call.ts";
 import { activeRegion } from "../regions/new-secrets.ts";
 import { WorkSlices } from "../work-slices.ts";
 import { planChange, type Change, type PlannedChange } from "./batch-steps.ts";
+import { currentLabel } from "../../secrets/secret.ts";
 
 /** Throws `upgrade_under_way`, `batch_token_in_use`, and the error of the first failing change. */
 export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => {
@@ -87,6 +88,28 @@ async function checkEnvironments(
 }
 
 export const receiptDigestBytes = 32;
+
+/** A batch that also changes records, and applies only to the secrets as they were planned. */
+export function pinnedBatch(
+  planned: readonly PlannedChange[],
+  id: string,
+  { expected, writes }: PlannedRecords,
+): ChangeSecrets {
+  // Replication reads from a batch's receipt which secrets belong together.
+  const response = encodeResponse("ChangeSecrets", {
+    results: planned.map(({ result }) => result),
+  });
+  return {
+    kind: "change_secrets",
+    secrets: planned.map(({ batched, secret: { before } }) => ({
+      ...batched,
+      expectedVersionId: before?.labels.get(currentLabel) ?? "",
+      expectedChangedAt: before?.changedAt,
+    })),
+    receipt: { id, content: concat([new Uint8Array(receiptDigestBytes), response]) },
+    records: { expected, writes },
+  };
+}
 
 export function responseIn(receipt: Uint8Array): ResponseOf<"ChangeSecrets"> {
   return decodeResponse("ChangeSecrets", receipt.subarray(receiptDigestBytes));

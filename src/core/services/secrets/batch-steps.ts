@@ -11,8 +11,14 @@ import {
   type BatchedSecret,
   type Step,
 } from "../../machine/change-secrets.ts";
+import type { StateView } from "../../machine/state-view.ts";
 import { isHiddenTombstone } from "../../secrets/placement.ts";
-import { currentLabel, previousLabel, type SecretRecord } from "../../secrets/secret.ts";
+import {
+  currentLabel,
+  previousLabel,
+  type SealedValue,
+  type SecretRecord,
+} from "../../secrets/secret.ts";
 import { callWith, type OperationCall, type Handler } from "../operation-call.ts";
 import type { PlannedSecret } from "../extensions.ts";
 import type { NodeTrail } from "../deps.ts";
@@ -381,6 +387,24 @@ class StagedSecret {
     this.steps.push(step);
     return outcome;
   }
+}
+
+export function plannedValue(steps: readonly Step[], versionId: string): SealedValue | undefined {
+  const versions = steps.map((step) => ("version" in step ? step.version : undefined));
+  return versions.find((each) => each?.versionId === versionId)?.value;
+}
+
+/** The methods with which a view shows the planned secrets as stored ones. */
+export function plannedView(
+  view: StateView,
+  secrets: ReadonlyMap<string, PlannedSecret>,
+): Pick<StateView, "secret" | "sealedValue"> {
+  return {
+    secret: (name, use) => (secrets.has(name) ? secrets.get(name)?.after : view.secret(name, use)),
+    sealedValue: (name, versionId, use) =>
+      plannedValue(secrets.get(name)?.steps ?? [], versionId) ??
+      view.sealedValue(name, versionId, use),
+  };
 }
 
 /** `target` with some properties replaced. A spread would lose the methods of a class. */

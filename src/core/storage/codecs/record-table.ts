@@ -43,6 +43,8 @@ export interface Conversion {
   readonly auditHeads: AuditHead[];
   readonly formerAuditKeys: FormerAuditKey[];
   readonly linkedRegions: Set<string>;
+  /** The secrets for which a pending proposal has a value. */
+  readonly proposedNames: Set<string>;
 }
 
 /**

@@ -145,3 +145,6 @@ function withoutFingerprints(settings: Uint8Array): Uint8Array {
   );
   return encodeSecret({ ...secret, versions: new Map(versions) });
 }
+
+/** The ID of the only record in the table `identity-home`. */
+export const identityHomeId = identityHomePlace.id;

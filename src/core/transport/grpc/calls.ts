@@ -225,14 +225,16 @@ export class GrpcCalls {
 
   #openRequest({ path, responseStream }: Method, sender: Sender, end: number): PendingRequest {
     const operation = this.#methods.get(path)?.name;
-    const deadline = responseStream ? undefined : end;
     const { origin, unlessOnHold } = sender;
     return this.#deps.pipeline.open({
       operation,
       origin,
       accessKeyId: undefined,
-      deadline,
+      deadline: responseStream ? undefined : end,
       unlessOnHold,
+      // Our own clients reroute on the original error. Every release sends grpc-js's user agent,
+      // and nothing else identifies all of their calls.
+      waitsForMove: !unlessOnHold && origin.userAgent?.startsWith("grpc-node-js/") !== true,
     });
   }
 

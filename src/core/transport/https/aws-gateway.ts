@@ -111,6 +111,7 @@ export class AwsGateway {
       origin,
       accessKeyId: accessKeyIdForm.exec(headers.authorization ?? "")?.[1],
       deadline: Infinity,
+      waitsForMove: true,
     });
     await this.#withOthers();
     let result: AwsResponse;

@@ -106,6 +106,7 @@ export function sendResponse(
     denials,
     isOnHold,
     isUnconfirmed,
+    isMisdirected,
   }: Pick<ApiRequest, "requestId"> & Partial<ApiRequest>,
 ): void {
   const headers: OutgoingHttpHeaders = {
@@ -120,7 +121,7 @@ export function sendResponse(
   if (isOnHold === true) headers["x-holdfast-on-hold"] = "true";
   if (isUnconfirmed === true) headers["x-holdfast-unconfirmed"] = "true";
   const mayLinger = Number(request.headers["content-length"] ?? Infinity) <= lingerBytes;
-  if (!request.complete && !mayLinger) headers.connection = "close";
+  if (isMisdirected === true || (!request.complete && !mayLinger)) headers.connection = "close";
   response.writeHead(http, headers);
   response.end(body);
 }

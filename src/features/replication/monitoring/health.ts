@@ -117,7 +117,7 @@ function retainedOrphans({ region: own, orphans = 0, regions = [] }: Links): Pro
       region,
       ...warningOf(
         `${region} retains unreplicated writes that a failover or a restore replaced.`,
-        `In ${region}, run ${quotedCommand("region orphans list")}. If ${quotedCommand("doctor")} there names changes to repeat, repeat them. Then an administrator runs ${quotedCommand("region orphans adopt", "ID")} or ${quotedCommand("region orphans delete", "ID")} for each orphan.`,
+        `In ${region}, run ${quotedCommand("region orphans list")}. After the failback, an administrator decides once for each environment, with ${quotedCommand("region orphans adopt", { prefix: "FOLDER" })} or ${quotedCommand("region orphans delete", { prefix: "FOLDER" })}. For other secrets, repeat the changes that ${quotedCommand("doctor")} there names, and run ${quotedCommand("region orphans adopt", "ID")} or ${quotedCommand("region orphans delete", "ID")} for each orphan.`,
       ),
     }),
   );

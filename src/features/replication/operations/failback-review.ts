@@ -22,7 +22,7 @@ import {
   isMatched,
   rulesFrom,
   standbyRules,
-} from "../../../core/services/regions/protection-rules.ts";
+} from "../../../core/services/authorization/protection-rules.ts";
 import { isForStandby, isSentTo } from "./move-request.ts";
 import { borrowerOf } from "../takeover.ts";
 import { identityHome } from "../identity-source.ts";

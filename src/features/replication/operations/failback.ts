@@ -17,6 +17,7 @@ import { identityHome } from "../identity-source.ts";
 import { isRebuilt, requireNotRebuilt } from "../peer-gaps.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
 import { sendPurged } from "../purged-records.ts";
+import { awaitedBacklog } from "../sending/backlog.ts";
 
 export function failBack(wire: RegionWire): Handler<"FailBack"> {
   return async (call, request) => {
@@ -36,6 +37,8 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
     // not look like a successful failback.
     const source = identityHome(call.deps.group.view)?.region;
     if (source !== undefined) requireNotRebuilt(call, source);
+    const awaited = await awaitedBacklog(call, wire, movesAll(options) ? lenders : []);
+    if (awaited) return { to: lenders, ...awaited };
     const moved = await returnSecrets(call, options, review, { wire, isFollower });
     const isConfirmed =
       !movesAll(options) || (await handOverIdentities(call, undefined, isFollower));

@@ -26,13 +26,12 @@ import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { identityHome } from "../identity-source.ts";
 import { requireEverLinked, requireKnown } from "../known-regions.ts";
 import { sessionKeyId } from "../../../core/services/authorization/session-key.ts";
-import { identityHomeId } from "../../../core/services/regions/identity-home.ts";
 import { newSessionKey } from "../sending/session-key.ts";
 import { forgetIdentities } from "./identity-handlers.ts";
 import { forgetProtection } from "./protection-handlers.ts";
 import { putPast } from "../region-past.ts";
 import { isBootstrapToken } from "../../../core/access/principal.ts";
-import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../../core/storage/codecs/record-tables.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 const { region: regions, keyReplacement: replacements, accessToken, accessKey } = recordTables;

@@ -5,7 +5,6 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { IdentityHome } from "../../../generated/record-types.ts";
 import {
   decidingRegion,
-  identityHomeId,
   requireDecidesHere,
 } from "../../../core/services/regions/identity-home.ts";
 import { sessionKeyId } from "../../../core/services/authorization/session-key.ts";
@@ -21,7 +20,7 @@ import {
 } from "../identity-source.ts";
 import { isLinkError, probe, type RegionWire } from "../region-wire.ts";
 import { putGaps, requireNotRebuilt } from "../peer-gaps.ts";
-import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../../core/storage/codecs/record-tables.ts";
 import { hasShares, requireShareSupport } from "../share-support.ts";
 
 const { identityHome: table, region: regions } = recordTables;

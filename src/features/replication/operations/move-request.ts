@@ -9,7 +9,7 @@ import {
   isMatched,
   rulesFor,
   standbyRules,
-} from "../../../core/services/regions/protection-rules.ts";
+} from "../../../core/services/authorization/protection-rules.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { requireKnown } from "../known-regions.ts";
 import { isInScope, type Handover, type MoveOptions } from "../move-primaries.ts";
@@ -89,7 +89,7 @@ async function requireStorable(
   options: MoveOptions,
   { region, featureLevel }: { readonly region: string; readonly featureLevel: number },
 ): Promise<void> {
-  if (featureLevel >= since.environments) return;
+  if (featureLevel >= since.leadingSlash) return;
   for (const name of await failedReplicas(group.view, region)) {
     const secret = isInScope(options, name) ? group.view.secret(name, "once") : undefined;
     if (secret && isTooNewFor(secret, featureLevel)) throw refuseCall("region_too_old", { region });

@@ -1,12 +1,11 @@
 // The operations on orphans, the unreplicated writes retained after a failover: list, read, adopt
 // and discard. None of them happens automatically.
-import { arnSuffix, storedSecretArn } from "../../../base/arn.ts";
+import { arnSuffix } from "../../../base/arn.ts";
 import { textOf } from "../../../base/bytes.ts";
 import { epochMs, type ClusterId } from "../../../base/ids.ts";
 import { Plaintext } from "../../../base/plaintext.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
-import type { ResponseOf } from "../../../contract/operations.ts";
-import { keyRefOf } from "../../../core/crypto/sealed-blob.ts";
+import type { ResponseOf, RequestOf } from "../../../contract/operations.ts";
 import type { Orphan } from "../../../generated/record-types.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
 import { requireKnown } from "../known-regions.ts";
@@ -16,7 +15,6 @@ import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { homeRegionOf, isReplica } from "../../../core/secrets/placement.ts";
 import { currentLabel, type SecretRecord, type ValueKind } from "../../../core/secrets/secret.ts";
 import { changeRecords, planUntilApplied } from "../../../core/services/change-records.ts";
-import { openingMaterial } from "../../../core/services/keys/key-of-secret.ts";
 import {
   propose,
   type Handler,
@@ -32,12 +30,13 @@ import {
 import { authorOf } from "../../../core/services/secrets/author.ts";
 import { sealFor } from "../../../core/services/secrets/request-value.ts";
 import { internal } from "../../../core/storage/codecs/internal-codec.ts";
-import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { decodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
 import type { LoginChecks } from "../../rotation/login-checks.ts";
 import { adoptionWarnings } from "../undone-settings.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { decryptOrphan, kindOf, needOrphan } from "./read-orphan.ts";
+import { groupOfOrphan, discardFolders, adoptFolders } from "./orphan-folders.ts";
 
 export interface AdoptionDeps {
   readonly service: { readonly clusterId: ClusterId };
@@ -71,6 +70,7 @@ const listOrphans: Handler<"ListOrphans"> = async (call, { prefix = "", after })
         writtenAt: epochMs(at),
         writtenBy,
         labels,
+        group: groupOfOrphan(call, name),
       };
     }),
     next: found.length < pageSize ? undefined : found.at(-1)?.id,
@@ -108,7 +108,9 @@ function settingsOf(
  * is that secret's primary.
  */
 function adoptOrphan(deps: AdoptionDeps): Handler<"AdoptOrphan"> {
-  return async (call, { id, label, dryRun }) => {
+  return async (call, request) => {
+    const [id, { label, dryRun }] = [chosenId(request), request];
+    if (id === undefined) return adoptFolders(call, request);
     const orphan = needOrphan(call, id);
     const secret = call.deps.group.view.secret(orphan.name);
     if (secret === undefined || isEmptied(secret)) throw refuseCall("orphan_without_secret", {});
@@ -197,9 +199,11 @@ async function adoptInPrimary(
   throw refuseCall("orphan_not_adopted", { region, reason });
 }
 
-const discardOrphan: Handler<"DiscardOrphan"> = async (call, { id, dryRun }) => {
+const discardOrphan: Handler<"DiscardOrphan"> = async (call, request) => {
+  const id = chosenId(request);
+  if (id === undefined) return discardFolders(call, request);
   needOrphan(call, id);
-  if (dryRun !== true) await discard(call, id);
+  if (request.dryRun !== true) await discard(call, id);
   return {};
 };
 
@@ -220,27 +224,9 @@ function discard(call: OperationCall, id: string): Promise<void> {
   });
 }
 
-/** Throws `orphan_not_found`. */
-function needOrphan({ deps }: OperationCall, id: string): Orphan {
-  const orphan = readRecord(deps.group.view, table, storedOrphanId(id));
-  if (orphan === undefined) throw refuseCall("orphan_not_found", {});
-  return orphan;
-}
-
-function kindOf({ binary }: Orphan): "binary" | "string" {
-  return binary ? "binary" : "string";
-}
-
-/**
- * Throws `orphan_without_value` for a settings orphan or a version without a value, and
- * `kms_access_denied` or `decryption_failed` if its key may not be used.
- */
-function decryptOrphan(call: OperationCall, orphan: Orphan): Plaintext {
-  const { arn, versionId, sealedValue, sealedDataKey } = orphan;
-  if (versionId === undefined || sealedValue === undefined || sealedDataKey === undefined) {
-    throw refuseCall("orphan_without_value", {});
-  }
-  const home = { arn: storedSecretArn(arn), versionId, kind: kindOf(orphan) };
-  const under = openingMaterial(call, keyRefOf(sealedDataKey));
-  return call.keyring.openValue(home, { sealedValue, sealedDataKey }, under);
+/** Returns undefined for a request with prefixes. Throws `orphans_ambiguous`. */
+function chosenId({ id, label, prefixes = [] }: RequestOf<"AdoptOrphan">): string | undefined {
+  const isClear = prefixes.length === 0 ? id !== undefined : (id ?? label) === undefined;
+  if (!isClear) throw refuseCall("orphans_ambiguous", {});
+  return id;
 }

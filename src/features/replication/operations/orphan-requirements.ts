@@ -23,6 +23,7 @@ import { requireOwner } from "../../../core/services/managed/ownership.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { requireStoredValue } from "../../../core/secrets/owning-service.ts";
+import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
 
 const { orphan: table } = recordTables;
 
@@ -37,8 +38,12 @@ type OnSecret = (operation: OperationName, context?: Scope["context"]) => readon
 /** Requires the operation's action on `*` and on the secret, then whatever `further` yields. */
 function onOrphan(
   further: (scope: Scope, orphan: Orphan, onSecret: OnSecret) => Iterable<Permission>,
-): Requirements<"GetOrphan", Promise<Iterable<Requirement>>> {
-  return async (scope, { id }) => {
+): Requirements<"DiscardOrphan", Promise<Iterable<Requirement>>> {
+  return async (scope, { id, prefixes = [] }) => {
+    // The handler requires the rest for each orphan that it finds.
+    if (id === undefined && prefixes.length > 0) {
+      return [own(scope), own({ operation: "ListOrphans", context: {} })];
+    }
     const orphan = id === undefined ? undefined : scope.records.get(table, storedOrphanId(id));
     if (orphan === undefined) return [own(scope)];
     const all = await secretsOfOrphan(scope.deps.group.view, orphan);
@@ -74,8 +79,12 @@ export const orphanRequirements = {
   AdoptOrphan: onOrphan(function* (scope, orphan, onSecret) {
     yield* onSecret("PutSecretValue");
     const secret = scope.deps.group.view.secret(orphan.name);
-    if (secret === undefined) return;
     const reading = onSecret("GetSecretValue", { versionId: orphan.versionId });
+    if (secret === undefined || isEmptied(secret)) {
+      // The value moves to a new ARN, which a Deny on the former one does not match.
+      yield* [...reading, ...toDecryptOrphan(scope, orphan)];
+      return;
+    }
     // A caller that could read the value after adoption must also pass the retained settings.
     if (isMet(scope, reading.slice(0, 1))) yield* reading.slice(1);
     // Only another secret's orphan needs more. A managed secret's own orphan is a value that its

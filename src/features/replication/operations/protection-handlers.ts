@@ -18,7 +18,10 @@ import { knownRegions, requireKnown } from "../known-regions.ts";
 import { activeElsewhere, assessedPair, explained, isBlocking } from "../protection/findings.ts";
 import type { RegionProtection } from "../protection/region-protection.ts";
 
-import { rulesFor, type RuleFilter } from "../../../core/services/regions/protection-rules.ts";
+import {
+  rulesFor,
+  type RuleFilter,
+} from "../../../core/services/authorization/protection-rules.ts";
 import { isSameFilter, putRule, writeStandIn } from "../stored-rules.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { since } from "../../../contract/feature-levels.ts";

@@ -9,8 +9,7 @@ import {
   unlessDenied,
 } from "../../../core/services/requirements.ts";
 import { unlimited } from "../../../core/services/access/requirements.ts";
-import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
-import { identityHomeId } from "../../../core/services/regions/identity-home.ts";
+import { recordTables, identityHomeId } from "../../../core/storage/codecs/record-tables.ts";
 import { ownedByNode } from "../../../core/services/node-caller.ts";
 import { invitations } from "../../../core/services/cluster/requirements.ts";
 

@@ -15,6 +15,7 @@ import {
 } from "./move-request.ts";
 import { endTakeover } from "../takeover.ts";
 import { nameVisibleTo } from "../../../core/services/listing/visible-secrets.ts";
+import { awaitedBacklog } from "../sending/backlog.ts";
 
 export function switchOver(wire: RegionWire): Handler<"SwitchOver"> {
   return async (call, { to, ...scope }) => {
@@ -30,6 +31,8 @@ export function switchOver(wire: RegionWire): Handler<"SwitchOver"> {
     };
     await handover.requireResponse(to);
     await requireSelection(call, options, to);
+    const awaited = await awaitedBacklog(call, wire, movesAll(options) ? [to] : []);
+    if (awaited) return awaited;
     const { secrets, waiting, isComplete } = await handOverPrimaries(call, handover, options);
     const isConfirmed = !movesAll(options) || (await handOverIdentities(call, to, isFollower));
     const complete = isComplete && isConfirmed;

@@ -11,10 +11,13 @@ import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { placeSecrets } from "../../../core/services/secrets/place-secrets.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import type { RegionWire } from "../region-wire.ts";
-import { withoutRuleReplica, withRuleReplica, dependenciesOf } from "./rules.ts";
+import { withoutRuleReplica, dependenciesOf } from "./rules.ts";
 import { otherStandbys } from "../stored-rules.ts";
 import { fetchTargetStatus } from "./target-status.ts";
-import { isMatched } from "../../../core/services/regions/protection-rules.ts";
+import {
+  isMatched,
+  withRuleReplica,
+} from "../../../core/services/authorization/protection-rules.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { hasStoredValue } from "../../../core/secrets/owning-service.ts";
 

@@ -34,7 +34,7 @@ import {
   isMatched,
   rulesFor,
   standbyRulesWith,
-} from "../../../core/services/regions/protection-rules.ts";
+} from "../../../core/services/authorization/protection-rules.ts";
 import { activeRegion, isTakeoverOpen } from "../../../core/services/regions/new-secrets.ts";
 import { isSharedWith } from "../peer-gaps.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";
@@ -44,6 +44,7 @@ import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
 import type { ProducedKind } from "../../../contract/secret-kinds.ts";
 import { producedKindOf } from "../../../core/secrets/owning-service.ts";
+import { featureOf } from "../../../contract/environment/definition.ts";
 import { since } from "../../../contract/feature-levels.ts";
 import { EnvironmentSources } from "./environment-sources.ts";
 
@@ -269,7 +270,8 @@ class Survey {
     for (const [name, kind] of this.#produced) {
       if (featureLevel < kind.since) this.findings.add("release_too_old", `${kind.title} ${name}`);
     }
-    for (const folder of featureLevel < since.environments ? this.sources.environments : []) {
+    for (const folder of this.sources.environments) {
+      if (featureLevel >= since[featureOf([folder])]) continue;
       this.findings.add("release_too_old", `environment ${folder}`);
     }
     for (const region of linked.length > 0 ? this.#holders : []) {

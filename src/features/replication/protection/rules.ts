@@ -1,11 +1,8 @@
 // How protection rules change one secret's placement, and which superuser secrets go with it.
 import { regionOf, arnIn, secretRegionIn } from "../../../base/arn.ts";
-import type { EpochMs } from "../../../base/ids.ts";
-import type { Keyring } from "../../../core/crypto/keyring.ts";
 import { openedValue } from "../sending/packed-item.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
 import {
-  firstPlacement,
   grown,
   isReplica,
   owedCopy,
@@ -20,51 +17,11 @@ import { isMet, required } from "../../../core/services/requirements.ts";
 import { secretRequirements } from "../../../core/services/secrets/requirements.ts";
 import { hasStoredValue } from "../../../core/secrets/owning-service.ts";
 import { kindOf } from "../../../core/services/extensions.ts";
+import type { RuleTarget } from "../../../core/services/authorization/protection-rules.ts";
 
 /** Whether this region accepts writes for the secret, and it is not scheduled for deletion. */
 export function isLivePrimary(secret: SecretRecord): boolean {
   return secret.deletion === undefined && !isReplica(secret);
-}
-
-export interface RuleTarget {
-  readonly region: string;
-  readonly keyring: Keyring;
-  readonly now: EpochMs;
-}
-
-/**
- * Returns the placement with a rule's replica added in `region`. Undefined if there already is a
- * replica, or an explicit one is still being removed, since that one may use another key.
- */
-export function withRuleReplica(
-  secret: SecretRecord,
-  { region, keyring, now }: RuleTarget,
-): Placement | undefined {
-  // A secret that is scheduled for deletion can still be restored, so it is protected too.
-  if (isReplica(secret) || isEmptied(secret)) return undefined;
-  const { arn } = secret;
-  const placement = secret.placement ?? {
-    ...firstPlacement(arn),
-    family: keyring.familyOf(arn, 1),
-  };
-  const known = placement.copies.find((copy) => copy.region === region);
-  if (known !== undefined && !(known.task === "remove" && isLinkedByRule(secret, region))) {
-    return undefined;
-  }
-  const copies = [
-    ...placement.copies.filter((copy) => copy !== known),
-    owedCopy({ region, kmsKeyId: undefined }, "copy", now),
-  ];
-  return grown(linkedByRule(secret, placement, region), now, copies);
-}
-
-function linkedByRule(secret: SecretRecord, placement: Placement, region: string): Placement {
-  if (isLinkedByRule(secret, region)) return placement;
-  const here = regionOf(secret.arn);
-  const { origin = here, regions = [] } = placement.protection ?? {};
-  // The origin cannot hold a rule's replica, so if it is the target, this region becomes origin.
-  const protection = { origin: origin === region ? here : origin, regions: [...regions, region] };
-  return { ...placement, protection };
 }
 
 /**

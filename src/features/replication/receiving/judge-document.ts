@@ -31,7 +31,7 @@ import {
   rulesFor,
   rulesFrom,
   standbyRules,
-} from "../../../core/services/regions/protection-rules.ts";
+} from "../../../core/services/authorization/protection-rules.ts";
 
 export interface IncomingSecret {
   /** The sending region. */

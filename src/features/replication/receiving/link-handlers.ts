@@ -40,6 +40,7 @@ import { takePurged } from "../purged-records.ts";
 import { featureLevel } from "../../../core/machine/feature-level.ts";
 import { since } from "../../../contract/feature-levels.ts";
 import { hasShares } from "../share-support.ts";
+import { backlogFor } from "../sending/backlog.ts";
 
 /** Serves one call. `from`: the region that the caller's certificate names. */
 export type LinkHandler<Call extends LinkCall> = (
@@ -86,6 +87,7 @@ export const linkHandlers: {
       isRebuilt: isRebuilt(view, from.region),
       rebuiltAtMs: rebuiltAt(view, from.region),
       featureLevel: featureLevel(view),
+      backlog: offer.wantsBacklog === true ? await backlogFor(view, from.region) : [],
     };
   },
 

@@ -46,6 +46,7 @@ import { mayReplace, type OverwriteDeps } from "./may-replace.ts";
 import { historyFrom } from "../../../core/storage/codecs/history-fields.ts";
 import { replacedBy, orphansLeftBehind } from "./replaced-writes.ts";
 import { lostRestrictions } from "../restrictions/find-lost.ts";
+import { type LostCreation, exemptionWrites } from "./lost-creations.ts";
 
 export interface ReceivedItem {
   readonly name: string;
@@ -54,7 +55,7 @@ export interface ReceivedItem {
   readonly placed?: PlacedSecret;
   /** With the digests of stolen values. They must be stored before `placed` is committed. */
   readonly orphans: readonly RecordWrite[];
-  /** Lost restrictions. They must be committed with `placed`, or they would look repeated. */
+  /** Lost restrictions, or a follow-up. They are committed with `placed`, which they describe. */
   readonly lost?: readonly RecordWrite[];
 }
 
@@ -69,6 +70,7 @@ export interface ReceiveContext extends Receiver, Pick<OverwriteDeps, "services"
   readonly isDeleted: boolean;
   /** Whether this region asked for it, and so accepts a third region's document. */
   readonly isFetched: boolean;
+  readonly lostCreation: LostCreation | undefined;
 }
 const done: ItemAnswer = { outcome: outcomes.ITEM_OUTCOME_DONE };
 
@@ -92,6 +94,9 @@ function receiveDocument(
   const document = incomingDocument(item.document ?? {});
   requireAnnounced(context, item, document);
   if (isRevived(context, local, document)) return rejectRevived(context, local, document);
+  if (context.lostCreation && !local && !context.isFetched) {
+    return receiveLostCreation(context, document, item);
+  }
   if (isCreatedAgain(context, local, document)) {
     return acceptDocument(context, local, document, item);
   }
@@ -108,6 +113,21 @@ function receiveDocument(
     return { name, answer: responseTo(judged, context, name), orphans: [] };
   }
   return acceptDocument(context, local, document, item);
+}
+
+/** Only the active region knows that it lacks the secret, so another standby just rejects it. */
+function receiveLostCreation(
+  context: ReceiveContext,
+  document: IncomingDocument,
+  item: Fields<"ParcelItem">,
+): ReceivedItem {
+  const [{ view, from, lostCreation }, { name }] = [context, document.secret];
+  if (lostCreation !== "exempt") {
+    const reason = "A failover lost the creation of this secret, which belongs to an environment.";
+    return { name, answer: { ...failed(reason), lost: lostCreation === "orphan" }, orphans: [] };
+  }
+  const accepted = acceptDocument(context, undefined, document, item);
+  return { ...accepted, lost: accepted.placed ? exemptionWrites(view, from, name) : [] };
 }
 
 function keepCredential(

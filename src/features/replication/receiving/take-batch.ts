@@ -43,6 +43,7 @@ import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import type { PurgedRecord } from "../../../core/secrets/history-entry.ts";
 import { unknownPurged } from "../purged-records.ts";
 import { receiveRestrictions } from "./receive-restrictions.ts";
+import { lostCreation } from "./lost-creations.ts";
 
 type Service = Omit<RegionServiceDeps, "onContact">;
 /** `fetched`: this region asked for it, so it may have any primary's documents. */
@@ -181,7 +182,8 @@ async function receivedFrom(
     for (const item of message.items) {
       if (slices.isOver()) await slices.rest();
       const isDeleted = await predatesDeletion(group.view, item);
-      received.push(receiveItem({ ...context, isDeleted, keyring: requireKeyring(keys) }, item));
+      const found = { isDeleted, lostCreation: await lostCreation(context, item) };
+      received.push(receiveItem({ ...context, ...found, keyring: requireKeyring(keys) }, item));
     }
     const idle = message.items.filter(({ removed }, at) => removed && !received[at]?.placed);
     const purged = await unknownPurged(

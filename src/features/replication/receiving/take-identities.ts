@@ -12,7 +12,6 @@ import type { IdentityHome, KnownRegion } from "../../../generated/record-types.
 import type { ForgottenTime, QueryView } from "../../../core/machine/state-view.ts";
 import {
   sourceCluster,
-  identityHomeId,
   resetIdentityCursor,
 } from "../../../core/services/regions/identity-home.ts";
 import { PlannedRecords } from "../../../core/services/change-records.ts";
@@ -43,7 +42,7 @@ import { maxKnownRegions } from "../known-regions.ts";
 import { narrowingBatch } from "../sending/merge-revocations.ts";
 import { beginTakeover, markClosed } from "../takeover.ts";
 import { recordsOf } from "../../../core/services/all-records.ts";
-import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../../core/storage/codecs/record-tables.ts";
 
 type Sender = Pick<KnownRegion, "region" | "clusterId" | "lacksTables">;
 type Batch = Fields<"IdentityBatch">;

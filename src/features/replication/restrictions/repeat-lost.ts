@@ -5,7 +5,7 @@ import { epochMs, type EpochMs } from "../../../base/ids.ts";
 import { withinBoth } from "../../../core/access/policy-overlap.ts";
 import { parseResourcePolicy } from "../../../core/access/policy-parse.ts";
 import { historyOf } from "../../../core/machine/history-records.ts";
-import type { StateView } from "../../../core/machine/state-view.ts";
+import type { StateView, QueryView } from "../../../core/machine/state-view.ts";
 import { withoutPolicy } from "../../../core/secrets/change.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
 import type { PlacementChange } from "../../../core/secrets/commands/place-secret.ts";
@@ -14,10 +14,13 @@ import { explicitCopies, grown, isReplica } from "../../../core/secrets/placemen
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import type { LostRestriction } from "../../../generated/record-types.ts";
 import { effectOf, identityTagUses, tagUsesIn, type TagUse } from "./tag-uses.ts";
-import type { ServiceDeps } from "../../../core/services/deps.ts";
 import { recoveryWindowDays, dayMs } from "../../../core/secrets/limits.ts";
 import { principalsNamedIn } from "../../../core/services/named-principals.ts";
 import { PlannedRecords } from "../../../core/services/change-records.ts";
+import { isOfForgottenTime } from "../forgotten-times.ts";
+import { isExempt } from "../orphans.ts";
+import type { ServiceDeps } from "../../../core/services/deps.ts";
+import { definitionsReached } from "../../environments/planned-batch.ts";
 
 /** Returns undefined if there is nothing to change. */
 type Repeat = (secret: SecretRecord, lost: LostRestriction) => PlacementChange | undefined;
@@ -27,6 +30,7 @@ interface Context {
   readonly now: EpochMs;
   readonly maxTags: number;
   readonly uses: readonly TagUse[];
+  readonly needed: ReadonlySet<string>;
 }
 
 export function isAbout(
@@ -42,15 +46,31 @@ export async function repeatOf(
   { group: { view }, clock, limits }: ServiceDeps,
   all: readonly LostRestriction[],
 ): Promise<Repeat> {
+  const needed = await neededByEnvironments(view, all);
   const hasTags = all.some(({ tags }) => tags.length > 0);
   const uses = hasTags ? await identityTagUses(view) : [];
   return (secret, lost) => {
     const now = epochMs(Math.max(clock.now(), view.counters().lastAt));
-    const context = { view, now, uses, maxTags: limits.secret.tags };
+    const context = { view, now, uses, needed, maxTags: limits.secret.tags };
     return isAbout(secret, lost) && !isReplica(secret)
       ? restricted(context, secret, lost)
       : undefined;
   };
+}
+
+/** The secrets whose deletion a failover has lost, perhaps with the update of a reference. */
+async function neededByEnvironments(
+  view: QueryView,
+  all: readonly LostRestriction[],
+): Promise<ReadonlySet<string>> {
+  const needed = new Set<string>();
+  for (const { name, deletedAt: changedAt } of all) {
+    const secret = view.secret(name);
+    if (changedAt === undefined || secret === undefined || isExempt(secret)) continue;
+    if (isOfForgottenTime({ changedAt: epochMs(changedAt) }, view.forgottenTimes())) continue;
+    if ((await definitionsReached(view, [name])).length > 0) needed.add(name);
+  }
+  return needed;
 }
 
 function restricted(
@@ -67,6 +87,7 @@ function restricted(
   // Applications may depend on a secret that a client has changed since.
   const isDeleted =
     deletedAt !== undefined &&
+    !context.needed.has(secret.name) &&
     secret.deletion === undefined &&
     explicitCopies(secret).length === 0 &&
     byClients.every(({ at }) => at <= deletedAt);

@@ -14,7 +14,7 @@ import {
 } from "../../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { responseIn } from "../../../core/services/secrets/batch-change.ts";
-import { isMatched, rulesFor } from "../../../core/services/regions/protection-rules.ts";
+import { isMatched, rulesFor } from "../../../core/services/authorization/protection-rules.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
 import type { PendingBatch } from "../torn-batches.ts";
 
@@ -108,6 +108,8 @@ function unsentEntries(
   secret: SecretRecord,
   region: string,
 ): readonly Pick<HistoryEntry, "at" | "batch">[] {
+  // A secret is handed over only once its replica is up to date.
+  if (isReplica(secret)) return [];
   if (isEmptied(secret)) return [{ at: secret.changedAt, batch: purgingBatch(view, secret) }];
   const { answered, failure, behindSince = 0 } = copyIn(secret, region) ?? {};
   const { placement } = secret;

@@ -31,7 +31,7 @@ import {
 } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
 import { markFrom } from "../../../core/storage/codecs/placement-row.ts";
-import { repeatDeletions } from "../deleted-secrets.ts";
+import { repeatDeletions, orphanCreations } from "../deleted-secrets.ts";
 import { batchParts, type PendingBatch } from "../torn-batches.ts";
 
 /** The result for a value that cannot be decrypted here, as when its key is unavailable. */
@@ -165,11 +165,12 @@ export async function recordResponses(
     const placement = afterResponse(secret, { region, sent: entry.item, answer: entry.answer });
     return placement && ({ kind: "placed", placement } as const);
   };
-  const deleted = items.flatMap(({ secret }, at) =>
-    answers[at]?.deleted === true ? [secret] : [],
-  );
+  const reported = (field: "deleted" | "lost"): readonly SecretRecord[] =>
+    items.flatMap(({ secret }, at) => (answers[at]?.[field] === true ? secret : []));
+  // A lost creation stays in the backlog until it is an orphan, because a failback waits for that.
+  await orphanCreations(call, region, reported("lost"));
   const placed = await placeSecrets(call, [...byName.keys()], plan);
-  await repeatDeletions(call, region, deleted);
+  await repeatDeletions(call, region, reported("deleted"));
   return placed.length;
 }
 

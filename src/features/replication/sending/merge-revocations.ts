@@ -5,13 +5,12 @@ import { applyNarrowing } from "../../../core/services/access/narrowings.ts";
 import { mergeRevocation } from "../../../core/services/access/revocations.ts";
 import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
 import { impliedRevocations } from "../../../core/services/exposure/shared-credentials.ts";
-import { identityHomeId } from "../../../core/services/regions/identity-home.ts";
 import { narrowedKind, revocationId } from "../../../core/services/regions/revocation-records.ts";
 import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr } from "../../../core/storage/codecs/message-fields.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import type { PushDeps } from "./push-documents.ts";
-import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../../core/storage/codecs/record-tables.ts";
 
 /** In one Raft entry. */
 export const revocationBatch = 200;

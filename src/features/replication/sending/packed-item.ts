@@ -15,6 +15,7 @@ import {
   type DocumentMark,
   type Placement,
   type RegionCopy,
+  explicitCopies,
 } from "../../../core/secrets/placement.ts";
 import type {
   SealedValue,
@@ -31,8 +32,13 @@ import { markTo } from "../../../core/storage/codecs/placement-row.ts";
 import { encodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isFromBackup, touchedAt } from "../deleted-secrets.ts";
 import { without } from "../../../base/objects.ts";
+import { featureOf } from "../../../contract/environment/definition.ts";
+import { folderOf } from "../../../contract/references.ts";
 import { since } from "../../../contract/feature-levels.ts";
 import { isDefinition } from "../../../core/secrets/commands/accept-definition.ts";
+import type { StateView } from "../../../core/machine/state-view.ts";
+import { identityHome } from "../identity-source.ts";
+import { isExempt } from "../orphans.ts";
 
 export interface PackedItem extends Disposable {
   readonly secret: SecretRecord;
@@ -114,6 +120,7 @@ export function packedItem(
         overwrittenBy: copy.overwrittenBy,
         takenOver: deps.isTakenOver,
         fromBackup,
+        ...ifLost(deps.services.group.view, secret),
         touchedAtMs: touchedAt(deps.services.group.view, secret),
         values: values.plain,
         valueless: values.valueless,
@@ -130,9 +137,21 @@ export function packedItem(
   };
 }
 
-/** An older node would drop `definition`, and serve the secret as one of the folder's variables. */
+/** What the receiver needs to judge a creation that it lacks: receiving/lost-creations.ts. */
+function ifLost(view: StateView, secret: SecretRecord): Fields<"RegionDocument"> {
+  const { returnable, expectsReturn } = identityHome(view) ?? {};
+  return {
+    mayBeOrphaned: !isExempt(secret) && explicitCopies(secret).length === 0,
+    hasSwitchedOver: returnable === true || expectsReturn === true,
+  };
+}
+
+/** An older node would fail to parse the definition, or serve it as a variable. */
 export function isTooNewFor(secret: SecretRecord, featureLevel = 0): boolean {
-  return featureLevel < since.environments && isDefinition(secret);
+  if (!isDefinition(secret)) return false;
+  return (
+    featureLevel < since[featureOf([folderOf(secret.name), ...(secret.definition?.sources ?? [])])]
+  );
 }
 
 /** A former definition is an ordinary secret, which a region of any level must be able to store. */

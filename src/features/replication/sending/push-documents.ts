@@ -84,6 +84,8 @@ const maxOfferBytes = 1_048_576;
 const roundMs = 5_000;
 /** The backlog is counted up to this size. */
 const maxCounted = 10_000;
+/** A steady stream of new secrets must not hold an offer back. */
+const maxListings = 3;
 
 /**
  * Successive rounds go through the backlog round-robin, so a secret that fails or changes
@@ -122,7 +124,9 @@ async function pushBacklog(
   await sendCopy(deps, to, offer.protectionDigest);
   const identities = await identitiesFor(deps, to, offer.identities);
   if (identities === undefined) {
-    if (offer.end !== undefined || after !== undefined) return deliverSecrets(deps, to, offer);
+    if (offer.end !== undefined) return deliverSecrets(deps, to, offer);
+    // Nothing is left after that position, but secrets before it may be pending.
+    if (after !== undefined) return { ...unfinished, resumeAfter: undefined };
     // By now that region knows what this one has done to the secrets that it had.
     if (await sendForcedDeletion(deps, to)) return unfinished;
     await noteContact(deps.call, to.region, "current");
@@ -146,12 +150,21 @@ interface AcceptedOffer extends OfferedSecrets {
   readonly protectionDigest: LinkResponse<"offer">["protectionDigest"];
 }
 
-async function offerSecrets(
+interface Backlog extends Pick<OfferedSecrets, "secrets"> {
+  readonly owed: readonly IndexedName[];
+  /** The part of `owed` from this round's position on. */
+  readonly ahead: readonly IndexedName[];
+}
+
+/** The secrets are read after the index, so one may refer to a secret that was created between. */
+async function readBacklog(
   deps: PushDeps,
   to: KnownRegion,
   after: IndexPlace | undefined,
-): Promise<AcceptedOffer> {
+  attempts = maxListings,
+): Promise<Backlog> {
   const { view } = deps.call.deps.group;
+  const { nextOrder } = view.counters();
   const range = { index: "owed", prefix: owedTerm(to.region), direction: "ascending" } as const;
   const owed = await view.indexed({ ...range, after: undefined, limit: maxCounted });
   const next =
@@ -160,6 +173,19 @@ async function offerSecrets(
   const ahead = isRebuilt(view, to.region) ? [] : next;
   // A snapshot: a secret that changes during the round is pending again afterwards.
   const secrets = await offeredSecrets(deps.call, to.region, ahead.slice(0, maxOffered));
+  const isOvertaken = view.counters().nextOrder !== nextOrder && secrets.length >= ahead.length;
+  return isOvertaken && attempts > 1
+    ? readBacklog(deps, to, after, attempts - 1)
+    : { owed, ahead, secrets };
+}
+
+async function offerSecrets(
+  deps: PushDeps,
+  to: KnownRegion,
+  after: IndexPlace | undefined,
+): Promise<AcceptedOffer> {
+  const { view } = deps.call.deps.group;
+  const { owed, ahead, secrets } = await readBacklog(deps, to, after);
   const home = identityHome(view);
   const named = new Set(secrets.map(({ offered }) => offered.name));
   const left = owed.flatMap(({ name }) => (named.size === 0 || named.has(name) ? [] : name));

@@ -7,7 +7,6 @@ import type { FoundRecord } from "../../../core/machine/record-place.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
 import { requireKeyring } from "../../../core/services/deps.ts";
-import { identityHomeId } from "../../../core/services/regions/identity-home.ts";
 import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { bytesOr, textOr } from "../../../core/storage/codecs/message-fields.ts";
 import {
@@ -27,7 +26,8 @@ import { isRebuilt, putGaps } from "../peer-gaps.ts";
 import { mergePeople } from "../unsent-people.ts";
 import { recordsOf } from "../../../core/services/all-records.ts";
 import { beginTakeover, markClosed } from "../takeover.ts";
-import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../../core/storage/codecs/record-tables.ts";
+import { hasUnsentSecret } from "./backlog.ts";
 
 /** A batch exceeds this by one change at most. */
 const maxBatchBytes = 524_288;
@@ -51,7 +51,7 @@ export async function identitiesFor(
   if (home?.regions.includes(to) !== true || !report) return undefined;
   const theirs = { region: textOr(report.region), epoch: counterOf(report.epoch, "an epoch") };
   if (!(await isSourceFor(call, to, { theirs, home }))) return undefined;
-  const term = termFor(home, to);
+  const term = await termFor(group.view, home, to);
   await mergeRevocations(deps, follower, report);
   await mergePeople(call, report.people ?? []);
   await shareSessionKey(deps, follower);
@@ -156,11 +156,14 @@ async function pruneRevocations(call: PushDeps["call"], { rows }: Listing): Prom
 }
 
 /** The term to send. In a handover it names the successor, effective with the last batch. */
-function termFor(
+async function termFor(
+  view: QueryView,
   { region, epoch, givenTo, returnable = false }: IdentityHome,
   to: string,
-): SourceTerm & { readonly returnable?: boolean } {
-  return givenTo === to ? { region: to, epoch: epoch + 1, returnable } : { region, epoch };
+): Promise<SourceTerm & { readonly returnable?: boolean }> {
+  // The successor must have the new secrets first, or it could create their names again.
+  const isDue = givenTo === to && !(await hasUnsentSecret(view, to));
+  return isDue ? { region: to, epoch: epoch + 1, returnable } : { region, epoch };
 }
 
 /** Packs as many changes as fit. The last batch also says which records to delete. */

@@ -15,7 +15,7 @@ import { isSameVersion, offeredVersions, offerOf } from "../offered-secret.ts";
 import { applyDeletion, isDeletedBy, knownDeletions } from "../passed-deletions.ts";
 import { isSharedWith } from "../peer-gaps.ts";
 import type { LinkRequest, LinkResponse } from "../region-wire.ts";
-import { isMatched } from "../../../core/services/regions/protection-rules.ts";
+import { isMatched } from "../../../core/services/authorization/protection-rules.ts";
 import { sealBatch } from "./deliver-batch.ts";
 import { packBatch, type OfferedSecret } from "./packed-batch.ts";
 import type { PushDeps } from "./push-documents.ts";

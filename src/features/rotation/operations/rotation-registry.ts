@@ -4,7 +4,6 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import {
   decidingRegion,
   sourceCluster,
-  identityHomeId,
   requireDecidesHere,
 } from "../../../core/services/regions/identity-home.ts";
 import { type PlannedRecords } from "../../../core/services/change-records.ts";
@@ -14,7 +13,7 @@ import type { Handler } from "../../../core/services/operation-call.ts";
 import type { RequestOf } from "../../../contract/operations.ts";
 import { rotationFunctionArn } from "./rotation-functions.ts";
 import { allOf } from "../../../core/services/all-records.ts";
-import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import { recordTables, identityHomeId } from "../../../core/storage/codecs/record-tables.ts";
 
 const { rotationFunction: table, identityHome } = recordTables;
 

@@ -1,0 +1,169 @@
+// `holdfast region orphans`: the writes that were not replicated before a failover.
+import { Option, type Command } from "commander";
+import { formerOption, collect, command, group } from "../core/command.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
+import type { AdoptOrphanResponse } from "../../generated/public-contract.ts";
+import {
+  planOptions,
+  confirmPlan,
+  type PlanOptions,
+  confirm,
+  isInteractive,
+} from "../core/input.ts";
+import { relatedWarning, adoptedLine, orphanGroups } from "../../contract/environment/orphans.ts";
+import { withShares } from "../../contract/environment/shares.ts";
+import { UsageError, CommandFailure } from "../core/errors.ts";
+import { oneLine, printErr } from "../../base/terminal.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import { printWarning, reply, formatOf, type Output } from "../core/output.ts";
+import { breakMessage } from "../../contract/environment/effect.ts";
+import { allPages } from "../core/connection.ts";
+import { consentTo } from "../changes/effect.ts";
+
+interface OrphanFlags extends PlanOptions {
+  readonly prefix?: readonly string[];
+  readonly label?: string;
+  readonly force?: true;
+}
+
+const idHelp = 'the ID from "region orphans list", quoted';
+const prefixHelp = "in place of an ID, all orphans of this folder or secret; repeatable";
+const fields = ["Id", "Name", "VersionId", "WrittenIn", "WrittenAt", "Labels", "WrittenBy"];
+
+export const orphanCommands = [
+  group("region orphans", "recover writes that were not replicated before a failover"),
+
+  command("region orphans list", "list the orphans (unreplicated writes) in this region", "")
+    .option("--prefix <prefix>", "only secrets whose names start with this")
+    .option("--next-token <token>", "only orphans after this ID")
+    .addOption(formerOption("--after <token>", "nextToken"))
+    .call(async (client, flags: { prefix?: string; nextToken?: string }, self: Command) => {
+      const page = (after = flags.nextToken) => client.listOrphans({ prefix: flags.prefix, after });
+      const all = await allPages("orphans", page, "next");
+      const table = reply("ListOrphansResponse", all, { columns: ["Orphans", ...fields] });
+      const groups = orphanGroups(all.orphans).map((each) => `${each.prefix}: ${each.summary}`);
+      if (groups.length === 0 || formatOf(self) !== "table") return table;
+      const next = `Decide once for each, with ${quotedCommand("region orphans adopt", { prefix: "FOLDER" })} or ${quotedCommand("region orphans delete", { prefix: "FOLDER" })}.`;
+      return { sections: [table, { text: ["", ...groups, next].map(oneLine).join("\n") }] };
+    }),
+
+  command("region orphans show", "print an orphan's value or settings", "'ORPHAN-ID'")
+    .argument("<id>", idHelp)
+    .call(async (client, id: string) => reply("GetOrphanResponse", await client.getOrphan({ id }))),
+
+  command(
+    "region orphans adopt",
+    "bring back lost writes; run in the region that lists them",
+    "--prefix shop/prod/",
+  )
+    .argument("[id]", idHelp)
+    .option("--prefix <folder>", prefixHelp, collect)
+    .addOption(
+      new Option(
+        "--label <label>",
+        "the new version's staging label; AWSCURRENT by default",
+      ).conflicts("prefix"),
+    )
+    .option("--force", "with --prefix, also replace what has changed since")
+    .addOptions(planOptions)
+    .call(async (client, id: string | undefined, flags: OrphanFlags, self: Command) => {
+      requireChoice(id, flags);
+      return id === undefined
+        ? adoptFolders(client, flags, self)
+        : adoptOne(client, id, flags, self);
+    }),
+
+  command("region orphans delete", "delete orphans permanently", "--prefix shop/prod/")
+    .alias("discard")
+    .argument("[id]", idHelp)
+    .option("--prefix <folder>", prefixHelp, collect)
+    .addOptions(planOptions)
+    .call(async (client, id: string | undefined, flags: OrphanFlags, self: Command) => {
+      requireChoice(id, flags);
+      if (id === undefined) return deleteFolders(client, flags, self);
+      const { dryRun } = flags;
+      const text = `The orphan ${dryRun === true ? "would be" : "is"} permanently deleted.`;
+      await client.discardOrphan({ id, dryRun });
+      return { json: {}, text };
+    }),
+];
+
+function requireChoice(id: string | undefined, { prefix }: OrphanFlags): void {
+  if ((id === undefined) !== (prefix === undefined)) return;
+  throw new UsageError("Give either an orphan's ID or --prefix FOLDER");
+}
+
+async function adoptOne(
+  client: HoldfastClient,
+  id: string,
+  options: OrphanFlags,
+  self: Command,
+): Promise<Output> {
+  const { label, dryRun } = options;
+  const plan = await client.adoptOrphan({ id, label, dryRun: true });
+  for (const warning of plan.warnings) {
+    printWarning(`${warning} Repeat it first, or more callers may read this value.`, self);
+  }
+  if (plan.warnings.length > 0 && isInteractive(self)) await confirm(options, "yes");
+  const message = dryRun === true ? plan : await client.adoptOrphan({ id, label });
+  const has = dryRun === true ? "would have" : "has";
+  const text = `${message.name ?? ""} ${has} it as version ${message.versionId ?? ""}.`;
+  return reply("AdoptOrphanResponse", message, text);
+}
+
+async function adoptFolders(
+  client: HoldfastClient,
+  { prefix: prefixes, force, dryRun, yes }: OrphanFlags,
+  self: Command,
+): Promise<Output> {
+  const plan = await client.adoptOrphan({ prefixes, dryRun: true });
+  const { effect, changes, related, left } = plan;
+  const warnings = [...plan.warnings, relatedWarning(related)];
+  const failure = failureOf(plan, { force });
+  const mustConfirm = !failure && !(yes ?? dryRun);
+  const shown = { effect, changed: [], lines: changes.map(adoptedLine), warnings, mustConfirm };
+  if (failure) {
+    for (const line of shown.lines) printErr(`${line}\n`);
+    for (const each of warnings) if (each !== undefined) printWarning(each, self);
+    throw failure;
+  }
+  const { shares, lines } = await consentTo(client, shown, self);
+  const adopt = () => client.adoptOrphan({ prefixes, force });
+  const result = dryRun ? plan : { ...(await withShares(client, shares, adopt)), effect };
+  const summary = `Changes ${dryRun ? "that would be " : ""}adopted as one batch: ${result.changes.length}`;
+  const text = [...lines, summary].join("\n");
+  return reply("AdoptOrphanResponse", result, { text, isFailure: !dryRun && left.length > 0 });
+}
+
+/** The server rejects the same plans, but only after the operator has confirmed. */
+function failureOf(
+  { effect, changes }: AdoptOrphanResponse,
+  { force }: { readonly force: true | undefined },
+): CommandFailure | undefined {
+  const broken = effect && breakMessage(effect);
+  if (broken !== undefined) {
+    const remedy = `Nothing was adopted. If ${quotedCommand("region orphans list")} has what is missing, add its folder with another --prefix.`;
+    return new CommandFailure("environments_broken", broken, remedy);
+  }
+  if (force || !changes.some(({ changedSince }) => changedSince)) return undefined;
+  return new CommandFailure(
+    "orphans_changed_since",
+    "Nothing was adopted, because some secrets have changed since their writes were lost",
+    `Add --force to replace those changes. To keep one, first run ${quotedCommand("region orphans delete", { prefix: "NAME" })}.`,
+  );
+}
+
+async function deleteFolders(
+  client: HoldfastClient,
+  flags: OrphanFlags,
+  self: Command,
+): Promise<Output> {
+  const { prefix: prefixes, dryRun } = flags;
+  const plan = await client.discardOrphan({ prefixes, dryRun: true });
+  const warning = relatedWarning(plan.related);
+  if (warning !== undefined) printWarning(warning, self);
+  await confirmPlan(["No other region has the lost writes of:", ...plan.names].join("\n  "), flags);
+  const result = dryRun ? plan : await client.discardOrphan({ prefixes });
+  const text = `Secrets whose orphans ${dryRun ? "would be" : "are"} permanently deleted: ${result.names.length}`;
+  return reply("DiscardOrphanResponse", result, text);
+}

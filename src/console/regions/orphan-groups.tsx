@@ -1,0 +1,146 @@
+// One decision for all the orphans of an environment, after a dry run of it.
+import Button from "@cloudscape-design/components/button";
+import Checkbox from "@cloudscape-design/components/checkbox";
+import { useEffect, useState, type ReactNode } from "react";
+import { breakMessage } from "../../contract/environment/effect.ts";
+import { adoptedLine, relatedWarning } from "../../contract/environment/orphans.ts";
+import type {
+  AdoptOrphanResponse,
+  DiscardOrphanResponse,
+} from "../../generated/public-contract.ts";
+import { call } from "../api.ts";
+import { useBatchEffect } from "../effects/effect.tsx";
+import { useCan } from "../ui/can.ts";
+import { useChange } from "../ui/change.ts";
+import { Dialog } from "../ui/dialog.tsx";
+import { ErrorAlert, Loading } from "../ui/states.tsx";
+import { Warning } from "../ui/text.tsx";
+
+interface Decision {
+  readonly action: "Adopt" | "Discard";
+  readonly prefix: string;
+}
+
+const consequences = {
+  Adopt: "One batch gives these secrets their lost state.",
+  Discard: "No other region has the lost writes of these secrets. This cannot be undone.",
+};
+
+export function GroupButton(props: Decision): ReactNode {
+  const [isOpen, setOpen] = useState(false);
+  const title = `${props.action} the writes to ${props.prefix}`;
+  return (
+    useCan(`${props.action}Orphan`) === true && (
+      <>
+        <Button
+          variant="inline-link"
+          wrapText={false}
+          ariaLabel={title}
+          onClick={() => {
+            setOpen(true);
+          }}
+        >
+          {props.action}
+        </Button>
+        {isOpen && (
+          <GroupDialog
+            {...props}
+            title={title}
+            onClose={() => {
+              setOpen(false);
+            }}
+          />
+        )}
+      </>
+    )
+  );
+}
+
+type Plan = Partial<AdoptOrphanResponse & DiscardOrphanResponse & { error: Error }>;
+
+/** Returns undefined while it waits. An effect has values, so it stays out of the query cache. */
+function usePlan(action: Decision["action"], prefixes: readonly string[]): Plan | undefined {
+  const [plans, setPlans] = useState(new Map<readonly string[], Plan>());
+  useEffect(() => {
+    void call(`${action}Orphan`, { prefixes, dryRun: true })
+      .catch((error: unknown) => ({ error: error as Error }))
+      .then((plan) => {
+        setPlans((earlier) => new Map(earlier).set(prefixes, plan));
+      });
+  }, [action, prefixes]);
+  return plans.get(prefixes);
+}
+
+function GroupDialog(
+  props: Decision & { readonly title: string; readonly onClose: () => void },
+): ReactNode {
+  const { action, prefix, title, onClose } = props;
+  const [prefixes, setPrefixes] = useState([prefix]);
+  const plan = usePlan(action, prefixes);
+  const { changes = [], names, warnings = [], related = [], effect: known } = plan ?? {};
+  // The server adopts no break, so only a lock-out can be accepted.
+  const effect = useBatchEffect({ known, asks: ["lock-out"] });
+  const isBreak = known !== undefined && breakMessage(known) !== undefined;
+  // The consent names its secrets, so it does not cover one that a later dry run adds.
+  const changed = changes.flatMap((each) => (each.changedSince ? each.name : [])).join(", ");
+  const [forced, setForced] = useState("");
+  const isPlanned = plan !== undefined && plan.error === undefined;
+  const change = useChange(`${action}Orphan`, {
+    success: [`${action}ed the writes to ${prefixes.join(", ")}.`, ...warnings].join(" "),
+    onSuccess: onClose,
+    errors: "inline",
+    around: effect.apply,
+  });
+  const confirm = async (): Promise<void> => {
+    const result = await change.run({ prefixes, ...(changed !== "" && { force: true }) });
+    // A failure may mean that the plan is outdated, and a new array repeats the dry run.
+    if (result === undefined) setPrefixes([...prefixes]);
+  };
+  return (
+    <Dialog
+      {...{ title, action, change, effect }}
+      phrase={action === "Discard" ? "discard" : undefined}
+      disabled={!isPlanned || isBreak || (changed !== "" && forced !== changed)}
+      onConfirm={() => void confirm()}
+      onDismiss={onClose}
+    >
+      {plan === undefined && <Loading />}
+      {plan?.error && <ErrorAlert error={plan.error} />}
+      {isPlanned && (
+        <div className="wrap">
+          {consequences[action]}
+          <ul>
+            {(names ?? changes.map(adoptedLine)).map((line) => (
+              <li key={line}>{line}</li>
+            ))}
+          </ul>
+        </div>
+      )}
+      {warnings.concat(relatedWarning(related) ?? []).map((text) => (
+        <Warning key={text}>{text}</Warning>
+      ))}
+      {[...prefixes.slice(1), ...related].toSorted().map((group) => (
+        <Checkbox
+          key={group}
+          checked={prefixes.includes(group)}
+          onChange={({ detail }) => {
+            const others = prefixes.filter((each) => each !== group);
+            setPrefixes(detail.checked ? [...others, group] : others);
+          }}
+        >
+          Include {group}
+        </Checkbox>
+      ))}
+      {changed !== "" && (
+        <Checkbox
+          checked={forced === changed}
+          onChange={({ detail }) => {
+            setForced(detail.checked ? changed : "");
+          }}
+        >
+          Replace the later changes to {changed}
+        </Checkbox>
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,36 @@
+// Reads and decrypts one orphan for a caller who has been authorized.
+import { keyRefOf } from "../../../core/crypto/sealed-blob.ts";
+import { storedOrphanId } from "./orphan-requirements.ts";
+import { readRecord } from "../../../core/storage/codecs/record-table.ts";
+import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
+import type { OperationCall } from "../../../core/services/operation-call.ts";
+import { storedSecretArn } from "../../../base/arn.ts";
+import { openingMaterial } from "../../../core/services/keys/key-of-secret.ts";
+import { Plaintext } from "../../../base/plaintext.ts";
+import type { Orphan } from "../../../generated/record-types.ts";
+import { refuseCall } from "../../../contract/errors/errors.ts";
+
+/** Throws `orphan_not_found`. */
+export function needOrphan({ deps }: OperationCall, id: string): Orphan {
+  const orphan = readRecord(deps.group.view, recordTables.orphan, storedOrphanId(id));
+  if (orphan === undefined) throw refuseCall("orphan_not_found", {});
+  return orphan;
+}
+
+export function kindOf({ binary }: Orphan): "binary" | "string" {
+  return binary ? "binary" : "string";
+}
+
+/**
+ * Throws `orphan_without_value` for a settings orphan or a version without a value, and
+ * `kms_access_denied` or `decryption_failed` if its key may not be used.
+ */
+export function decryptOrphan(call: OperationCall, orphan: Orphan): Plaintext {
+  const { arn, versionId, sealedValue, sealedDataKey } = orphan;
+  if (versionId === undefined || sealedValue === undefined || sealedDataKey === undefined) {
+    throw refuseCall("orphan_without_value", {});
+  }
+  const home = { arn: storedSecretArn(arn), versionId, kind: kindOf(orphan) };
+  const under = openingMaterial(call, keyRefOf(sealedDataKey));
+  return call.keyring.openValue(home, { sealedValue, sealedDataKey }, under);
+}
