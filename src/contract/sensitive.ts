@@ -12,7 +12,7 @@ type Tags = readonly { readonly key?: string | undefined; readonly value?: strin
 
 /** Those that Amazon RDS and Google Cloud write, and those that the built-in rotations read. */
 export const connectionFields: ReadonlySet<string> = new Set(
-  `engine host hostname port dbname database user username masterarn nodes authSource
+  `engine host hostname port dbname database user username masterarn nodes sameServer authSource
   ssl sslmode sslrootcert dbInstanceIdentifier dbClusterIdentifier passwordLength excludeCharacters
   token_endpoint token_endpoint_auth_method client_id scope expires_at
   project_id client_email auth_uri token_uri auth_provider_x509_cert_url client_x509_cert_url

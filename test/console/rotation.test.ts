@@ -43,6 +43,7 @@ describeConsole("the rotation screens", (harness) => {
     for (const [name, secretString] of Object.entries(values)) {
       await harness.client.createSecret({ name: `grid/prod/${name}`, secretString });
     }
+    await harness.client.createSecret({ name: "grid/job/URL", secretString: values.DB_URL });
     const page = await harness.open("/secrets?folder=grid/prod/");
 
     await page.getByLabel("Select DB_PASSWORD").check();
@@ -50,6 +51,9 @@ describeConsole("the rotation screens", (harness) => {
     await page.getByRole("menuitem", { name: "In prod" }).click();
     await shown(dialogOf(page), /through the AWS API would now see references/);
     await page.getByLabel("The database's CA certificates").fill(sslrootcert);
+    await button(page, "Set up rotation").click();
+    await shown(dialogOf(page), /"Accepted risks": grid\/job\/URL/);
+    await page.getByRole("textbox", { name: "Accepted risks" }).fill("grid/job/URL");
     await checkAccessibility(page);
     await button(page, "Set up rotation").click();
 

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import {
   rotationPlan,
-  setUp,
   type RotationChoices,
   type RotationPlan,
 } from "../../src/contract/logins/rotation-setup.ts";
+import { setUp } from "../../src/contract/logins/apply-setup.ts";
 import type { Reader } from "../../src/contract/logins/surroundings.ts";
 import type { RotationFinding } from "../../src/generated/public-contract.ts";
 
@@ -258,14 +258,14 @@ describe("the plan of a rotation set-up", () => {
 describe("carrying out a rotation set-up", () => {
   const copy = (verdict: string, name = "job/URL") => [{ verdict, copy: name }];
   const cases: [what: string, RotationFinding[], calls: string, Choices?][] = [
-    ["a converted copy", copy("fails", "app/DB_URL"), "update?, schedule: scheduled"],
-    ["a failed check", [{ verdict: "fails" }], "erase: unchanged"],
-    ["a copy elsewhere", copy("fails"), "erase: has copies"],
-    ["a possible copy", copy("untried"), "update?, schedule: scheduled"],
+    ["a converted copy", copy("fails", "app/DB_URL"), "update?, schedule: passed"],
+    ["a failed check", [{ verdict: "fails" }], "erase: failed"],
+    ["a copy elsewhere", copy("fails"), "erase: has risks"],
+    ["a possible copy", copy("untried"), "update?, schedule: passed"],
     [
       "a possible copy behind a pooler",
       copy("untried"),
-      "erase: has copies",
+      "erase: has risks",
       { sameServer: ["DB_URL"] },
     ],
   ];
@@ -275,14 +275,14 @@ describe("carrying out a rotation set-up", () => {
     findings: RotationFinding[],
     failing: string[],
     choices?: Choices,
-    values = {},
+    { values = {}, isForSetup = false } = {},
   ) {
     const calls: string[] = [];
     const call = (name: string) => {
       calls.push(name);
       return failing.includes(name)
         ? Promise.reject(new Error(name))
-        : Promise.resolve({ findings });
+        : Promise.resolve({ findings, isForSetup });
     };
     const { outcome } = await setUp(await planFor(values, choices), {
       change: (changes) =>
@@ -295,7 +295,8 @@ describe("carrying out a rotation set-up", () => {
             )
             .join("+"),
         ),
-      check: () => call("check"),
+      check: ({ setup }) =>
+        setup && !isForSetup ? Promise.resolve({ findings: [] }) : call("check"),
       schedule: (request: { rotateImmediately: boolean }) =>
         call(request.rotateImmediately ? "rotate" : "schedule"),
     }).catch(() => ({ outcome: "error" }));
@@ -308,6 +309,12 @@ describe("carrying out a rotation set-up", () => {
     });
   }
 
+  it("writes one batch after the check, if the server takes an unsaved login", async () => {
+    const current = (findings: RotationFinding[]) => trace(findings, [], {}, { isForSetup: true });
+    assert.equal(await current([]), "check, create+update?, schedule: passed");
+    assert.equal(await current(copy("fails")), "check: has risks");
+  });
+
   it("takes the login back after an error, on condition that no variable has changed", async () => {
     assert.equal(await trace([], ["check", "erase"]), "create, check, erase, delete: error");
     assert.equal(await trace([], ["update?"]), "create, check, update?, update?+erase: error");
@@ -315,7 +322,7 @@ describe("carrying out a rotation set-up", () => {
 
   it("neither rewrites nor reschedules a login that is already rotated", async () => {
     const values = { ROTATED: loginOf() };
-    assert.equal(await trace([], [], {}, values), "check, update?: scheduled");
-    assert.equal(await trace([], ["check"], {}, values), "check: error");
+    assert.equal(await trace([], [], {}, { values }), "check, update?: passed");
+    assert.equal(await trace([], ["check"], {}, { values }), "check: error");
   });
 });

@@ -10,6 +10,11 @@ export interface Pooler extends AsyncDisposable {
   readonly place: { engine: string; host: string; port: number; ssl: false };
 }
 
+interface Backend {
+  readonly place: Pick<PostgresServer["place"], "host" | "port">;
+  readonly superuser: Pick<PostgresServer["superuser"], "username" | "password">;
+}
+
 interface PoolerOptions {
   readonly mode: "session" | "transaction" | "statement";
   /** Passwords or verifiers for its `auth_file`. It looks up other users with `auth_query`. */
@@ -20,7 +25,7 @@ interface PoolerOptions {
 
 export async function pgbouncerServer(
   test: Context,
-  { place: { host, port: serverPort }, superuser }: PostgresServer,
+  { place: { host, port: serverPort }, superuser }: Backend,
   { mode, listed, databases = "postgres" }: PoolerOptions,
 ): Promise<Pooler> {
   const install = "apt-get install pgbouncer";

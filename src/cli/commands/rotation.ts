@@ -56,6 +56,7 @@ export const commands = [
     .option("--trust <file>", "the CA certificates for the database, in PEM")
     .option("--no-tls", "the database has no TLS")
     .option("--same-server <variable>", "a login through a pooler or replica; repeatable", collect)
+    .option("--accept <risk>", "go on despite the risk of this name; repeatable", collect)
     .addOptions([environmentOption, ...planOptions])
     .details(
       "It stores the login as one secret, and turns the variables that hold its user or password into\nreferences. It checks the rotation first, and does not rotate now.",
@@ -219,7 +220,9 @@ export async function warnOfCopies(
     const checks = [{ action: "holdfast:CheckRotation", resource: secretId }];
     if ((await client.checkPermissions({ checks })).allowed[0] !== true) return;
     const { findings } = await client.checkRotation({ secretId, copiesOnly: true });
-    for (const { sentence = "" } of findings.filter(({ copy, region }) => copy ?? region)) {
+    for (const { sentence = "" } of findings.filter(
+      (each) => each.copy ?? each.region ?? each.hasMoved,
+    )) {
       printWarning(sentence, self);
     }
   } catch (error) {

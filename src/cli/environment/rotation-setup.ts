@@ -4,11 +4,15 @@ import { oneLine, printErr } from "../../base/terminal.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import {
   rotationPlan,
-  setUp,
   type RotationChoices,
   type RotationPlan,
-  type SetupResult,
 } from "../../contract/logins/rotation-setup.ts";
+import {
+  checkPlan,
+  setUp,
+  type SetupCalls,
+  type SetupResult,
+} from "../../contract/logins/apply-setup.ts";
 import { SetupRejected } from "../../contract/logins/account.ts";
 import type { Sources } from "../../contract/logins/evaluation.ts";
 import { readSources } from "../../contract/logins/surroundings.ts";
@@ -16,7 +20,7 @@ import { planLines } from "../changes/plan.ts";
 import { applyChanges } from "../core/batches.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { CommandFailure } from "../core/errors.ts";
-import { isoDate, type Output } from "../core/output.ts";
+import type { Output } from "../core/output.ts";
 import { environmentOf } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
 import { checkFor, listsAround } from "./checked-batch.ts";
@@ -48,43 +52,49 @@ export async function setUpRotation(
     ...effectJson(effect),
   };
   await requireRights(session, plan);
-  const mustConfirm =
-    !options.yes && !options.dryRun && (plan.days !== undefined || rows.length > 0);
+  using patient = await connect({ ...clientOptionsOf(self), ...checkTimeout });
+  const check: SetupCalls["check"] = (request) => patient.checkRotation(request);
+  // Without a question, the check in `setUp` is early enough.
+  const checked = options.yes && !options.dryRun ? undefined : await checkPlan(plan, { check });
+  const found = checked ? resultLines(checked) : [];
+  if (checked && checked.outcome !== "passed" && !options.dryRun) {
+    const text = [...planned, ...found].join("\n");
+    return { json: { ...json, Scheduled: false, ...resultJson(checked) }, text, isFailure: true };
+  }
+  const hasWork = plan.days !== undefined || rows.length + plan.ofLogin.length > 0;
   const { shares, lines } = await consentTo(
     client,
-    { effect, changed: session.home, lines: planned, mustConfirm },
+    {
+      // The plan's notes already count the hidden environments.
+      effect: effect && { ...effect, hiddenEnvironments: 0 },
+      changed: session.home,
+      lines: [...planned, ...found],
+      mustConfirm: hasWork && !options.yes && !options.dryRun,
+    },
     self,
   );
-  if (options.dryRun === true) {
+  if (checked && options.dryRun) {
     return {
-      json: { ...json, DryRun: true },
+      json: { ...json, DryRun: true, ...resultJson(checked) },
       text: lines.join("\n") || `${name} already follows ${plan.login}.`,
+      isFailure: checked.outcome === "has risks",
     };
   }
   if (lines.length > 0) printErr(`${lines.join("\n")}\n`);
-  using patient = await connect({ ...clientOptionsOf(self), ...checkTimeout });
-  let before = "";
   const result = await setUp(plan, {
-    async change(changes) {
-      await withShares(client, changes === plan.ofVariables ? shares : [], () =>
+    change: (changes) =>
+      withShares(client, changes.at(-1) === plan.ofVariables.at(-1) ? shares : [], () =>
         applyChanges(client, changes),
-      );
-      if (changes === plan.ofVariables) before = await timeBefore(session, changes[0]?.name);
-    },
-    check: (request) => patient.checkRotation(request),
+      ),
+    check,
     schedule: (request) => client.rotateSecret(request),
   });
-  const Findings = result.findings.map((each) => ({
-    Verdict: each.verdict,
-    Sentence: each.sentence,
-  }));
+  const Scheduled = result.outcome === "passed";
+  const unseen = resultLines(result).filter((line) => !found.includes(line));
   return {
-    json: { ...json, Scheduled: result.outcome === "scheduled", Findings },
-    text: [
-      ...Findings.map(({ Verdict, Sentence }) => oneLine(`${Verdict}: ${Sentence}`)),
-      ...outcomeLines(result, { login: plan.login, prefix: session.home, before }),
-    ].join("\n"),
-    isFailure: result.outcome !== "scheduled",
+    json: { ...json, Scheduled, ...resultJson(result) },
+    text: [...unseen, ...(Scheduled ? scheduledLines(plan) : [])].join("\n"),
+    isFailure: !Scheduled,
   };
 }
 
@@ -128,7 +138,11 @@ async function planOf(
       engine: "Add --engine.",
       sameServer: `${error.advice} Use --same-server VARIABLE.`,
     };
-    const hint = error.missing ? hints[error.missing] : error.advice;
+    const { missing, advice } = error;
+    const hint =
+      typeof missing === "string"
+        ? hints[missing]
+        : advice + (missing ? ` ${acceptAdvice([missing.accept])}` : "");
     throw new CommandFailure("variable_rejected", `Nothing was changed. ${error.message}`, hint);
   });
   return { plan, effect };
@@ -142,32 +156,49 @@ async function requireRights({ client, home }: Session, plan: RotationPlan): Pro
   throw new CommandFailure("access_denied", `You may not rotate secrets in ${home}`, hint);
 }
 
-/** By the region's clock. Empty if the caller may not see it. */
-async function timeBefore({ client }: Session, secretId = ""): Promise<string> {
-  const history = await client.getSecretHistory({ secretId }).catch(() => undefined);
-  const date = history?.entries[0]?.date;
-  return date === undefined ? "" : isoDate(date - 1);
+function acceptAdvice(risks: readonly string[]): string {
+  return `To go on anyway, add ${risks.map((risk) => `--accept ${risk}`).join(" ")}`;
 }
 
-function outcomeLines(
-  { outcome }: SetupResult,
-  { login, prefix, before }: Readonly<Record<"login" | "prefix" | "before", string>>,
-): string[] {
-  if (outcome === "unchanged") {
-    return [
+function resultJson({ findings }: SetupResult): object {
+  return {
+    Findings: findings.map(({ verdict: Verdict, sentence: Sentence, risk: Risk }) => ({
+      Verdict,
+      Sentence,
+      Risk,
+    })),
+  };
+}
+
+function resultLines({ outcome, findings, risks }: SetupResult): string[] {
+  const endings = {
+    passed: [],
+    failed: [
       "The check failed, so no variable was changed.",
       "If the cause is TLS, add --trust FILE for a private CA, or --no-tls. Neither applies to a superuser's secret: give it the field sslrootcert with the CA's PEM text, or ssl with false.",
-    ];
-  }
-  if (outcome === "has copies") {
-    return ["No rotation is scheduled while a copy is left, and nothing was changed."];
-  }
-  const undo = [
+    ],
+    "has risks": [
+      "No rotation is scheduled while a risk is left, and nothing was changed.",
+      acceptAdvice(risks),
+    ],
+  };
+  const lines = findings.map(
+    ({ verdict, sentence, risk }) =>
+      `${risk === undefined || risks.includes(risk) ? verdict : "accepted"}: ${sentence}`,
+  );
+  return [...lines, ...endings[outcome]].map(oneLine);
+}
+
+function scheduledLines({ login, ofVariables, undo, isRotated }: RotationPlan): string[] {
+  const commands = [
     commandLine("rotation cancel", login),
-    commandLine("restore", { prefix, at: before }),
+    ...ofVariables.map(({ name, expectedVersionId: to }) =>
+      commandLine("secret rollback", name, { to }),
+    ),
+    ...(undo.action === "delete" ? [commandLine("secret delete", login)] : []),
   ];
   return [
     `${login} is rotated on its schedule. To rotate it now: ${commandLine("secret rotate", login)}`,
-    ...(before === "" ? [] : [`To undo this before the first rotation: ${undo.join(" && ")}`]),
+    ...(isRotated ? [] : [`To undo this before the first rotation: ${commands.join(" && ")}`]),
   ];
 }

@@ -4,11 +4,15 @@ import { useEffect, useMemo, useState, type ReactNode } from "react";
 import { engineNames, engineOf } from "../../contract/environment/engines.ts";
 import {
   rotationPlan,
-  setUp,
   type RotationChoices,
   type RotationPlan,
-  type SetupResult,
 } from "../../contract/logins/rotation-setup.ts";
+import {
+  checkPlan,
+  setUp,
+  type SetupCalls,
+  type SetupResult,
+} from "../../contract/logins/apply-setup.ts";
 import { SetupRejected } from "../../contract/logins/account.ts";
 import { readSources, type Reader } from "../../contract/logins/surroundings.ts";
 import { call, type Operation, type RequestOf, type ResponseOf } from "../api.ts";
@@ -55,7 +59,17 @@ const fields = {
     optional: true,
     when: (values: Readonly<Record<string, string>>) => values["withoutTls"] === "",
   },
+  accept: {
+    label: "Accepted risks",
+    description: "The names that the check gives, separated by commas.",
+    optional: true,
+  },
 } as const;
+
+const namesIn = (list: string): string[] => list.split(/[\s,]+/).filter(Boolean);
+
+const acceptAdvice = (risks: readonly string[]): string =>
+  `To go on anyway, enter under "Accepted risks": ${risks.join(", ")}`;
 
 export function RotateDialog({ prefix, name, onClose }: Props): ReactNode {
   const { values, inputs, isComplete } = useForm(fields);
@@ -63,18 +77,19 @@ export function RotateDialog({ prefix, name, onClose }: Props): ReactNode {
   const { run, ...state } = useSetup(onClose, () => {
     setReader(rememberingReader());
   });
-  const { days, superuser, engine, trust, withoutTls, sameServer } = values;
+  const { days, superuser, engine, trust, withoutTls, sameServer, accept } = values;
   const request = useMemo(() => {
     const choices = {
       days: Number(days),
       superuser: unlessEmpty(superuser.trim()),
       engine: engineOf(engine),
-      sameServer: sameServer.split(/[\s,]+/).filter(Boolean),
+      sameServer: namesIn(sameServer),
+      accept: namesIn(accept),
       trust: withoutTls === "" ? unlessEmpty(trust) : undefined,
       withoutTls: withoutTls !== "",
     };
     return { reader, prefix, name, choices };
-  }, [reader, prefix, name, days, superuser, engine, trust, withoutTls, sameServer]);
+  }, [reader, prefix, name, days, superuser, engine, trust, withoutTls, sameServer, accept]);
   const planned = usePlan(request);
   const { plan: ready, error } = planned ?? {};
   const effect = useBatchEffect({ changes: ready ? [...ready.ofLogin, ...ready.ofVariables] : [] });
@@ -85,7 +100,7 @@ export function RotateDialog({ prefix, name, onClose }: Props): ReactNode {
       size="large"
       disabled={!isComplete || ready === undefined || planned?.request !== request}
       change={{ isPending: state.isPending, error: (state.error as Error | undefined) ?? null }}
-      failure={state.result && <Failure {...state.result} />}
+      failure={state.result && <Findings {...state.result} />}
       effect={effect}
       onConfirm={() => void (ready && run(ready, effect))}
       onDismiss={onClose}
@@ -94,6 +109,7 @@ export function RotateDialog({ prefix, name, onClose }: Props): ReactNode {
       {error instanceof SetupRejected ? (
         <Alert type="error">
           {error.message}. {error.advice}
+          {typeof error.missing === "object" && <div>{acceptAdvice([error.missing.accept])}</div>}
         </Alert>
       ) : (
         <ErrorAlert error={error} />
@@ -188,42 +204,54 @@ function useSetup(onDone: () => void, onFailed: () => void) {
   );
   const run = async (plan: RotationPlan, effect: ShownEffect): Promise<void> => {
     setState({ isPending: true });
-    const outcome = await setUp(plan, {
+    const calls: SetupCalls = {
       change: (changes) => {
         const write = () => call("ChangeSecrets", { changes });
         // Readers need the login only once the variables refer to it.
-        return changes === plan.ofVariables ? effect.apply(write) : write();
+        return changes.at(-1) === plan.ofVariables.at(-1) ? effect.apply(write) : write();
       },
       check: (request) => call("CheckRotation", request),
       schedule: (request) =>
         call("RotateSecret", { ...request, clientRequestToken: crypto.randomUUID() }),
-    }).then(
-      (result) => ({ result }),
-      (error: unknown) => ({ error }),
-    );
-    await queryClient.invalidateQueries();
-    setState({ isPending: false, ...outcome });
-    if (!("result" in outcome) || outcome.result.outcome !== "scheduled") {
+    };
+    try {
+      const checked = await checkPlan(plan, calls);
+      const shown = new Set(state.result?.findings.map(({ sentence }) => sentence));
+      // The user agrees only to warnings that the dialog has shown.
+      const isAgreed =
+        checked.outcome === "passed" &&
+        checked.findings.every(({ sentence }) => shown.has(sentence));
+      const result = isAgreed ? await setUp(plan, calls) : checked;
+      if (isAgreed) await queryClient.invalidateQueries();
+      setState({ isPending: false, result });
+      if (result.outcome !== "passed") onFailed();
+      else if (isAgreed) {
+        const doubts = result.findings.map(({ sentence }) => sentence);
+        notify([`${plan.login} is rotated on its schedule.`, ...doubts].join(" "));
+        onDone();
+      }
+    } catch (error) {
+      await queryClient.invalidateQueries();
+      setState({ isPending: false, error });
       onFailed();
-      return;
     }
-    const doubts = outcome.result.findings.map(({ sentence }) => sentence);
-    notify([`${plan.login} is rotated on its schedule.`, ...doubts].join(" "));
-    onDone();
   };
   return { run, ...state };
 }
 
-function Failure({ outcome, findings }: SetupResult): ReactNode {
-  const header =
-    outcome === "unchanged"
-      ? "The check failed, so no variable was changed"
-      : "No rotation is scheduled while a copy is left, and nothing was changed";
+const headers = {
+  passed: "Read these warnings, and then confirm again",
+  failed: "The check failed, so no variable was changed",
+  "has risks": "No rotation is scheduled while a risk is left, and nothing was changed",
+};
+
+function Findings({ outcome, findings, risks }: SetupResult): ReactNode {
   return (
-    <Alert type="error" header={header}>
+    <Alert type={outcome === "passed" ? "warning" : "error"} header={headers[outcome]}>
       {findings.map(({ sentence }) => (
         <div key={sentence}>{sentence}</div>
       ))}
+      {risks.length > 0 && <div>{acceptAdvice(risks)}</div>}
     </Alert>
   );
 }

@@ -264,6 +264,7 @@ function* changesIn(environment: EnvironmentEffect): Generator<Finding> {
       text: `${name} ${[...verb, ...detailsOf(each)].join(", and ")}`,
     };
   }
+  for (const text of environment.movedDatabases) yield { kind: "warning", text };
   if (omitted > 0) {
     yield { kind: "change", text: `${counted(omitted, "more variable")} may change` };
   }

@@ -12,7 +12,7 @@ export class SetupRejected extends Error {
   override readonly name = "SetupRejected";
   readonly advice: string;
   /** The choice that would help. */
-  readonly missing: "engine" | "sameServer" | undefined;
+  readonly missing: "engine" | "sameServer" | { readonly accept: string } | undefined;
 
   constructor(message: string, advice: string, missing?: SetupRejected["missing"]) {
     super(message);
@@ -60,6 +60,17 @@ export function canonicalHost(host: string): string {
 
 function serverOf({ host, port }: Endpoint, engine: Engine | undefined): string {
   return `${canonicalHost(host)} ${port ?? portOf(engine)}`;
+}
+
+/** The form of an address in a login's field `sameServer`. */
+export function addressOf({ host, port }: Endpoint, engine: Engine | undefined): string {
+  return `${host.includes(":") ? `[${host}]` : host}:${port ?? portOf(engine)}`;
+}
+
+/** An entry of `sameServer` is an address, which `/` and a database's name may follow. */
+export function splitEntry(entry: unknown): { address: string; dbname?: string } {
+  const [address = "", ...path] = String(entry).split("/");
+  return path.length === 0 ? { address } : { address, dbname: path.join("/") };
 }
 
 function isUser({ user, alternates }: Account, name: string): boolean {

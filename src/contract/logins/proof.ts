@@ -23,6 +23,8 @@ export interface Proposal {
   /** Gives the login's secret the pair of `next`. */
   readonly rotation: SecretChange;
   readonly next: Account;
+  /** The secrets that the user allows to keep the old user or password. */
+  readonly accepted: readonly string[];
 }
 
 export interface Proof {
@@ -31,7 +33,7 @@ export interface Proof {
   readonly explained: readonly string[];
 }
 
-interface State extends Pick<Evaluation, "values" | "variables" | "unknown"> {
+interface State extends Evaluation {
   readonly logins: ReadonlyMap<string, Login>;
 }
 
@@ -57,9 +59,10 @@ class Prover {
   constructor(sources: Sources, proposal: Proposal) {
     const { account, next, changes, rotation, isStored } = proposal;
     const stateAfter = (...made: readonly SecretChange[]): State => {
-      const { values, variables, unknown } = new Evaluation(sources, made);
-      const logins = loginsIn(values, [account.password, next.password]);
-      return { values, variables, unknown, logins };
+      const state = new Evaluation(sources, made);
+      return Object.assign(state, {
+        logins: loginsIn(state.values, [account.password, next.password]),
+      });
     };
     this.#proposal = proposal;
     this.#folder = sources.folders.at(-1)?.prefix ?? "";
@@ -87,6 +90,7 @@ class Prover {
       const isKnown = known.has(name) || (stored !== undefined && !isSameAccount(account, stored));
       if (isKnown) explained.push(secret.name);
       else this.#checkNoCopy(name);
+      if (account.alternates) this.#checkNoOldUser(name);
       this.#checkRest(name);
     }
     if (unknown.size > 0) {
@@ -98,6 +102,15 @@ class Prover {
 
   #reject(name: string, problem: string, advice: string): never {
     throw new SetupRejected(`${name} in ${this.#folder} ${problem}`, advice);
+  }
+
+  #rejectUnlessAccepted(name: string, problem: string, advice: string): void {
+    const accept = this.#before.variables.get(name)?.secret.name ?? name;
+    const message = `${name} in ${this.#folder} ${problem}`;
+    if (!this.#proposal.accepted.includes(accept)) {
+      throw new SetupRejected(message, advice, { accept });
+    }
+    this.#notes.push(`Accepted: ${message}.`);
   }
 
   #checkOwn(login: Login): void {
@@ -115,7 +128,12 @@ class Prover {
     if (!this.#hasPair(login, rotated, next)) {
       const advice =
         "Write its user and its password in the folder that is being set up, or refer to the variables there.";
-      this.#reject(name, "would not get the new user and password after a rotation", advice);
+      this.#rejectUnlessAccepted(
+        name,
+        "would not get the new user and password after a rotation",
+        advice,
+      );
+      return;
     }
     if (this.#databaseOf(login) !== this.#databaseOf(rotated)) {
       const advice = "Name its database, independently of the user.";
@@ -186,7 +204,12 @@ class Prover {
     const value = this.#rotated.values.get(name) ?? "";
     if (hasPasswordOf(this.#proposal.account, this.#rotated.logins.get(name))) {
       const advice = "Add variables for its host and its user beside it, or remove it.";
-      this.#reject(name, "has the password, but does not say for which server and user", advice);
+      this.#rejectUnlessAccepted(
+        name,
+        "has the password, but does not say for which server and user",
+        advice,
+      );
+      return;
     }
     const rest = value.replace(host, "");
     const words = rest.split(/[^\w.-]/);
@@ -200,8 +223,28 @@ class Prover {
     const isCopy =
       rest === value ? hasPassword && password.length >= minDistinctLength : hasPassword || hasUser;
     if (isCopy) {
-      this.#reject(name, "may hold the login, in a form that is not supported", formAdvice);
+      this.#rejectUnlessAccepted(
+        name,
+        "may hold the login, in a form that is not supported",
+        formAdvice,
+      );
     }
+  }
+
+  /** A variable that is or supplies the user of a login is checked with that login. */
+  #checkNoOldUser(name: string): void {
+    const { account, rotation } = this.#proposal;
+    const { values, logins, variables } = this.#rotated;
+    if (!name.toUpperCase().includes("USER") || values.get(name) !== account.user) return;
+    const own = variables.get(name);
+    const isSourceOf = ({ user }: Login): boolean => {
+      const { secret, key } = variables.get(user?.variable ?? "") ?? {};
+      if (!secret || !own || own.key !== undefined) return user?.variable === name;
+      return this.#rotated.trace({ secretId: secret.name, key }).sources.includes(own.secret.name);
+    };
+    if ([...logins.values()].some(isSourceOf)) return;
+    const advice = `Remove it, or make it {{holdfast:${rotation.name}#username}} after the set-up.`;
+    this.#rejectUnlessAccepted(name, "would keep the old user's name after a rotation", advice);
   }
 
   /** Apart from the account's user and password, the variable must never change. */

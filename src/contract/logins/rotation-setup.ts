@@ -1,14 +1,9 @@
 // Plans the rotation of a password that is in variables: a secret for the login, and references to
-// it in place of each copy. The command line and the console both carry it out with `setUp`.
-import type {
-  CheckRotationResponse,
-  RotationFinding,
-  SecretChange,
-} from "../../generated/public-contract.ts";
+// it in place of each copy. The command line and the console carry it out with apply-setup.ts.
+import type { SecretChange } from "../../generated/public-contract.ts";
 import {
+  addressOf,
   formAdvice,
-  hasPasswordOf,
-  isLoginOf,
   SetupRejected,
   sortedLogins,
   storedAccount,
@@ -25,13 +20,16 @@ import {
   type Reader,
   type Target,
 } from "./surroundings.ts";
+import { setupVersionPrefix } from "./setup-version.ts";
+import { quotedCommand } from "../commands/remedy.ts";
 import { loginsIn, type Login } from "./variables.ts";
 import { nameOf } from "../references.ts";
 import { changesFor, type Plan, type Step, type Wanted } from "../environment/changes.ts";
 import { engineOf, stemOf, type Engine } from "../environment/engines.ts";
-import { hasVariables, type FolderSecret } from "../environment/variables.ts";
+import type { FolderSecret } from "../environment/variables.ts";
 import { definitionsOf } from "../environment/defined.ts";
 import { reachedAmong } from "../environment/reach.ts";
+import { addressesFor, entryOf, existingLogin, placeOf, type Fields } from "./login-addresses.ts";
 
 export interface RotationChoices {
   /** Default: 30, or the schedule that the login has. */
@@ -44,6 +42,8 @@ export interface RotationChoices {
   /** Variables whose logins reach the same server by another address. */
   readonly sameServer?: readonly string[] | undefined;
   readonly withoutTls?: boolean | undefined;
+  /** The names of the risks that do not stop the set-up. */
+  readonly accept?: readonly string[] | undefined;
 }
 
 export interface RotationPlan {
@@ -61,6 +61,9 @@ export interface RotationPlan {
   readonly reference: string;
   /** The search for copies does not know the server's other addresses, so each doubt is a copy. */
   readonly hasAliases: boolean;
+  readonly accepted: readonly string[];
+  /** The login had a rotation before this set-up. */
+  readonly isRotated: boolean;
   /** Takes `ofLogin` back. */
   readonly undo: SecretChange;
   /** Secrets in which the password is no copy that a rotation would leave behind. */
@@ -86,9 +89,10 @@ export async function rotationPlan(
   const login = loginSecretFor(sources, before, name, choices);
   const { account, existing, text } = login;
   const { steps, changes, holders } = conversionFor(sources, before, login);
-  const proposal = { ...login, changes, isStored: existing !== undefined };
+  const [accepted, isRotated] = [choices.accept ?? [], existing?.isRotated === true];
+  const proposal = { ...login, changes, accepted, isStored: existing !== undefined };
   const proofs = [prove(sources, proposal), ...(await proofsAround(login.prefix, proposal, calls))];
-  const ofVariables = changes.filter((change) => change.name !== login.name);
+  const ofVariables = changes.filter((change) => change.name !== login.name).map(withSetupVersion);
   await requireNoPolicy(calls.reader, [...holders, ...ofVariables.map((change) => change.name)]);
   const ofLogin: SecretChange[] = existing
     ? changes.filter((change) => change.name === login.name)
@@ -101,11 +105,12 @@ export async function rotationPlan(
       ];
   const hidden =
     changes.length > 0 ? await calls.dryRun([...ofLogin, ...ofVariables], login.name) : 0;
-  const days = choices.days ?? (existing?.isRotated === true ? undefined : 30);
+  const days = choices.days ?? (isRotated ? undefined : 30);
   const notes = [
     ...(days === undefined ? [] : scheduleNotes(account, days)),
     ...(ofVariables.length > 0 ? conversionNotes(login.name) : []),
-    ...proofs.flatMap((proof) => proof.notes),
+    ...loginNotes(login),
+    ...new Set(proofs.flatMap((proof) => proof.notes)),
     ...(hidden > 0
       ? [`Not checked: ${hidden} environment${hidden === 1 ? "" : "s"} that you may not describe.`]
       : []),
@@ -118,7 +123,9 @@ export async function rotationPlan(
     notes,
     ofLogin,
     ofVariables,
-    hasAliases: Boolean(choices.sameServer?.length),
+    hasAliases: Boolean(account.aliases?.length),
+    accepted,
+    isRotated,
     reference: referenceTo(before, name),
     undo: existing
       ? updateOf(login.name, String(existing.value))
@@ -127,18 +134,23 @@ export async function rotationPlan(
   };
 }
 
+function withSetupVersion({ versions, ...change }: SecretChange): SecretChange {
+  const versionId = setupVersionPrefix + crypto.randomUUID();
+  return { ...change, versions: versions?.map((each) => ({ ...each, versionId })) };
+}
+
 function referenceTo({ variables }: Evaluation, name: string): string {
   const { secret, key } = variables.get(name) ?? {};
   return `{{holdfast:${nameOf({ secretId: secret?.name ?? name, key })}}}`;
 }
-
-type Fields = Readonly<Record<string, unknown>>;
 
 interface LoginSecret extends Pick<Proposal, "account" | "next" | "rotation"> {
   readonly prefix: string;
   readonly name: string;
   readonly text: string;
   readonly existing: FolderSecret | undefined;
+  /** The existing secret is pointed at the variable's server. */
+  readonly isMoved: boolean;
   /** Empty unless an existing secret gets other fields. */
   readonly update: readonly SecretChange[];
 }
@@ -151,18 +163,19 @@ function loginSecretFor(
 ): LoginSecret {
   const { prefix = "", secrets = [] } = folders.at(-1) ?? {};
   const found = loginNamed(before, variable, prefix);
-  // An import or an undo may have put back a password from before a rotation.
-  const existing = secrets.filter(hasVariables).find(({ value, isRotated }) => {
-    const stored = storedAccount(value);
-    if (stored === undefined || !isLoginOf(stored, found)) return false;
-    return isRotated === true || hasPasswordOf(stored, found);
-  });
-  const stored = existing && (JSON.parse(String(existing.value)) as Fields);
-  const fields = fieldsOf(stored, found, choices);
-  const text = JSON.stringify(fields);
-  const aliases = (choices.sameServer ?? []).flatMap(
+  const named = (choices.sameServer ?? []).flatMap(
     (each) => loginNamed(before, each, prefix).endpoints ?? [],
   );
+  const existing = existingLogin(secrets, before, found);
+  const stored = existing && (JSON.parse(String(existing.value)) as Fields);
+  const { aliases, isMoved } = addressesFor(existing, before, found, named);
+  const chosen = fieldsOf(isMoved ? { ...stored, ...placeOf(found) } : stored, found, choices);
+  if (existing?.isRotated === true) requireSameRotation(existing, chosen, { isMoved });
+  const sameServer = [...new Set(aliases.map((each) => entryOf(each, before, chosen)))].sort();
+  // A write counts as a rotation, so an earlier release's login is not rewritten for an empty list.
+  const isLeft = existing?.isRotated && !isMoved && !chosen["sameServer"] && named.length === 0;
+  const fields = isLeft ? chosen : { ...chosen, sameServer };
+  const text = JSON.stringify(fields);
   const account = storedAccount(text);
   if (account === undefined) {
     throw new SetupRejected(`${variable} lacks a user or a password`, formAdvice);
@@ -171,9 +184,6 @@ function loginSecretFor(
     before.variables.has(word) || secrets.some((each) => each.name === prefix + word);
   const name = existing?.name ?? prefix + loginName(variable, isTaken);
   const isChanged = existing !== undefined && text !== JSON.stringify(stored);
-  if (isChanged && existing.isRotated === true) {
-    throw new SetupRejected(`${name} is already rotated`, "Change its fields there.");
-  }
   const update = isChanged
     ? [{ ...updateOf(name, text), expectedVersionId: existing.versionId }]
     : [];
@@ -187,11 +197,25 @@ function loginSecretFor(
     name,
     text,
     existing,
+    isMoved,
     update,
     account: { ...account, aliases },
     rotation,
     next: { ...account, user, password },
   };
+}
+
+/** A new server may need other TLS settings and another superuser, but the strategy stays. */
+function requireSameRotation(
+  { name, value }: FolderSecret,
+  fields: Fields,
+  { isMoved }: Pick<LoginSecret, "isMoved">,
+): void {
+  const stored = JSON.parse(String(value)) as Fields;
+  const isSame = isMoved
+    ? "masterarn" in stored === "masterarn" in fields
+    : JSON.stringify(stored) === JSON.stringify(fields);
+  if (!isSame) throw new SetupRejected(`${name} is already rotated`, "Change its fields there.");
 }
 
 /** For a password without a host, the login that has that password. */
@@ -328,76 +352,27 @@ function scheduleNotes({ user, host, alternates }: Account, days: number): strin
   ];
 }
 
+function loginNotes({ name, text, account, existing, isMoved, update }: LoginSecret): string[] {
+  const { masterarn, sameServer = [] } = JSON.parse(text) as {
+    masterarn?: string;
+    sameServer?: string[];
+  };
+  const remove = quotedCommand("secret delete", name);
+  return [
+    isMoved && `${name} moves to the server ${addressOf(account, account.engine)}.`,
+    isMoved &&
+      account.alternates &&
+      `The superuser's secret ${masterarn} must name the new server first.`,
+    (existing ? update : sameServer).length > 0 &&
+      `Other addresses that each rotation tries: ${sameServer.join(", ") || "none"}.`,
+    !existing &&
+      `If the set-up is interrupted, repeat it. If ${name} is left and no variable uses it, ${remove} removes it.`,
+  ].filter((note) => note !== false);
+}
+
 function conversionNotes(login: string): string[] {
   return [
     "A program that reads these secrets through the AWS API would now see references in place of the user and the password. Programs that read the whole environment, with any client, get the same login.",
     `Readers of these variables must also be allowed to read ${login}. Access that was given or denied by a secret's name does not follow the password there.`,
   ];
-}
-
-export interface SetupCalls {
-  change(changes: readonly SecretChange[]): Promise<unknown>;
-  check(request: { secretId: string; rotationLambdaArn?: string }): Promise<CheckRotationResponse>;
-  schedule(request: {
-    secretId: string;
-    rotationLambdaArn: string;
-    rotationRules: { automaticallyAfterDays: number };
-    rotateImmediately: false;
-  }): Promise<unknown>;
-}
-
-export interface SetupResult {
-  /** Unless it is `scheduled`, nothing has changed. `unchanged`: the database check has failed. */
-  readonly outcome: "scheduled" | "unchanged" | "has copies";
-  /** Those that do not say that something works. */
-  readonly findings: readonly RotationFinding[];
-}
-
-/** The server checks only a stored login, so that is written first, and taken back on a failure. */
-export async function setUp(plan: RotationPlan, calls: SetupCalls): Promise<SetupResult> {
-  const { login: secretId, functionName: rotationLambdaArn, ofLogin, ofVariables, days } = plan;
-  if (ofLogin.length > 0) await calls.change(ofLogin);
-  const undo = async (...conditions: readonly SecretChange[]): Promise<void> => {
-    if (ofLogin.length === 0) return;
-    // A policy may forbid deletion without recovery.
-    const recoverable = { ...plan.undo, forceDeleteWithoutRecovery: undefined };
-    await calls
-      .change([...conditions, plan.undo])
-      .catch(() => calls.change([...conditions, recoverable]));
-  };
-  const { findings: all } = await calls
-    .check({ secretId, ...(days !== undefined && { rotationLambdaArn }) })
-    .catch(async (error: unknown) => {
-      await undo();
-      throw error;
-    });
-  const open = all.filter(
-    ({ verdict, copy = "" }) => verdict !== "works" && !plan.explained.has(copy),
-  );
-  const findings = open.filter(
-    ({ verdict, copy }) => copy === undefined || (verdict !== "fails" && !plan.hasAliases),
-  );
-  // The server's own sentence advises a reference to the login, which is about to be taken back.
-  const advice = `Replace each copied variable with a reference to the original, such as ${plan.reference}.`;
-  const copies = open
-    .filter((each) => !findings.includes(each))
-    .map((each) => ({ ...each, sentence: `${each.copy} holds a copy of the login. ${advice}` }));
-  const hasFailed = findings.some(({ verdict }) => verdict === "fails");
-  if (hasFailed || copies.length > 0) {
-    await undo();
-    return { outcome: hasFailed ? "unchanged" : "has copies", findings: [...findings, ...copies] };
-  }
-  if (ofVariables[0] !== undefined) {
-    const { name, expectedVersionId } = ofVariables[0];
-    await calls.change(ofVariables).catch(async (error: unknown) => {
-      // If only the response was lost, the variables need the login, and this condition fails.
-      await undo({ name, action: "update", expectedVersionId }).catch(() => undefined);
-      throw error;
-    });
-  }
-  if (days !== undefined) {
-    const rotationRules = { automaticallyAfterDays: days };
-    await calls.schedule({ secretId, rotationLambdaArn, rotationRules, rotateImmediately: false });
-  }
-  return { outcome: "scheduled", findings };
 }

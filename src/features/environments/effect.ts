@@ -6,6 +6,7 @@ import type { Effect, EffectOptions, PlannedSecret } from "../../core/services/e
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { isProblem, newProblems } from "./check-batch.ts";
 import { LockOuts } from "./lock-outs.ts";
+import { movesIn, type Move } from "./logins.ts";
 import { Outline } from "./outline.ts";
 import { PlannedBatch } from "./planned-batch.ts";
 import type { Link } from "./resolution.ts";
@@ -67,16 +68,28 @@ async function changesIn(batch: PlannedBatch, target: Target, lockOuts: LockOuts
   const { named, hidden, unchecked } = variableEffects(before, after);
   const listed = named.slice(0, limits.variables);
   const { quoted, ...readers } = await lockOuts.find(before, after);
+  const moves = newMoves(before, after).slice(0, limits.problems);
   return {
     after,
-    quoted: [...quoted, ...listed.flatMap((each) => each.quoted)],
+    quoted: [...quoted, ...[...listed, ...moves].flatMap((each) => each.quoted)],
     findings: {
       variables: listed.map(({ effect }) => effect),
       omittedVariables: hidden + named.length - listed.length,
       uncheckedValues: unchecked,
+      movedDatabases: moves.map(({ sentence }) => sentence),
       ...readers,
     },
   };
+}
+
+function newMoves(before: Outline, after: Outline): readonly Move[] {
+  const [known = [], moves = []] = [before, after].map((outline) => {
+    const { members = [] } = outline.snapshot.folders.at(-1) ?? {};
+    const rotated = members.filter(({ rotation }) => rotation?.isEnabled);
+    return movesIn(outline, rotated);
+  });
+  const said = new Set(known.map(({ sentence }) => sentence));
+  return moves.filter(({ sentence }) => !said.has(sentence));
 }
 
 function definitionChange(

@@ -1,12 +1,20 @@
 // An environment's variables and their references, as far as the caller may read them.
 import { winnersOf } from "../../contract/environment/binding.ts";
-import { isNamedByValue, originOf, type Variable } from "../../contract/environment/variables.ts";
+import {
+  isNamedByValue,
+  originOf,
+  type Content,
+  type Variable,
+} from "../../contract/environment/variables.ts";
+import { RefusedError } from "../../contract/errors/errors.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
+import { planUntilApplied } from "../../core/services/change-records.ts";
+import type { OperationCall } from "../../core/services/operation-call.ts";
 import { isProblem } from "./check-batch.ts";
-import type { State } from "./planned-batch.ts";
-import { Resolution, type Link } from "./resolution.ts";
+import { State } from "./planned-batch.ts";
+import { Resolution, type Link, type Rules } from "./resolution.ts";
 import { givesVariables, type Snapshot, type Target } from "./snapshot.ts";
-import { isDescribable, ReadLimitError } from "./sources.ts";
+import { isDescribable, ReadLimitError, SourceCache } from "./sources.ts";
 
 export class Outline {
   readonly state: State;
@@ -19,24 +27,43 @@ export class Outline {
   /** The secrets whose variables are unknown, because only their unreadable values name them. */
   readonly closed: readonly string[];
   readonly #resolution: Resolution;
+  readonly #values = new Map<string, Content>();
+
+  /** Follows outside references, as `run` does. Undefined at a limit or without an index. */
+  static ofStored(call: OperationCall, target: Target): Promise<Outline | undefined> {
+    const read = () => Outline.of(new State(call, new SourceCache()), target, "follow");
+    return planUntilApplied({}, read).catch((error: unknown) => {
+      if (error instanceof RefusedError && error.refusal.code === "index_rebuilding") {
+        return undefined;
+      }
+      if (!isProblem(error)) throw error;
+      return undefined;
+    });
+  }
 
   /** A folder without a definition is read as a plain list. Throws `ResolveError` at a limit. */
-  static async of(state: State, target: Target): Promise<Outline> {
+  static async of(
+    state: State,
+    target: Target,
+    outside: Rules["outside"] = "skip",
+  ): Promise<Outline> {
     const snapshot = await state.snapshot(state.has(target) ? target : [target].flat());
     const rules = {
       unreadable: "skip",
-      outside: "skip",
+      outside,
       cache: state.cache,
       links: new Map(),
     } as const;
     const resolution = new Resolution(state.call, snapshot, rules);
     const variables = await resolution.variables();
+    const outline = new Outline(state, resolution, { snapshot, variables, links: rules.links });
     for (const variable of variables.values()) {
-      await resolution.trace(variable).catch((error: unknown) => {
+      const value = await resolution.trace(variable).catch((error: unknown) => {
         if (!isProblem(error) || error instanceof ReadLimitError) throw error;
       });
+      if (value !== undefined) outline.#values.set(variable.name, value);
     }
-    return new Outline(state, resolution, { snapshot, variables, links: rules.links });
+    return outline;
   }
 
   private constructor(
@@ -74,6 +101,18 @@ export class Outline {
     };
     if (variable !== undefined) visit(originOf(variable));
     return chain;
+  }
+
+  /** The variable's resolved value, if it is text and the caller may read all that it needs. */
+  textOf(name: string): string | undefined {
+    const value = this.#values.get(name);
+    const isOpen = [...this.chainOf(name).values()].every((each) => each.isOpen);
+    return isOpen && typeof value === "string" ? value : undefined;
+  }
+
+  /** The secret's current value, if a variable needs it and the caller may read it. */
+  storedValue(secret: SecretRecord): Content | undefined {
+    return this.#resolution.sources.current(secret)?.value;
   }
 
   /** The values whose references a message about this variable may quote. */

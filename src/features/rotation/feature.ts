@@ -1,5 +1,6 @@
 // Rotation: the leader changes a credential at its target on a schedule, and stores the new value.
 import { defineFeature, type NodeParts } from "../../core/feature/feature.ts";
+import { environments } from "../environments/feature.ts";
 import { rotationRequirements } from "./operations/requirements.ts";
 import { rotationTables } from "./operations/tables.ts";
 import { rotationConditions, rotationChecks } from "./health.ts";
@@ -16,6 +17,7 @@ import type { RotationEvent } from "./run-rotation.ts";
 
 export const rotation = defineFeature({
   name: "rotation",
+  needs: [environments],
   requirements: rotationRequirements,
   tables: rotationTables,
   conditions: rotationConditions,

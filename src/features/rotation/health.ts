@@ -19,15 +19,17 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export function rotationChecks(scheduler: {
   readonly waiting: ReadonlyMap<string, Doubt>;
+  readonly held: ReadonlyMap<string, { readonly problem: Problem }>;
 }): Checks<"rotations" | "deadlines"> {
   return async ({ deps }) => {
-    const { waiting } = scheduler;
+    const { waiting, held } = scheduler;
+    const holds = Array.from(held, ([secret, { problem }]) => ({ ...problem, secret }));
     const overdue = (await overdueRotations(deps)).filter(
-      ({ secret = "" }) => !waiting.has(secret),
+      ({ secret = "" }) => !waiting.has(secret) && !held.has(secret),
     );
     return {
       rotations: [await failedRotations(deps), "No rotation has failed."],
-      deadlines: [[...waitProblems(waiting), ...overdue], "No rotation is overdue."],
+      deadlines: [[...waitProblems(waiting), ...holds, ...overdue], "No rotation is overdue."],
     };
   };
 }

@@ -44,6 +44,8 @@ export interface HostedSecretsDeps {
   readonly attempt: RotationRun | undefined;
   /** The attempt is past its deadline, and may only probe which value the target has. */
   readonly isLate?: boolean;
+  /** The value that a check uses as the current one. The function then gets no stored version. */
+  readonly unsaved?: string | undefined;
 }
 
 /** Errors that `getSecretValue` reports as `undefined`. */
@@ -65,7 +67,10 @@ export class HostedSecrets implements SecretsPort {
     secretId: string,
     selection: VersionSelection = {},
   ): Promise<string | undefined> {
-    const { target, ownCall, callInName } = this.#deps;
+    const { target, ownCall, callInName, unsaved } = this.#deps;
+    if (unsaved !== undefined && secretId === target.arn) {
+      return selection.versionStage === currentLabel ? unsaved : undefined;
+    }
     const call = secretId === target.arn ? ownCall() : callInName();
     const request = { secretId, ...selection };
     try {

@@ -7,6 +7,7 @@ import { nameVisibleTo } from "../../core/services/listing/visible-secrets.ts";
 import { isBehind } from "../../core/services/prediction/who.ts";
 import { principalIn } from "../../core/services/principal-codec.ts";
 import type { LeftRotation } from "../../generated/public-contract.ts";
+import { unfinishedVersion } from "../../core/secrets/rotation.ts";
 
 export const leaversRotations: Holdings = {
   async offboard(call, who) {
@@ -23,8 +24,13 @@ export const leaversRotations: Holdings = {
         // A role that a user has assumed outlives the user.
         const losesAccess = who.person !== undefined || principal.session === undefined;
         const flags = { function: rotation.functionArn };
-        const command = `${commandLine("rotation check", name, flags)} && ${commandLine("secret rotate", name, flags)}`;
-        rotations.push({ name, losesAccess, command });
+        const steps = [
+          commandLine("rotation check", name, flags),
+          commandLine("secret rotate", name, flags),
+        ];
+        // An unfinished rotation keeps its settings, and so its principal.
+        if (unfinishedVersion(secret)) steps.unshift(commandLine("rotation abandon", name));
+        rotations.push({ name, losesAccess, command: steps.join(" && ") });
       }
     }
     return { rotations, hasAllRotations };

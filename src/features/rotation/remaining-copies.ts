@@ -5,13 +5,15 @@ import { parseDefinition, type Definition } from "../../contract/environment/def
 import { engineAt } from "../../contract/environment/engines.ts";
 import { connectionIn } from "../../contract/login-grammar.ts";
 import { canonicalHost } from "../../contract/logins/account.ts";
+import { minDistinctLength } from "../../contract/logins/variables.ts";
 import { folderOf, nameOf } from "../../contract/references.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import { currentLabel, previousLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { currentValues, type CurrentValue } from "../../core/services/exposure/current-values.ts";
 import { mayRead, valueOf, type OpenedValue } from "../../core/services/exposure/stored-parts.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { loginsOfFolder, type FolderLogin } from "./folder-logins.ts";
+import { loginsOf, type FolderLogin } from "../environments/logins.ts";
+import { Outline } from "../environments/outline.ts";
 import type { Finding } from "./functions/rotation-function.ts";
 import { reachedAmong } from "../../contract/environment/reach.ts";
 
@@ -187,9 +189,9 @@ class Search {
       .filter((name) => this.#folders.has(folderOf(name)));
     const heirs = await reachedAmong(this.#definitions, [...this.#folders, ...used]);
     for (const folder of new Set([...this.#folders, ...heirs])) {
-      const logins = isLate()
-        ? undefined
-        : await loginsOfFolder(this.#call, folder, this.#definitions.get(folder));
+      const target = this.#definitions.has(folder) ? folder : [folder];
+      const outline = isLate() ? undefined : await Outline.ofStored(this.#call, target);
+      const logins = outline && loginsOf(outline);
       if (logins === undefined) this.#gaps.add("some folders have too many variables to resolve");
       for (const login of logins ?? []) this.#judge(login);
     }
@@ -256,7 +258,8 @@ function findingOf(
   }
   if (!(uses.has("same") || isNear || (hasHost && hasUser))) {
     const sentence = `${place} has the same password, for an unknown server. If it is this one, replace it with ${references(rotated)}.`;
-    return { verdict: "untried", sentence };
+    const isRisk = isCurrent && rotated.current.some(({ length }) => length >= minDistinctLength);
+    return { verdict: "untried", sentence, ...(isRisk && { copy: name, risk: name }) };
   }
   const what = isCurrent
     ? "a copy of the credential, which stops working after a rotation"

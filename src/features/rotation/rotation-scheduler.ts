@@ -2,12 +2,15 @@
 // them from an index in the replicated state, ordered by due time, so a new leader continues where
 // the last one stopped, and secrets that are not due cost nothing.
 import { RefusedError } from "../../contract/errors/errors.ts";
+import type { Problem } from "../../contract/health/finding.ts";
 import type { IndexPlace } from "../../core/machine/state-view.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
 import { rotationDueAt } from "../../core/secrets/rotation.ts";
 import { countRotations, type RotationCounts } from "./operations/rotation-counts.ts";
-import { ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
+import { movedProblem } from "./moved-database.ts";
+import { takenBack } from "./strategies/same-server.ts";
+import { authorizedCall, ownCall, runRotation, type RotationHost } from "./run-rotation.ts";
 import { askStandbys, standbysOf, type Doubt } from "./standbys.ts";
 import { isPostponed, LoginChecks } from "./login-checks.ts";
 import { targetPlace, Turns, maxTurns, type TargetPlace } from "./turns.ts";
@@ -31,6 +34,12 @@ const pageLimit = 2 * maxTurns + 1;
 const maxPages = 12;
 const goOnMs = 1_000;
 
+/** Why a due rotation waits for its environment, and when that is read again. */
+interface Hold {
+  readonly problem: Problem;
+  readonly againMs: number;
+}
+
 export class RotationScheduler {
   readonly #deps: RotationSchedulerDeps;
   readonly #turns = new Turns();
@@ -38,6 +47,7 @@ export class RotationScheduler {
   readonly #places = new Map<string, TargetPlace>();
 
   readonly #waiting = new Map<string, Doubt>();
+  readonly #held = new Map<string, Hold>();
   /** When to ask each region again that did not respond. */
   readonly #silent = new Map<string, number>();
   #leaderSince = 0;
@@ -69,6 +79,7 @@ export class RotationScheduler {
       this.#office = undefined;
       this.#places.clear();
       this.#waiting.clear();
+      this.#held.clear();
       this.#goOnAfter = undefined;
       return;
     }
@@ -88,14 +99,23 @@ export class RotationScheduler {
 
   /** The due rotations that wait for another region, by the secret's name. */
   get waiting(): ReadonlyMap<string, Doubt> {
+    return this.#stillDue(this.#waiting);
+  }
+
+  /** The due rotations whose database may have moved, by the secret's name. */
+  get held(): ReadonlyMap<string, Hold> {
+    return this.#stillDue(this.#held);
+  }
+
+  #stillDue<Cause>(causes: Map<string, Cause>): ReadonlyMap<string, Cause> {
     const { group } = this.#deps.services;
-    for (const name of this.#waiting.keys()) {
+    for (const name of causes.keys()) {
       const secret = group.view.secret(name, "once");
       const isDue =
         secret && !isReplica(secret) && (rotationDueAt(secret) ?? Infinity) <= group.stateTime();
-      if (!isDue || secret.deletion !== undefined) this.#waiting.delete(name);
+      if (!isDue || secret.deletion !== undefined) causes.delete(name);
     }
-    return this.#waiting;
+    return causes;
   }
 
   /** Resolves when no attempt is in progress any more. */
@@ -111,7 +131,7 @@ export class RotationScheduler {
     if (signal === undefined || signal.aborted) return this.#idle(Infinity);
     await this.#count();
     const nextMs = await this.#beginDue(signal);
-    return this.waiting.size > 0 ? Math.min(nextMs, restMs) : nextMs;
+    return this.waiting.size + this.held.size > 0 ? Math.min(nextMs, restMs) : nextMs;
   }
 
   #idle(nextMs: number): number {
@@ -161,6 +181,7 @@ export class RotationScheduler {
     const secret = this.#deps.services.group.view.secret(name);
     if (secret === undefined || isPostponed(this.#deps.services.group.view, secret)) return;
     const nowMs = this.#deps.services.clock.monotonicMs();
+    if (this.#isResting(secret, nowMs)) return;
     const standbys = this.#mustAsk(secret)
       ? standbysOf(this.#deps.services.group.view, secret)
       : [];
@@ -174,6 +195,13 @@ export class RotationScheduler {
     else this.#places.set(name, place);
   }
 
+  /** A rotation that was taken back waits for a retry, because each try interrupts logins. */
+  #isResting(secret: SecretRecord, nowMs: number): boolean {
+    const { state, problem = "" } = secret.rotation?.run ?? {};
+    if (state === "failed" && problem.startsWith(takenBack)) return true;
+    return this.#mustAsk(secret) && (this.#held.get(secret.name)?.againMs ?? 0) > nowMs;
+  }
+
   /** Not for a caller's request to this leader, nor once the target may have the new value. */
   #mustAsk({ rotation }: SecretRecord): boolean {
     const { state, purpose, toldAt, at = 0 } = rotation?.run ?? {};
@@ -184,6 +212,13 @@ export class RotationScheduler {
   async #run(secret: SecretRecord, signal: AbortSignal): Promise<number> {
     const { services } = this.#deps;
     const { name, arn } = secret;
+    const problem =
+      this.#mustAsk(secret) && (await movedProblem(authorizedCall(this.#deps), secret));
+    if (problem) {
+      this.#held.set(name, { problem, againMs: services.clock.monotonicMs() + pollMs });
+      return 0;
+    }
+    this.#held.delete(name);
     const doubt = this.#mustAsk(secret) ? await askStandbys(services, secret) : undefined;
     if (doubt === undefined) {
       this.#waiting.delete(name);

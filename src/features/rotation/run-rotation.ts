@@ -29,8 +29,11 @@ import {
 import { HostedSecrets, inNameOf, OvertakenError, requireUnderWay } from "./hosted-secrets.ts";
 import { afterFailure, isLate, nextAttempt, stepFailure } from "./run-outcome.ts";
 import { waitForCopies } from "./strict-arrival.ts";
-import { isAccountProven } from "../../core/services/follow-ups.ts";
+import { isAccountProven, putFollowUp } from "../../core/services/follow-ups.ts";
 import { jobCall } from "../../core/services/background-job.ts";
+import { supports } from "../../core/machine/feature-level.ts";
+import { changeRecords } from "../../core/services/change-records.ts";
+import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 export interface RotationHost {
   readonly services: ServiceDeps;
@@ -73,6 +76,7 @@ export async function runRotation(
   const secrets = hostedSecrets(host, target, taken);
   const arrival = { view: () => host.services.group.view, later: host.later };
   emit(host, target, { attempt, outcome: "RotationStarted" });
+  let warning: string | undefined;
   try {
     const steps = stepsOf(functionOf(host, rotation), {
       secretArn: target.arn,
@@ -82,6 +86,7 @@ export async function runRotation(
       confirm: (change) => secrets.confirmTelling(change),
       isTargetUntouched: attempt.toldAt === undefined,
       isAccountProven: isAccountProven(host.services.group.view, target.name),
+      warn: (message) => (warning = message),
       metadata: rotation.partner?.metadata,
       rotationToken: attempt.rotationToken,
     });
@@ -90,7 +95,7 @@ export async function runRotation(
       if (step === "set") await waitForCopies(arrival, target, attempt, signal);
       await secrets.confirm();
       await steps[step]();
-      await stepDone(host, target, { attempt, step });
+      await stepDone(host, target, { attempt, step, warning });
     }
     await requireFinished(host, target, { attempt, secrets });
     emit(host, target, { attempt, outcome: "RotationSucceeded" });
@@ -192,17 +197,44 @@ function stepsOf(
   };
 }
 
+interface DoneStep {
+  readonly attempt: RotationRun;
+  readonly step: RotationStep;
+  readonly warning: string | undefined;
+}
+
 /** Commits progress, except after the last step, which may already have ended the rotation. */
 async function stepDone(
   host: RotationHost,
   target: SecretTarget,
-  { attempt, step }: { readonly attempt: RotationRun; readonly step: RotationStep },
+  { attempt, step, warning }: DoneStep,
 ): Promise<void> {
   const next = rotationSteps[rotationSteps.indexOf(step) + 1];
   if (next === undefined || attempt.purpose === "test") return;
   await changeRotation(ownCall(host), target, (secret): PlannedRotation => {
     const { rotation, run } = requireUnderWay(secret, attempt);
-    return { rotation: stepped(rotation, run, next), note: { outcome: "done", run } };
+    return {
+      rotation: stepped(rotation, run, next),
+      note: { outcome: "done", run, reason: warning },
+    };
+  });
+  if (step === "test") await noteWarning(host, target, warning);
+}
+
+/** `doctor` shows the warning until an operator dismisses it, or a later rotation has none. */
+async function noteWarning(
+  host: RotationHost,
+  { name }: SecretTarget,
+  warning: string | undefined,
+): Promise<void> {
+  const [{ view }, { followUp }, id] = [host.services.group, recordTables, `address:${name}`];
+  if (!supports(view, "followUps")) return;
+  if (warning === undefined && !view.record({ table: followUp.name, id })) return;
+  await changeRecords(ownCall(host), (records) => {
+    const message = `The rotation of ${name} may have locked programs out. ${warning}`;
+    const remedy = "Give that address the secret's current password.";
+    if (warning === undefined) records.remove(followUp, id);
+    else putFollowUp(records, id, { secret: name, message, remedy, isError: true });
   });
 }
 

@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { connect, createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { after, before, beforeEach, describe, it, type Context } from "mocha";
 import { mysql, postgres, type Server } from "../../features/leases/databases/servers.ts";
 import { leasingNode, type LeasingNode } from "../../features/leases/leasing-node.ts";
@@ -95,11 +97,11 @@ for (const [engine, [start, superuser, ...statements]] of Object.entries(databas
         /\{\{holdfast:\.\/DATABASE_LOGIN#password\|url\}\}/,
       );
 
-      const [cancel = "", restore] =
-        /first rotation: holdfast (.*)/.exec(said)?.[1]?.split(" && holdfast ") ?? [];
-      await node.says(0, cancel);
-      await node.says(0, `${restore} --yes`);
+      await node.says(0, "set LATER=kept -e shop/dev/");
+      const commands = /first rotation: holdfast (.*)/.exec(said)?.[1]?.split(" && holdfast ");
+      for (const each of commands ?? []) await node.says(0, each);
 
+      assert.equal(await valueOf("shop/dev/LATER"), "kept");
       assert.equal(await valueOf("shop/dev/DATABASE_URL"), url);
     });
 
@@ -235,15 +237,24 @@ describe("the proof of a rotation setup", () => {
   });
 
   it("stops at a login that differs only in its address, until it is named as a pooler", async () => {
-    await store(home, { DB_URL: url, POOLED_URL: url.replace(at, "127.0.0.1:9") });
+    await using pooler = createServer((socket) => {
+      pipeline(socket, connect(server.place.port, server.place.host), socket, () => undefined);
+    }).listen(0, "127.0.0.1");
+    await once(pooler, "listening");
+    const pooled = `127.0.0.1:${(pooler.address() as AddressInfo).port}`;
+    await store(home, { DB_URL: url, POOLED_URL: url.replace(at, pooled) });
 
     await isRejected(/POOLED_URL .* at another address[^]*--same-server/);
     await store(`${user}/job/`, { URL: await stored("POOLED_URL") });
     await isRejected(/job\/URL holds a copy/, " --same-server POOLED_URL");
     await node.client.deleteSecret({ secretId: `${user}/job/URL` });
     assert.doesNotMatch(await node.says(0, line(" --same-server POOLED_URL")), /another server/);
-    assert.equal(await stored("POOLED_URL"), (await stored("DB_URL")).replace(at, "127.0.0.1:9"));
+    assert.equal(await stored("POOLED_URL"), (await stored("DB_URL")).replace(at, pooled));
     await node.says(0, line());
+    assert.ok((await stored("DB_LOGIN")).includes(`"sameServer":["${pooled}"]`));
+    await node.client.deleteSecret({ secretId: `${home}POOLED_URL` });
+    await node.says(0, line());
+    assert.match(await stored("DB_LOGIN"), /"sameServer":\[\]/);
   });
 
   it("converts the passwords of Rails and Flyway, but no word that contains one", async () => {
@@ -301,7 +312,7 @@ describe("the proof of a rotation setup", () => {
     const said = await manager.says(0, line());
 
     assert.match(said, /Not checked: \S+listed\/[^]*Not checked: 1 environment that you may not/);
-    assert.doesNotMatch(said, /hidden/);
+    assert.doesNotMatch(said, /hidden|reached, but not checked/);
   });
 
   it("carries key, tags and description, and rejects a resource policy", async () => {

@@ -6,10 +6,11 @@ import { after, before, beforeEach, describe, it } from "mocha";
 import { rotationPlan } from "../../../src/contract/logins/rotation-setup.ts";
 import { readSources } from "../../../src/contract/logins/surroundings.ts";
 import { storeAll } from "../../support/defined-environment.ts";
+import { freePort } from "../../support/private-server.ts";
 import { startDevNode, type DevNode } from "../dev-node.ts";
 import { runHoldfast } from "../run-holdfast.ts";
 
-const url = "postgres://app:first-password@127.0.0.1:9/shop";
+const url = `postgres://app:first-password@127.0.0.1:${await freePort()}/shop`;
 
 describe("the surroundings of a rotation set-up", () => {
   let node: DevNode;
@@ -68,19 +69,6 @@ describe("the surroundings of a rotation set-up", () => {
       (await node.client.getSecretValue({ secretId: `${home}DB_URL` })).secretString,
       url,
     );
-  });
-
-  it("needs consent for a schedule alone, and for a conversion alone", async () => {
-    const { login: secretId, ofLogin, ofVariables } = await plan();
-    await node.client.changeSecrets({ changes: [...ofLogin, ...ofVariables] });
-    assert.match(await says(2, "--every 7"), /--yes/);
-    await node.client.rotateSecret({
-      secretId,
-      rotationLambdaArn: "random-value",
-      rotateImmediately: false,
-    });
-    await store({ [`${home}URL`]: url });
-    assert.match(await says(2, "--engine postgres"), /--yes/);
   });
 
   it("needs every variable, with and without a definition", async () => {

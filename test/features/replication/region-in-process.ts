@@ -90,6 +90,7 @@ export class RegionInProcess {
   readonly health: RegionHealth;
   readonly leases: Leases;
   /** Of the last rotation scheduler that a test has run here. */
+  readonly held: RotationScheduler["held"] = new Map();
   waiting: RotationScheduler["waiting"] = new Map();
   logins: RotationScheduler["logins"] | undefined;
   readonly #keys: KeyringService;
@@ -109,13 +110,15 @@ export class RegionInProcess {
     const inHand = keyInHand(unsealKeyOf(name.length));
     const keys = new KeyringService({ ...inHand, group: this.group, home, clock, entropy });
     this.#keys = keys;
+    const membership = new ListedMembership(this.group, clock);
+    membership.clusterId = home.clusterId;
     const parts = servicePartsOf({
       group: this.group,
       keys,
       clock,
       entropy,
       nodeId: `${name}-n1`,
-      membership: new ListedMembership(this.group, clock),
+      membership,
       identity: { region: name, account },
     });
     this.parts = parts;

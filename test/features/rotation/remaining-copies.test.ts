@@ -190,9 +190,9 @@ describe("the search for copies", () => {
 
     it("reports a folder that exceeds the limit on secrets", async () => {
       const { node, request } = await check({ "job/KEY": password });
-      // Listing one secret many times is much faster than creating them.
-      const entries = Array.from({ length: 1_002 }, () => ({
-        name: "job/KEY",
+      // Listing many names is much faster than creating them.
+      const entries = Array.from({ length: 5_001 }, (_, at) => ({
+        name: `job/${at}`,
         term: "",
         order: 1,
       }));

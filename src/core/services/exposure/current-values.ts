@@ -38,7 +38,7 @@ export async function* currentValues(
   }
 }
 
-export function currentValue(call: OperationCall, secret: SecretRecord): CurrentValue["value"] {
+function currentValue(call: OperationCall, secret: SecretRecord): CurrentValue["value"] {
   const versionId = hasStoredValue(secret) ? secret.labels.get(currentLabel) : undefined;
   const value = valueOf(call.deps, secret, versionId);
   if (value === undefined) return "undecryptable";

@@ -5,7 +5,12 @@ import type { Connection } from "oracledb";
 import { systemEntropy } from "../../../base/entropy.ts";
 import type { DatabaseEngine, Session, TwinChange } from "../strategies/database-engine.ts";
 import { trustOf, type Login } from "../functions/login.ts";
-import { cloneLoginUntried, notUndoable, revocationsNotCopied } from "../functions/four-steps.ts";
+import {
+  cloneLoginUntried,
+  notRehearsed,
+  notUndoable,
+  revocationsNotCopied,
+} from "../functions/four-steps.ts";
 import { misconfigured } from "../functions/rotation-function.ts";
 import { failureFrom, type Meaning } from "../functions/target-failure.ts";
 import { connectLimitMs, connectTo } from "../functions/target-stream.ts";
@@ -119,15 +124,16 @@ export function oracleSession(connection: Connection, login: Login): Session {
       });
     },
     setTwin,
-    async tryPassword({ username, password }) {
-      if (username === login.username) return [notUndoable];
+    async tryPassword({ username, password, isReadOnly }) {
+      if (username === login.username || isReadOnly === true) return [notUndoable];
       // A temporary user with the same profile shows whether its password rules are met.
       return await tryOnTemporaryUser(username, password).then(
         () => [notUndoable],
         withoutThrowAway,
       );
     },
-    async tryTwin({ twin, password }) {
+    async tryTwin({ twin, password, isReadOnly }) {
+      if (isReadOnly === true) return [notRehearsed];
       await tryOnTemporaryUser(twin, password);
       return [cloneLoginUntried, revocationsNotCopied];
     },

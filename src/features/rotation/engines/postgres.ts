@@ -77,11 +77,7 @@ class PostgresSession implements Session {
   async setPassword(change: PasswordChange): Promise<void> {
     const { username } = change;
     const before = (await this.#isPooled()) ? await this.#formerVerifier(change) : undefined;
-    await this.#setVerifier(
-      "COMMIT",
-      username,
-      await newVerifier(this.client, this.#login, change),
-    );
+    await this.#setVerifier("COMMIT", username, await this.#nextVerifier(change));
     if (before === undefined || (await this.#poolerAccepts(change))) return;
     await this.#setVerifier("COMMIT", username, before);
     throw new RotationError(
@@ -186,6 +182,17 @@ class PostgresSession implements Session {
         throw error;
       },
     );
+  }
+
+  /**
+   * A pooler at another address may hold a copy of the verifier. The salt then stays, so that
+   * restoring the old password gives that exact verifier, whichever leader does it.
+   */
+  async #nextVerifier(change: PasswordChange): Promise<string> {
+    const [{ scram }, { username, sameServer = [] }] = [this.client.handshake, this.#login];
+    return scram && sameServer.length > 0 && username === change.username
+      ? scramVerifier(change.password, scram)
+      : await newVerifier(this.client, this.#login, change);
   }
 
   /**

@@ -10,6 +10,7 @@ import type {
   Session,
   TwinChange,
 } from "../strategies/database-engine.ts";
+import { forgottenOnRestart, sentinelLockedOut } from "../functions/four-steps.ts";
 import { quoted } from "../functions/login.ts";
 import {
   ignoreLasting,
@@ -33,21 +34,22 @@ export const redis: DatabaseEngine = {
 };
 
 function sessionOf(seed: RedisClient, signal: AbortSignal): Session {
-  /** Changes no node before all have shown that they know the user and can save a change. */
+  /** Changes no node before all have shown that they know the user and pass `prepare`. */
   const onEveryNode = async (
     username: string,
+    prepare: (node: RedisClient) => Promise<readonly string[]>,
     ...changes: readonly ((node: RedisClient) => Promise<unknown>)[]
   ): Promise<readonly string[]> => {
     await using nodes = await openNodes(seed, signal);
     const untried = nodes.isComplete ? [] : [unseenNodes];
     for (const node of nodes.clients) {
       await requireUser(node, username, node === seed ? "logged_in" : "unknown");
-      untried.push(...(await save(node)));
+      untried.push(...(await prepare(node)));
     }
     for (const change of changes) {
       for (const node of nodes.clients) await change(node);
     }
-    return untried;
+    return [...new Set(untried)];
   };
   return {
     prove: () => requirePassword(seed),
@@ -60,26 +62,54 @@ function sessionOf(seed: RedisClient, signal: AbortSignal): Session {
     async setPassword(change) {
       await onEveryNode(
         change.username,
+        save,
         (node) => setPassword(node, change, signal),
         (node) => updateReplicationLogin(node, change),
       );
     },
     async setTwin(change) {
-      await onEveryNode(change.twin, (node) => setTwin(node, change, signal));
+      await onEveryNode(change.twin, save, (node) => setTwin(node, change, signal));
     },
-    tryPassword: ({ username }) =>
-      onEveryNode(username, ({ run }) => run("ACL", "SETUSER", username)),
+    tryPassword: (change) =>
+      onEveryNode(change.username, (node) => tryChange(node, change, change.username)),
     tryTwin: (change) =>
-      onEveryNode(change.twin, async (node) => {
-        await rulesOfBoth(node, change);
-        await node.run("ACL", "SETUSER", change.twin);
-      }),
+      onEveryNode(
+        change.twin,
+        (node) => tryChange(node, change, change.twin, change.username),
+        (node) => rulesOfBoth(node, change),
+      ),
     [Symbol.asyncDispose]: () => seed[Symbol.asyncDispose](),
   };
 }
 
 const unseenNodes =
   "Replicas and cluster nodes were not discovered. Allow the user the command INFO.";
+
+/** Changes no user. Only saving shows that the file is writable, which a set-up's dry run omits. */
+async function tryChange(
+  node: RedisClient,
+  { isReadOnly }: Pick<PasswordChange, "isReadOnly">,
+  ...users: readonly [string, ...string[]]
+): Promise<readonly string[]> {
+  // Without rules, this command only needs the permission.
+  await node.run("ACL", "SETUSER", users[0]);
+  return [...(await (isReadOnly ? trySave : save)(node)), ...(await findSentinel(node, users))];
+}
+
+/** A Sentinel gives its connections names that start with `sentinel-`. */
+async function findSentinel(
+  { run }: RedisClient,
+  users: readonly string[],
+): Promise<readonly string[]> {
+  const clients = await run("CLIENT", "LIST").catch(ignoreLasting);
+  if (typeof clients !== "string") {
+    return ["Sentinels were not discovered. Allow the user the command CLIENT LIST."];
+  }
+  const isOfUser = (line: string): boolean =>
+    line.includes(" name=sentinel-") &&
+    users.some((user) => line.split(" ").includes(`user=${user}`));
+  return clients.split("\n").some(isOfUser) ? [sentinelLockedOut] : [];
+}
 
 async function setPassword(
   node: RedisClient,
@@ -214,11 +244,38 @@ async function save({ run, login }: RedisClient): Promise<readonly string[]> {
     } catch (error) {
       if (!isLasting(error)) throw error;
       if (hasNoFile.test(error.message)) continue;
-      const problem = `${words.join(" ")} failed, so a restart would lose a new password. Make the file writable, and allow the command`;
-      throw misconfigured(`${problem}: ${error.message}`);
+      throw cannotSave(words, error.message);
     }
   }
+  return notPersisted(login);
+}
+
+/** Predicts `save` from the node's settings, which do not show whether a file is writable. */
+async function trySave({ run, login }: RedisClient): Promise<readonly string[]> {
+  const [, aclFile] = [await run("CONFIG", "GET", "aclfile").catch(ignoreLasting)].flat();
+  const server = await run("INFO", "server").catch(ignoreLasting);
+  if (aclFile === undefined || (aclFile === "" && typeof server !== "string")) {
+    return [
+      `Whether ${placeOf(login)} persists its users is unknown. Allow the user the commands CONFIG GET and INFO.`,
+    ];
+  }
+  if (aclFile === "" && String(server).includes("\nconfig_file:\r")) return notPersisted(login);
+  const words = aclFile === "" ? ["CONFIG", "REWRITE"] : ["ACL", "SAVE"];
+  // Redis 6 has no ACL DRYRUN.
+  const reply = await run("ACL", "DRYRUN", login.username, ...words).catch(ignoreLasting);
+  if (typeof reply === "string" && reply !== "OK") throw cannotSave(words, reply);
+  return [];
+}
+
+function cannotSave(words: readonly string[], cause: string): RotationError {
+  return misconfigured(
+    `${words.join(" ")} failed, so a restart would lose a new password. Make the file writable, and allow the command: ${cause}`,
+  );
+}
+
+function notPersisted(login: RedisClient["login"]): readonly string[] {
   return [
     `${placeOf(login)} does not persist its users, so a restart loses the new password. Configure aclfile.`,
+    forgottenOnRestart,
   ];
 }

@@ -56,7 +56,7 @@ export async function storePending(call: RotationCall, value: string): Promise<v
 }
 
 /** Returns the AWSCURRENT value, which every function starts from. Throws if there is none. */
-async function currentValue({ secrets, secretArn }: CheckCall): Promise<string> {
+export async function currentValue({ secrets, secretArn }: CheckCall): Promise<string> {
   const value = await secrets.getSecretValue(secretArn, { versionStage: "AWSCURRENT" });
   if (value !== undefined) return value;
   throw misconfigured(
@@ -173,6 +173,20 @@ export const cloneLoginUntried =
 export const revocationsNotCopied =
   "Revocations are not copied to the clone. Revoke privileges from both users.";
 
+export const notRehearsed =
+  "A rotation of a temporary user was not tried yet. The set-up tries it after you agree.";
+
+export const forgottenOnRestart =
+  "After a rotation, a restart of Redis would lock applications out.";
+
+export const sentinelLockedOut =
+  "A Sentinel logs in as this user, and a rotation does not update its auth-pass. Give it a user of its own.";
+
+const risks = new Map([
+  [forgottenOnRestart, { risk: "redis-persistence" }],
+  [sentinelLockedOut, { risk: "redis-sentinel" }],
+]);
+
 export interface Check {
   /** The statement that holds if the probe succeeds. */
   readonly what: string;
@@ -196,8 +210,11 @@ export async function findingsOf(checks: readonly Check[]): Promise<readonly Fin
 async function found(what: string, check: Check["look"]): Promise<readonly Finding[]> {
   try {
     const untried = await check();
-    const rest = untried.map((sentence) => ({ verdict: "untried", sentence }) as const);
-    return untried.includes(notUndoable) ? rest : [{ verdict: "works", sentence: what }, ...rest];
+    const rest = untried.map(
+      (sentence) => ({ verdict: "untried", sentence, ...risks.get(sentence) }) as const,
+    );
+    const isSkipped = untried.includes(notUndoable) || untried.includes(notRehearsed);
+    return isSkipped ? rest : [{ verdict: "works", sentence: what }, ...rest];
   } catch (error) {
     if (!(error instanceof RotationError)) throw error;
     return [{ verdict: "fails", sentence: `${what.replace(/\.$/, "")}: ${error.message}` }];

@@ -6,6 +6,7 @@ import { readFailure } from "../../../base/text-file.ts";
 import { misconfigured } from "./rotation-function.ts";
 import { jsonIfAny } from "../../../base/json-object.ts";
 import { reservedUserReason } from "../../../contract/secret-kinds.ts";
+import { splitEntry } from "../../../contract/logins/account.ts";
 
 /** Connection settings. Invariant: no string has a NUL, which would truncate it in the protocol. */
 export interface Login {
@@ -22,6 +23,8 @@ export interface Login {
   readonly authority: string | undefined;
   /** Other Redis nodes that have the user, and may be sent this login's password. */
   readonly nodes?: readonly Address[];
+  /** Other addresses at which applications reach this server, such as those of a pooler. */
+  readonly sameServer?: readonly Address[];
 }
 
 /** An engine's constraints and defaults for a login. */
@@ -68,7 +71,8 @@ export function loginFrom(members: SecretMembers, rules: LoginRules): Login {
     dbname: databaseOf(members),
     tls: isOff(members["ssl"]) ? "off" : "verified",
     authority: textAt(members, "sslrootcert"),
-    nodes: nodesFrom(members["nodes"] ?? []),
+    nodes: addressesAt(members, "nodes"),
+    sameServer: addressesAt(members, "sameServer"),
   };
 }
 
@@ -88,9 +92,14 @@ export function addressFrom(text: string): Address {
   return { host: hostFrom(host), port: portFrom(port) };
 }
 
-function nodesFrom(value: unknown): readonly Address[] {
-  if (Array.isArray(value)) return value.map((node) => addressFrom(String(node)));
-  throw misconfigured(`The secret's nodes must be a list such as ["10.0.0.2:6379"].`);
+function addressesAt(members: SecretMembers, key: string): readonly Address[] {
+  const value = members[key] ?? [];
+  if (Array.isArray(value)) {
+    return value
+      .map(splitEntry)
+      .map(({ address, ...rest }) => ({ ...addressFrom(address), ...rest }));
+  }
+  throw misconfigured(`The secret's ${key} must be a list such as ["10.0.0.2:6379"].`);
 }
 
 /** Compares ports too: another port of the same host may belong to a different server. */

@@ -39,6 +39,8 @@ export interface CheckCall {
   /** Aborts the step. Each step also times out after 30 seconds. */
   readonly signal: AbortSignal;
   readonly secrets: SecretsPort;
+  /** The check must not create a temporary user. */
+  readonly isReadOnly?: boolean | undefined;
   /** AWS: ExternalSecretRotationMetadata. Settings for a secret whose value has no fields. */
   readonly metadata?: readonly { readonly key: string; readonly value: string }[] | undefined;
 }
@@ -62,6 +64,8 @@ export interface RotationCall extends CheckCall {
    * new password although no version logs in.
    */
   readonly isAccountProven?: boolean | undefined;
+  /** Called by `testSecret` with what an operator must repair although the rotation finishes. */
+  readonly warn?: ((message: string) => void) | undefined;
   /** AWS: RotationToken. External functions pass it to PutSecretValue. */
   readonly rotationToken?: string | undefined;
 }
@@ -71,6 +75,9 @@ export interface Finding {
   readonly verdict: "works" | "fails" | "untried";
   /** A message that says what was tested and the outcome. Never contains a password. */
   readonly sentence: string;
+  /** The finding stops a set-up, unless the user accepts it by this name. */
+  readonly risk?: string;
+  readonly hasMoved?: true;
 }
 
 /**

@@ -3,7 +3,12 @@
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { EpochMs } from "../../../base/ids.ts";
 import type { RotationRun, SecretRotation } from "../../../core/secrets/rotation.ts";
-import type { NewVersion, SecretRecord, SecretTarget } from "../../../core/secrets/secret.ts";
+import {
+  type NewVersion,
+  type SecretRecord,
+  type SecretTarget,
+  currentLabel,
+} from "../../../core/secrets/secret.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
 import { planUntilApplied } from "../../../core/services/change-records.ts";
 import {
@@ -14,6 +19,9 @@ import {
 import { withEndByHand, withNote, type RunNote } from "./rotation-history.ts";
 import { auditAbandoned } from "../../../core/services/secrets/audit-events.ts";
 import { rotationTables } from "./tables.ts";
+import { findRotationFunction } from "./rotation-functions.ts";
+import type { ServiceDeps } from "../../../core/services/deps.ts";
+import { supports } from "../../../core/machine/feature-level.ts";
 
 export interface PlannedRotation {
   readonly rotation: SecretRotation;
@@ -58,15 +66,32 @@ function currentRecord(
 
 async function proposeRotation(
   call: Pick<OperationCall, "deps" | "caller">,
-  { name, arn, rotation: before }: SecretRecord,
+  { name, arn, rotation: before, labels }: SecretRecord,
   { rotation, note, version }: PlannedRotation,
   at: EpochMs,
 ): Promise<void> {
   const { rotationHistory } = rotationTables;
   const kept = readRecord(call.deps.group.view, rotationHistory, arn) ?? { rotations: [] };
   const recorded = withEndByHand(kept, before?.run);
-  const history = note && rotationHistory.encode(withNote(recorded, note.run, { ...note, at }));
+  const isFinished = note?.outcome === "succeeded" && note.run.purpose === "rotation";
+  const proof = isFinished &&
+    supports(call.deps.group.view, "finishedRuns") && {
+      builtin: builtInOf(call.deps, rotation),
+      finishedVersionId: note.run.versionId,
+      replacedVersionId: labels.get(currentLabel),
+    };
+  const history =
+    note && rotationHistory.encode(withNote(recorded, note.run, { ...note, at }, { ...proof }));
   const expectedRevision = before?.revision ?? 0;
   const change = { expectedRevision, rotation, version, history };
   await propose(call, { kind: "change_rotation", name, arn, ...change });
+}
+
+/** The built-in function that the rotation calls, under whichever name it is registered. */
+export function builtInOf(
+  { group: { view }, identity, functionRules }: ServiceDeps,
+  rotation: SecretRotation | undefined,
+): string | undefined {
+  return findRotationFunction({ view, identity, functionRules }, rotation?.functionArn ?? "")
+    ?.builtin;
 }

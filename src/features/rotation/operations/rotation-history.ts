@@ -1,5 +1,5 @@
-// The history of a secret's last few rotations, each with its events, for operators. No decision
-// depends on it, and it holds no secret values.
+// The history of a secret's last few rotations, each with its events, for operators and as the
+// proof that a password is retired. It holds no secret values.
 import type {
   PastRotation,
   RotationHistory,
@@ -31,6 +31,7 @@ export function withNote(
   { rotations }: RotationHistory,
   run: RotationRun,
   { outcome, reason, at }: RunNote & { readonly at: EpochMs },
+  proof: Pick<PastRotation, "builtin" | "finishedVersionId" | "replacedVersionId"> = {},
 ): RotationHistory {
   const note: RotationNote = {
     at,
@@ -45,7 +46,9 @@ export function withNote(
     const begun: PastRotation = { versionId, purpose, startedAt, notes: [note] };
     return { rotations: [begun, ...rotations].slice(0, maxRotations) };
   }
-  return { rotations: [{ ...newest, notes: fitting([...newest.notes, note]) }, ...older] };
+  return {
+    rotations: [{ ...newest, ...proof, notes: fitting([...newest.notes, note]) }, ...older],
+  };
 }
 
 /** Adds the event for a run ended by a manual write, which only the secret's record shows. */

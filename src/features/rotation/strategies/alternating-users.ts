@@ -31,10 +31,11 @@ import {
   type RotationCall,
   type RotationFunction,
 } from "../functions/rotation-function.ts";
+import { atEveryAddress } from "./same-server.ts";
 
 export function alternatingUsers(name: string, engine: DatabaseEngine): RotationFunction {
   const read = (text: string): Login => loginFrom(parseMembers(text), engine);
-  return inFourSteps(name, {
+  const kind = atEveryAddress(engine, {
     async next(call, current) {
       const username = otherUser(read(current).username, engine);
       const password = await databasePassword(call, current, engine);
@@ -72,6 +73,7 @@ export function alternatingUsers(name: string, engine: DatabaseEngine): Rotation
         },
       ]),
   });
+  return inFourSteps(name, kind);
 }
 
 /** The new value must log in, unless it is correct and the current one has the same obstacle. */
@@ -94,7 +96,8 @@ async function tryTwin(target: Target, password: string): Promise<readonly strin
   const other = { ...login, username: otherUser(login.username, engine), password };
   await using superuser = await openSuperuser(call, engine, members);
   try {
-    return await superuser.tryTwin(twinChange(other, login.username, engine));
+    const change = twinChange(other, login.username, engine);
+    return await superuser.tryTwin({ ...change, isReadOnly: call.isReadOnly });
   } catch (error) {
     const isKeptOut = error instanceof RotationError && error.obstacle !== undefined;
     if (!isKeptOut || (await loginProblem(target, login)) === undefined) throw error;

@@ -62,12 +62,17 @@ export interface Credential {
   readonly password: string;
 }
 
-export interface PasswordChange extends Credential, TimedOrder {
+interface Change extends Credential, TimedOrder {
+  /** A dry run of this change must not create a temporary user. */
+  readonly isReadOnly?: boolean | undefined;
+}
+
+export interface PasswordChange extends Change {
   /** The password that worked until now. */
   readonly former: string;
 }
 
-export interface TwinChange extends Credential, TimedOrder {
+export interface TwinChange extends Change {
   readonly twin: string;
   /**
    * Operators manage the first user, so rights are copied from it to the clone at every rotation.

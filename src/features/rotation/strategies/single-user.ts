@@ -34,10 +34,11 @@ import {
   type RotationCall,
   type RotationFunction,
 } from "../functions/rotation-function.ts";
+import { atEveryAddress } from "./same-server.ts";
 import { withoutThrowAway } from "./throw-away-login.ts";
 
 export function singleUser(name: string, engine: DatabaseEngine): RotationFunction {
-  return inFourSteps(name, {
+  const kind = atEveryAddress(engine, {
     async next(call, current) {
       loginFrom(parseMembers(current), engine);
       return withStrings(
@@ -49,6 +50,17 @@ export function singleUser(name: string, engine: DatabaseEngine): RotationFuncti
     set: (call, pending) => setPassword(call, { call, engine, members: parseMembers(pending) }),
 
     test: (call, pending) => testPassword({ call, engine, members: parseMembers(pending) }),
+
+    async restore(call, pending, { username, password }) {
+      if (engine.keepsFormerPassword === true) return;
+      const target = { call, engine, members: parseMembers(pending) };
+      const login = loginFrom(target.members, engine);
+      const change = { username, password, former: login.password };
+      await using access = await authenticate(target, login);
+      await byUserOrSuperuser(target, access, async (session) =>
+        session.setPassword({ ...change, ...(await confirmOf(call, "again")()) }),
+      );
+    },
 
     tryCurrent: (call, current) => tryLogin(call, engine, current),
 
@@ -65,6 +77,7 @@ export function singleUser(name: string, engine: DatabaseEngine): RotationFuncti
         },
       ]),
   });
+  return inFourSteps(name, kind);
 }
 
 /**
@@ -152,7 +165,12 @@ async function testPassword(target: Target): Promise<void> {
 async function tryChange(target: Target, password: string): Promise<readonly string[]> {
   const { call, engine, members } = target;
   const login = loginFrom(members, engine);
-  const change = { username: login.username, password, former: login.password };
+  const change = {
+    username: login.username,
+    password,
+    former: login.password,
+    isReadOnly: call.isReadOnly,
+  };
   await using access = await authenticate(target, login);
   const [untried, by] = await byUserOrSuperuser(
     target,

@@ -3,7 +3,7 @@
 import { systemEntropy } from "../../../base/entropy.ts";
 import type { Credential, PasswordChange, Session, TwinChange } from "./database-engine.ts";
 import { quoted } from "../functions/login.ts";
-import { notUndoable } from "../functions/four-steps.ts";
+import { notRehearsed, notUndoable } from "../functions/four-steps.ts";
 import { isLasting, isLoginRejection, RotationError } from "../functions/rotation-function.ts";
 
 export interface ThrowAwayMeans {
@@ -23,8 +23,9 @@ export function throwAwayName(): string {
  */
 export async function tryPasswordOnThrowAway(
   means: ThrowAwayMeans,
-  { username: twin, password }: PasswordChange,
+  { username: twin, password, isReadOnly }: PasswordChange,
 ): Promise<readonly string[]> {
+  if (isReadOnly === true) return [notRehearsed];
   const { superuser } = means;
   const username = throwAwayName();
   // Another password that meets the same rules.
@@ -59,6 +60,7 @@ export async function tryTwinOnThrowAway(
   means: ThrowAwayMeans,
   change: TwinChange,
 ): Promise<readonly string[]> {
+  if (change.isReadOnly === true) return [notRehearsed];
   const isToFirst = change.rights === "own" && (await means.exists(change.username));
   const twin = isToFirst ? change.username : change.twin;
   const credential = { username: throwAwayName(), password: change.password };

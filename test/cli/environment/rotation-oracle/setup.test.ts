@@ -1,13 +1,17 @@
 // Either `rotation setup` refuses and nothing has changed, or every login that worked before opens
 // the same database after each of two rotations. SEEDS=500 runs more seeds, and SEED=7 runs one.
+// After a move of the database or behind a pooler, a scheduled rotation keeps every login working
+// too, and `doctor` says why if the password has stayed.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
 import { seeds } from "../../../features/environments/oracle/generator.ts";
 import { write } from "../../../features/environments/oracle/regions.ts";
 import { leasingNode, type LeasingNode } from "../../../features/leases/leasing-node.ts";
+import { MovableClock } from "../../../support/movable-clock.ts";
+import { pgbouncerServer } from "../../../support/pgbouncer-server.ts";
 import { until } from "../../../support/waiting.ts";
 import { runHoldfast } from "../../run-holdfast.ts";
-import { startDrivers, type Drivers, type Engine, type Input } from "./drivers.ts";
+import { nodeDriver, startDrivers, type Drivers, type Engine, type Input } from "./drivers.ts";
 import { inputOf, usualForms, type Form, type Variables } from "./forms.ts";
 import {
   engineOfSeed,
@@ -20,6 +24,8 @@ import { startDatabase, type Server, type Servers } from "./servers.ts";
 let node: LeasingNode;
 let drivers: Drivers;
 let servers: Servers;
+let poolerPort: string | undefined;
+const clock = new MovableClock();
 
 const whereAmI: Record<Engine, string> = {
   postgres: "SELECT concat('db=', current_database(), ' user=', session_user)",
@@ -31,7 +37,7 @@ const whereAmI: Record<Engine, string> = {
 async function open({ engine, driver }: Form, input: Input): Promise<string> {
   try {
     const { host, port } = await drivers[driver].parse(engine, input);
-    const isOurs = servers[engine].some((server) => server.port === port);
+    const isOurs = port === poolerPort || servers[engine].some((server) => server.port === port);
     if (!isOurs || !["127.0.0.1", "localhost"].includes(host)) return `fails: ${host}:${port}`;
     const answer = await drivers[driver].query(engine, input, whereAmI[engine]);
     return `${port} ${answer
@@ -93,8 +99,40 @@ async function rotate(secretId: string): Promise<void> {
   assert.notEqual((await node.login(secretId)).password, password, message);
 }
 
+/** Skips to the scheduled rotation. Returns "rotated", or what `doctor` says about the login. */
+async function rotateOnSchedule(secretId: string): Promise<string> {
+  const rotation = async () => (await node.client.describeRotation({ secretId })).rotation;
+  await until("no rotation runs", async () => (await rotation())?.state !== "running");
+  const { password } = await node.login(secretId);
+  clock.advance(Math.max(0, Number((await rotation())?.dueDate) - clock.now()) + 60_000);
+  let outcome: string | undefined;
+  await until("the password changes, or doctor names the login", async () => {
+    const { stdout } = await runHoldfast(["doctor", "--output", "json"], node);
+    const finding = stdout.split("\n").find((line) => line.includes(`rotation of ${secretId}`));
+    outcome = (await node.login(secretId)).password === password ? finding : "rotated";
+    return outcome !== undefined;
+  });
+  return outcome ?? "";
+}
+
+/** Asserts that every login works before a scheduled rotation, and opens the same after it. */
+async function survivesSchedule(app: Application, secretId: string): Promise<string> {
+  const seen = await observe(app);
+  assert.doesNotMatch([...seen.values()].join(), /fails/);
+  const outcome = await rotateOnSchedule(secretId);
+  assert.deepEqual(await observe(app), seen, outcome);
+  return outcome;
+}
+
+interface Scenario extends Application {
+  /** Runs once the servers have the application's user. */
+  readonly prepare?: () => Promise<void>;
+  /** Runs after the set-up, in place of the two manual rotations. */
+  readonly goOn?: (login: string, setUp: string) => Promise<void>;
+}
+
 /** Returns the refusal, if there was one. */
-async function check(app: Application, words: readonly string[]): Promise<string | undefined> {
+async function check(app: Scenario, words: readonly string[]): Promise<string | undefined> {
   const { stem } = app.logins[0];
   const [original, seen] = [await stored(app), await observe(app)];
   const working = [...seen].filter(([, place]) => !place.startsWith("fails"));
@@ -118,19 +156,21 @@ async function check(app: Application, words: readonly string[]): Promise<string
   }
   const { Login: secretId } = JSON.parse(stdout) as { Login: string };
   await stillWorks("after the set-up");
-  for (const count of [1, 2]) {
+  await app.goOn?.(secretId, words.join(" "));
+  for (const count of app.goOn ? [] : [1, 2]) {
     await rotate(secretId);
     await stillWorks(`after rotation ${count}`);
   }
   return undefined;
 }
 
-async function play(app: Application, ...flags: readonly string[]): Promise<string | undefined> {
+async function play(app: Scenario, ...flags: readonly string[]): Promise<string | undefined> {
   const { form, stem } = app.logins[0];
   const [ending = ""] = Object.keys(form.templates);
   const words = ["rotation", "setup", stem + ending, "-e", `${app.prefix}prod/`, ...flags];
   if (app.alternates) words.push("--superuser", `admin/${form.engine}`);
   await Promise.all(servers[form.engine].map((server) => server.reset(app.password)));
+  await app.prepare?.();
   await write(node.client, app.secrets);
   try {
     return await check(app, [...words, "--no-tls", "--yes", "--output", "json"]);
@@ -149,7 +189,7 @@ describe("rotation setup, judged by real drivers", () => {
   const started: (AsyncDisposable | Disposable)[] = [];
 
   before(async function () {
-    started.push((drivers = await startDrivers(this)), (node = await leasingNode()));
+    started.push((drivers = await startDrivers(this)), (node = await leasingNode({ clock })));
     const pair = async (engine: Engine): Promise<[Server, Server]> => {
       const [first, second] = [
         await startDatabase(this, engine),
@@ -188,6 +228,86 @@ describe("rotation setup, judged by real drivers", () => {
         outcomes.push(await play(app, "--engine", engine));
       });
     }
+  }
+
+  for (const form of usualForms.filter(({ name }) => /^(?:Rails|Laravel)/.test(name))) {
+    it(`later waits while the database of ${form.name} has moved`, async () => {
+      const app = simpleApplication(servers, form);
+      const [from, to] = servers[form.engine];
+      const [secretId = ""] = [...app.secrets].find(([, text]) => text.includes(from.port)) ?? [];
+      const set = (text: string) =>
+        node.says(0, `set -e ${app.prefix}prod/ ${secretId.split("/").at(-1)}=${text} --yes`);
+      const goOn = async (login: string, setUp: string): Promise<void> => {
+        const { secretString = "" } = await node.client.getSecretValue({ secretId });
+        const plan = await set(secretString.replace(from.port, to.port));
+
+        assert.match(await survivesSchedule(app, login), /waits: .*another address/);
+        assert.match(plan, /another address/);
+        assert.match(await node.says(1, `rotation check ${login}`), /another address/);
+
+        // The other tests share the superuser's secret, which would have to move too.
+        if (app.alternates) {
+          const { password } = await node.login(login);
+          assert.doesNotMatch(await set(secretString), /another address/);
+          clock.advance(60_000);
+          await until("it rotates", async () => (await node.login(login)).password !== password);
+        } else await node.says(0, setUp);
+        assert.equal(await survivesSchedule(app, login), "rotated");
+      };
+      assert.equal(await play({ ...app, goOn }, "--every", "1"), undefined);
+    });
+  }
+
+  for (const [listing, expected] of [
+    ["the password", /failed.*does not accept the new password/],
+    ["the SCRAM secret", /failed.*does not accept the new password/],
+    ["only auth_user", /^rotated$/],
+  ] as const) {
+    it(`later keeps a PgBouncer working whose auth_file has ${listing}`, async function () {
+      const [[form], [{ port }]] = [usualForms, servers.postgres];
+      assert.ok(form);
+      const simple = simpleApplication(servers, form);
+      const [folder, secrets] = [`${simple.prefix}prod/`, new Map(simple.secrets)];
+      const app: Scenario = {
+        ...simple,
+        secrets,
+        alternates: false,
+        logins: [simple.logins[0], { form, stem: "POOLED_" }],
+        prepare: async () => {
+          const verifier = await nodeDriver.query(
+            "postgres",
+            [`postgres://postgres:root@127.0.0.1:${port}/postgres`],
+            "SELECT rolpassword FROM pg_authid WHERE rolname = 'shop'",
+          );
+          const shop = listing === "the password" ? app.password : verifier;
+          const place = { host: "127.0.0.1", port: Number(port) };
+          const pooler = await pgbouncerServer(
+            this,
+            { place, superuser: { username: "postgres", password: "root" } },
+            {
+              mode: "session",
+              databases: "*",
+              listed: listing === "only auth_user" ? {} : { shop },
+            },
+          );
+          started.push(pooler);
+          poolerPort = String(pooler.place.port);
+          const direct = secrets.get(`${folder}DATABASE_URL`) ?? "";
+          secrets.set(`${folder}POOLED_URL`, direct.replace(port, poolerPort));
+        },
+        async goOn(login) {
+          assert.match(await survivesSchedule(app, login), expected);
+          // An open connection would hide that the pooler can no longer log in to the server.
+          await nodeDriver.query(
+            "postgres",
+            [`postgres://postgres:root@127.0.0.1:${port}/postgres`],
+            "SELECT count(pg_terminate_backend(pid, 9000)) FROM pg_stat_activity WHERE usename = 'shop'",
+          );
+          assert.match(await survivesSchedule(app, login), expected);
+        },
+      };
+      assert.equal(await play(app, "--every", "1", "--same-server", "POOLED_URL"), undefined);
+    });
   }
 
   it("accepts at least a third of the random applications", function () {
