@@ -52,7 +52,10 @@ describe("a verdict", () => {
       const json = await runHoldfast([...words, "-o", "json"], { environment });
 
       assert.deepEqual([text.exitCode, json.exitCode], [exitCode, exitCode], text.stderr);
-      assert.match(/^Verdict: (.*)\n$(?![^])/m.exec(text.stdout)?.[1] ?? "", lastLines[verdict]);
+      const last = text.stdout.trimEnd().split("\n").at(-1) ?? "";
+      if (/offboard|exposed/.test(line)) {
+        assert.match(last, verdict === "clear" ? /^0 open.* accepted\.$/ : /^0 open.*incomplete/);
+      } else assert.match(/^Verdict: (.*)/.exec(last)?.[1] ?? "", lastLines[verdict]);
       const fields = JSON.parse(json.stdout.toLowerCase()) as { verdict: string; gaps: string[] };
       assert.deepEqual(
         [fields.verdict, fields.gaps.length > 0],

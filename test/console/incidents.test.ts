@@ -1,5 +1,6 @@
 // A person leaves: two real regions, the command line, and the console.
 import assert from "node:assert/strict";
+import type { Page } from "playwright-core";
 import { after, before, it } from "mocha";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
@@ -8,6 +9,7 @@ import { runHoldfast } from "../cli/run-holdfast.ts";
 import { WebhookReceiver } from "../support/webhook-receiver.ts";
 import { button } from "./actions.ts";
 import { checkAccessibility, describeConsole, screenshot } from "./browser.ts";
+import { accept, box, download, load } from "./checklist-steps.ts";
 import { shown, submitDialog } from "./steps.ts";
 import { until } from "../support/waiting.ts";
 
@@ -285,11 +287,100 @@ describeConsole(
       await submit("Suggest a policy", "user/bob", "Never used");
       await submit("Offboard", "user/bob", "app/unread");
       await screenshot(page, "incidents");
-      await page.getByRole("textbox", { name: "Accept" }).fill("app/unread, app/changed");
+      await shown(page, "The access of user/bob has not ended.");
+      await box(page, "app/unread").check();
+      await accept(page, "1 open, 0 retired by Holdfast, 1 accepted by ");
+      await as("bob").whoAmI();
       await submitDialog(page, ["Offboard"], { "To confirm": "user/bob" });
       await shown(page, /^Revoked/);
-      await page.getByRole("table", { name: "Accepted" }).getByText("app/unread").waitFor();
+      await shown(page, "The access of user/bob has ended");
+      await shown(page, "Accepted: app/");
       await assert.rejects(as("bob", second).whoAmI(), { code: "unrecognized_client" });
+    });
+
+    async function openChecklist(who: string, token = tokens.admin): Promise<Page> {
+      const page = await harness.open(`/incidents?tab=offboard&name=${who}`, { token });
+      await button(page, "Preview").click();
+      await button(page, "Download list").waitFor();
+      return page;
+    }
+
+    it("lets an administrator who may not read values close the list, and pass it to the command", async () => {
+      const page = await openChecklist("user/bob", tokens.auditor);
+      const strict = "access offboard user/bob --dry-run --strict --accept-file";
+      await box(page, "Still in use: app/").check();
+      await box(page, "search:copies").check();
+      await screenshot(page, "checklist");
+      const open = await download(page);
+      assert.match(open.text, /^# 2 open, .*^# Open gap: Copies were not.*^# app\/unread@/ms);
+      assert.doesNotMatch(open.text, /^[^#\n]/m);
+
+      await accept(page, /^0 open, 0 retired by Holdfast, 2 accepted by user\/auditor\.$/);
+
+      assert.doesNotMatch(await page.getByRole("main").innerText(), /\bclear\b/i);
+      const { path, text } = await download(page);
+      assert.match(
+        text,
+        /^# Checklist downloaded by \S*user\/auditor at 20.*^# Covers ap-south-1, ap-south-2 from /ms,
+      );
+      await until("the acceptance is audited", async () => {
+        const { records } = await harness.client.searchAudit({ action: "Offboard" });
+        return records.some(({ json = "" }) => /app\/changed@.*search:copies/.test(json));
+      });
+      await holdfast("auditor", `${strict} ${path}`);
+      await holdfast("auditor", `${strict} ${path} --local-only`, 1);
+      await box(page, "app/unread").uncheck();
+      await accept(page, /^1 open/);
+
+      await page.getByRole("tabpanel").getByRole("combobox").fill("user/alice");
+      await page.getByRole("tabpanel").getByRole("combobox").fill("user/bob");
+      await page.keyboard.press("Tab");
+      await button(page, "Preview").click();
+      await shown(page, /^2 open/);
+      await load(page, Buffer.from(`\uFEFF${text}app/other@1\r\n`, "utf16le"));
+      await shown(page, "app/other@1 names no row");
+      await accept(page, /^0 open.*auditor\.$/);
+    });
+
+    it("keeps the selection after a bad file or a failed run", async () => {
+      const page = await openChecklist("user/bob");
+      await box(page, "app/unread").check();
+      for (const [content, message] of [
+        ["app/changed\ntwo words", "Line 2 is not one NAME@VERSION"],
+        [Buffer.from([0x61, 0xff]), "not UTF-8"],
+        ["a\n".repeat(10_001), "more than 10,000"],
+        ["#".repeat(16 * 1024 * 1024 + 1), "larger than 16 MiB"],
+        ["# app/changed", "has no acceptances"],
+      ] as const) {
+        await load(page, content);
+        await shown(page, message);
+      }
+      harness.expectErrors(/ERR_FAILED/);
+      await page.route("**/Offboard", (route) => route.abort());
+      await button(page, "Accept selected").click();
+      await page.getByRole("alert").filter({ hasNotText: "Cannot load" }).first().waitFor();
+      await page.unroute("**/Offboard");
+      await accept(page, /^1 open/);
+    });
+
+    it("accepts a group of 2,000 rows, and keeps their names text in the file", async () => {
+      const page = await openChecklist("user/bob");
+      const remaining = Array.from({ length: 2000 }, (_, at) => ({
+        name: `=1+${at}\napp/changed`,
+        kind: "key,=1;@A\t+1\napp/unread",
+      }));
+      await page.route("**/Offboard", async (route) => {
+        const real = (await (await route.fetch()).json()) as object;
+        await route.fulfill({ json: { ...real, remaining } });
+      });
+      await button(page, "Preview").click();
+      await box(page, "Still in use: created by them").check();
+      assert.ok((await page.getByRole("checkbox").count()) < 50);
+      await accept(page, "2 open, 0 retired by Holdfast, 2000 accepted");
+
+      const { text } = await download(page);
+      assert.equal(text.match(/^[^#\n]/gm)?.length, 2000);
+      assert.doesNotMatch(text, /(^|[,;\t]) *[=+@-]/m);
     });
 
     it("revokes in a region that is cut off, says what it missed, and passes that on", async () => {
@@ -307,6 +398,26 @@ describeConsole(
         return credentials.length === 0;
       });
       assert.deepEqual((await holdfast("admin", "access offboard user/carol"))["Revoked"], []);
+    });
+
+    it("lists what a stolen region had, and passes the accepted list to the command", async () => {
+      tokens.admin = await harness.createUser("erika", [
+        { Effect: "Allow", Action: "*", Resource: "*" },
+      ]);
+      const page = await harness.open("/incidents?tab=theft", { token: tokens.admin });
+      await button(page, "Show").click();
+      await shown(page, "This region knows of no theft.");
+      await harness.fleet.stop({ kind: "region", region: second }, "at_once");
+      await as("admin").forgetRegion({ region: second, stolen: true });
+
+      await button(page, "Show").click();
+      await box(page, "app/remote").check();
+      await accept(page, "1 accepted by user/erika");
+
+      await screenshot(page, "theft");
+      const { path } = await download(page);
+      const report = await holdfast("admin", `cluster exposed --strict --accept-file ${path}`, 1);
+      assert.ok(column(report, "Checklist", "Name", "State")?.includes("app/remote: accepted"));
     });
   },
   { shape: { regions: [primary, second], nodesPerRegion: 1 } },

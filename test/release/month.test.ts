@@ -308,7 +308,7 @@ describe("a month in a team's life", function () {
     await otto("holdfast doctor", /^ok +orphans/m);
     await adminIn(eu)("holdfast doctor");
     const left = await admin(
-      "holdfast access offboard company:person/pat@example.com --dry-run",
+      "holdfast access offboard company:person/pat@example.com --dry-run -o text",
       /revoked: none[^]*admin\/postgres#password/,
     );
     assert.doesNotMatch(left, /rotation cancel/);

@@ -59,9 +59,9 @@ describe("the incident runbooks", () => {
 
     const alice = await reader("user/alice");
     const offboarded = await follow(first, leaver.slice(0, -1), "printf another > new-value");
-    assert.match(offboarded, /prod\/session-key .* started[^]*prod\/stripe .* none/);
+    assert.match(offboarded, /prod\/stripe@[^]*rotation of prod\/session-key has started/);
     await untilRotated(3);
-    assert.match(await follow(first, leaver.slice(-1)), /Credentials to change: none/);
+    assert.match(await follow(first, leaver.slice(-1)), /^0 open/m);
     assert.equal((await alice.read()).code, 1);
 
     await admin.reinstate({ who: "user/alice" });
@@ -76,7 +76,7 @@ describe("the incident runbooks", () => {
     );
     assert.match(
       await follow(first, credential, `ID=${ci.tokenId}`),
-      /GetSecretValue .*user\/ci[^]*Credentials to change[^]*prod\/stripe/,
+      /GetSecretValue .*user\/ci[^]*# Still in use[^]*prod\/stripe/,
     );
     assert.equal((await ci.read()).code, 1);
 

@@ -170,7 +170,8 @@ describe("server restore --new-keys", () => {
     await link(restored, other);
     await restored.output("printf third | holdfast secret put kept --value-stdin");
     await hasValue(other, "third");
-    assert.doesNotMatch(await restored.output("holdfast cluster exposed"), /kept/);
+    assert.doesNotMatch(await restored.output("holdfast cluster exposed -o text"), /kept/);
+    assert.match(await restored.output("holdfast cluster exposed"), /# Replaced here.*\nkept@/);
     assert.notEqual(restored.read("tls/ca.pem"), removed.read("tls/ca.pem"));
     assert.equal(await responseTo(removed, restored, 7402, preface), "");
     for (const each of [restored, other]) {

@@ -4,9 +4,16 @@ import type { HoldfastClient } from "../../client/client.ts";
 import type { Inquiry, Report } from "../../contract/incidents/inquiry.ts";
 import type { OffboardOptions } from "../../contract/incidents/offboarding.ts";
 import { collect, command, secretArgument } from "../core/command.ts";
-import { reply, showProgress, type Output } from "../core/output.ts";
+import { reply, showProgress, type Output, formatOf } from "../core/output.ts";
 import { pastTime, timeExamples } from "../core/time.ts";
 import { callOffline } from "../local/subprocess.ts";
+import {
+  acceptedBy,
+  checklistOptions,
+  type ChecklistFlags,
+  withChecklist,
+  callsOf,
+} from "./checklist.ts";
 
 const questions = () => import("../../contract/incidents/questions.ts");
 const localOnly = new Option("--local-only", "leave out the linked regions");
@@ -22,7 +29,7 @@ function sinceOption(fallback: string): Option {
   return new Option("--since <time>", description).argParser(pastTime);
 }
 
-interface Options extends OffboardOptions {
+interface Options extends OffboardOptions, ChecklistFlags {
   readonly action?: string;
   readonly archive?: readonly string[];
   readonly failIfAny?: true;
@@ -46,7 +53,7 @@ export const incidentCommands = [
 
   command(
     "access offboard",
-    "end a person's access, and list the credentials that they know",
+    "end a person's access, and print a checklist of what they know",
     "user/alice --dry-run",
     "alice@example.com --rotate",
   )
@@ -54,15 +61,14 @@ export const incidentCommands = [
     .option("--dry-run", "change nothing; also accepts role/NAME")
     .option(
       "--fail-if-any",
-      "exit with 1 if a secret is listed, or a dry run finds access to revoke",
+      "exit with 1 only if a known value is still found here, or a dry run finds access to revoke",
     )
     .option("--rotate", "start the rotation of each listed secret that has one")
+    .addOptions(checklistOptions)
     .option(
-      "--accept <name>",
-      "acknowledge a row or a gap that you have checked; repeatable",
-      collect,
+      "--include-plain",
+      "count the settings that the tag holdfast:plain marks as credentials",
     )
-    .option("--include-plain", "also list the settings that the tag holdfast:plain marks")
     .addOptions([sinceOption("all records"), archive, localOnly])
     .call(
       inquire(async (...args) =>
@@ -122,13 +128,14 @@ function inquire(question: (inquiry: Inquiry, name: string, options: Options) =>
         counted = what;
         progress.update(count);
       },
-      call: (operation, request) => {
-        const method = operation.replace(/^./, (first) => first.toLowerCase());
-        return client[method as Uncapitalize<typeof operation>](request);
-      },
+      call: callsOf(client),
     });
-    const report = await question(inquiry, name, options);
-    return { ...outputOf(report), isFailure: hasFindings(report, options) };
+    const report = await question(inquiry, name, { ...options, accept: await acceptedBy(options) });
+    const output = {
+      ...outputOf(report, formatOf(self) === "text" ? textTitles : {}),
+      isFailure: hasFindings(report, options),
+    };
+    return report.checklist ? withChecklist(output, report.checklist, options) : output;
   };
 }
 
@@ -140,11 +147,17 @@ function hasFindings({ tables }: Report, { failIfAny, failIfStale, dryRun }: Opt
   );
 }
 
-function outputOf({ tables, policy, regions, period, notes, verdict }: Report): Output {
+/** The checklist replaces these tables for people, but scripts split their lines in this format. */
+const textTitles = { Credentials: "Credentials to change", Accepted: "Accepted" };
+
+function outputOf(
+  { tables, policy, regions, period, notes, verdict }: Report,
+  titles: Readonly<Record<string, string>>,
+): Output {
   const problems = verdict.gaps;
   const lists = Object.fromEntries(tables.map(({ name, rows }) => [name, rows]));
   const scope = { Regions: regions, Period: period, Notes: notes, Problems: problems };
-  const drawn = tables.flatMap(({ title, rows, rows: [first] }): Output[] => {
+  const drawn = tables.flatMap(({ name, title = titles[name], rows, rows: [first] }): Output[] => {
     if (title === undefined) return [];
     return first === undefined
       ? [{ text: `${title}: ${problems.length === 0 ? "none" : "not fully checked"}` }]

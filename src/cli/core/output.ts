@@ -39,6 +39,8 @@ export interface Output {
   readonly raw?: Uint8Array | string;
   /** Ends the result. If it is incomplete, the exit code is 1. */
   readonly verdict?: Verdict | undefined;
+  /** Replaces the heading of the verdict. */
+  readonly lastLine?: (gaps: readonly string[]) => string;
   /** The result is printed, and the exit code is 1. */
   readonly isFailure?: boolean;
   /** The failure may be due to a mistyped name, so near matches follow. */
@@ -86,7 +88,10 @@ function withVerdict({ verdict: own, ...output }: Output, command: Command): Out
   const isFailure = output.isFailure === true || verdict.gaps.length > 0;
   const isRows = formatOf(command) === "text" && (output.text ?? output.sections) === undefined;
   if (!isRows && !isStructured(command)) {
-    const last = { text: verdictLines(verdict).map(oneLine).join("\n") };
+    const lines = output.lastLine
+      ? [...verdict.gaps, output.lastLine(verdict.gaps)]
+      : verdictLines(verdict);
+    const last = { text: lines.map(oneLine).join("\n") };
     return { sections: [...(output.sections ?? [output]), last], isFailure };
   }
   for (const gap of verdict.gaps) printWarning(`Incomplete. ${gap}`, command);

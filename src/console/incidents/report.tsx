@@ -1,24 +1,34 @@
 // The result of a question: what it could not cover comes first.
 import Header from "@cloudscape-design/components/header";
-import Pagination from "@cloudscape-design/components/pagination";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Table from "@cloudscape-design/components/table";
 import Textarea from "@cloudscape-design/components/textarea";
-import { useState, type ReactNode } from "react";
+import type { ReactNode } from "react";
 import { csvText } from "../../contract/csv.ts";
 import type { Report, Row } from "../../contract/incidents/inquiry.ts";
 import { CsvButton } from "../ui/csv-button.tsx";
 import { withLocalTimes } from "../ui/time.tsx";
 import { VerdictAlert } from "../ui/verdict.tsx";
+import { usePage } from "./use-page.tsx";
 
-const pageSize = 50;
-
-export function ReportView({ report }: { readonly report: Report }): ReactNode {
-  const { tables, policy, regions, period, notes, verdict } = report;
+export function notesOf({ regions, period, notes, verdict }: Report): readonly string[] {
+  if (regions.length === 0) return notes;
   const times = period ? ` from ${period.From} to ${period.Until}` : "";
+  const covers = verdict.gaps.length === 0 ? "Covers" : "Partly covers";
+  return [`${covers} ${regions.join(", ")}${times}.`, ...notes];
+}
+
+interface Props {
+  readonly report: Report;
+  /** A checklist, which replaces the verdict. */
+  readonly children: ReactNode;
+}
+
+export function ReportView({ report, children }: Props): ReactNode {
+  const { tables, policy, verdict } = report;
   return (
     <SpaceBetween size="l">
-      <VerdictAlert verdict={verdict} notes={[`Covers ${regions.join(", ")}${times}.`, ...notes]} />
+      {children ?? <VerdictAlert verdict={verdict} notes={notesOf(report)} />}
       {policy && (
         <Textarea
           readOnly
@@ -32,7 +42,7 @@ export function ReportView({ report }: { readonly report: Report }): ReactNode {
   );
 }
 
-function lines(texts: readonly string[]): ReactNode {
+export function lines(texts: readonly string[]): ReactNode {
   return texts.map((text, at) => <div key={at}>{withLocalTimes(text)}</div>);
 }
 
@@ -42,7 +52,7 @@ function textsOf(cell: Row[string] | undefined): readonly string[] {
 }
 
 function Rows({ name, title = "", rows }: Report["tables"][number]): ReactNode {
-  const [page, setPage] = useState(1);
+  const [items, pagination] = usePage(rows, 50, title);
   const fields = Object.keys(rows[0] ?? {});
   const csv = (): string =>
     csvText([fields, ...rows.map((row) => fields.map((each) => textsOf(row[each]).join("; ")))]);
@@ -60,7 +70,7 @@ function Rows({ name, title = "", rows }: Report["tables"][number]): ReactNode {
       wrapLines
       header={header}
       ariaLabels={{ tableLabel: title }}
-      items={rows.slice((page - 1) * pageSize, page * pageSize)}
+      items={items}
       columnDefinitions={fields.map((field, at) => ({
         header: field
           .replace(/\B[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)
@@ -68,17 +78,7 @@ function Rows({ name, title = "", rows }: Report["tables"][number]): ReactNode {
         isRowHeader: at === 0,
         cell: (row: Row) => lines(textsOf(row[field])),
       }))}
-      pagination={
-        rows.length > pageSize && (
-          <Pagination
-            currentPageIndex={page}
-            pagesCount={Math.ceil(rows.length / pageSize)}
-            onChange={({ detail }) => {
-              setPage(detail.currentPageIndex);
-            }}
-          />
-        )
-      }
+      pagination={pagination}
     />
   );
 }

@@ -4,27 +4,29 @@ import Checkbox from "@cloudscape-design/components/checkbox";
 import FormField from "@cloudscape-design/components/form-field";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useMutation } from "@tanstack/react-query";
-import { useState, type ReactNode } from "react";
+import { useState, type ReactNode, type SyntheticEvent } from "react";
 import { Inquiry, type Report } from "../../contract/incidents/inquiry.ts";
 import { offboard, type OffboardOptions } from "../../contract/incidents/offboarding.ts";
 import { readers, suggest, whoCan } from "../../contract/incidents/questions.ts";
+import { theft } from "../../contract/incidents/theft.ts";
 import { call } from "../api.ts";
 import { useCan } from "../ui/can.ts";
 import { Dialog } from "../ui/dialog.tsx";
-import { Choice, IncludePlain, TextField } from "../ui/fields.tsx";
+import { Choice, IncludePlain } from "../ui/fields.tsx";
 import { WhoInput } from "../ui/holders.tsx";
 import { SecretInput } from "../ui/name-inputs.tsx";
 import { Actions, Page } from "../ui/page.tsx";
 import { PermittedTabs, type Tab } from "../ui/permitted-tabs.tsx";
 import { useParameter } from "../ui/search.ts";
 import { ErrorAlert, Loading } from "../ui/states.tsx";
+import { ChecklistView } from "./checklist.tsx";
 import { ReportView } from "./report.tsx";
 
 type Work = (inquiry: Inquiry) => Promise<Report>;
 
 interface Question extends Omit<Tab, "content"> {
-  readonly about: "Secret" | "Person or principal";
-  readonly choice: readonly [label: string, options: Record<string, string>, initial: string];
+  readonly about?: "Secret" | "Person or principal";
+  readonly choice?: readonly [label: string, options: Record<string, string>, initial: string];
   readonly run: (
     inquiry: Inquiry,
     name: string,
@@ -69,6 +71,12 @@ const questions: readonly Question[] = [
       offboard(inquiry, who, { ...options, dryRun: true, since: startOf(days) }),
   },
   {
+    id: "theft",
+    label: "Stolen keys",
+    needs: "ListExposures",
+    run: (inquiry, _name, _choice, options) => theft(inquiry, options),
+  },
+  {
     id: "suggest",
     label: "Suggest a policy",
     needs: "TracePermissions",
@@ -87,74 +95,94 @@ export function Screen(): ReactNode {
   );
 }
 
-function Form({ id, about, choice: [label, options, initial], run }: Question): ReactNode {
-  const [typed, setTyped] = useState(useParameter("name")[0]);
-  const [choice, setChoice] = useState(initial);
-  const [includePlain, setIncludePlain] = useState(false);
-  const [accepted, setAccepted] = useState("");
-  const accept = accepted.split(",").flatMap((each) => each.trim() || []);
+/** The last report stays while the next one runs, and if that fails. */
+function useReport() {
+  const [report, setReport] = useState<Report>();
   const [progress, setProgress] = useState("");
-  const report = useMutation({
+  const { mutate, reset, isPending, error } = useMutation({
     networkMode: "always",
-    mutationFn: (work: Work) => {
+    mutationFn: async (work: Work) => {
       setProgress("");
       const onProgress = (count: number, what: string): void => {
         setProgress(`Read ${count.toLocaleString("en-US")} ${what}`);
       };
-      return work(new Inquiry({ call, onProgress }));
+      setReport(await work(new Inquiry({ call, onProgress })));
     },
   });
+  const discard = (): void => {
+    reset();
+    setReport(undefined);
+  };
+  return { report, progress, isPending, error, start: mutate, discard };
+}
+
+function Form({ id, about, choice: offered, run }: Question): ReactNode {
+  const [label, options, initial = ""] = offered ?? [];
+  const [typed, setTyped] = useState(useParameter("name")[0]);
+  const [choice, setChoice] = useState(initial);
+  const [includePlain, setIncludePlain] = useState(false);
+  const [accept, setAccept] = useState<readonly string[]>([]);
+  const { report, progress, isPending, error, start, discard } = useReport();
   const name = typed.trim();
+  const lacksName = about !== undefined && name === "";
   const Input = about === "Secret" ? SecretInput : WhoInput;
   const edit = (value: string): void => {
     // A report must not stay under another name, least of all beside the Offboard button.
-    if (report.isPending) return;
-    report.reset();
+    if (isPending) return;
+    discard();
+    setAccept([]);
     setTyped(value);
+  };
+  const submit = (event?: SyntheticEvent | Event): void => {
+    event?.preventDefault();
+    if (lacksName || isPending) return;
+    start((each) => run(each, name, choice, { includePlain, accept }));
   };
   return (
     <SpaceBetween size="l">
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          if (name !== "" && !report.isPending) {
-            report.mutate((each) => run(each, name, choice, { includePlain, accept }));
-          }
-        }}
-      >
+      <form onSubmit={submit}>
         <SpaceBetween size="s">
-          <FormField label={about}>
-            <Input value={typed} onChange={edit} />
-          </FormField>
-          <FormField label={label}>
-            <Choice options={options} value={choice} onChange={setChoice} />
-          </FormField>
-          {id === "offboard" && <IncludePlain checked={includePlain} onChange={setIncludePlain} />}
-          {id === "offboard" && (
-            <TextField
-              label="Accept"
-              description="The names of rows and gaps that you have checked, separated by commas. The audit log records them."
-              value={accepted}
-              onChange={setAccepted}
-            />
+          {about && (
+            <FormField label={about}>
+              <Input value={typed} onChange={edit} />
+            </FormField>
+          )}
+          {options && (
+            <FormField label={label}>
+              <Choice options={options} value={choice} onChange={setChoice} />
+            </FormField>
+          )}
+          {["offboard", "theft"].includes(id) && (
+            <IncludePlain checked={includePlain} onChange={setIncludePlain} />
           )}
           <Actions>
-            <Button variant="primary" disabled={name === ""} loading={report.isPending}>
+            <Button variant="primary" disabled={lacksName} loading={isPending}>
               {id === "offboard" ? "Preview" : "Show"}
             </Button>
-            {id === "offboard" && report.isSuccess && (
+            {id === "offboard" && report && !isPending && (
               <OffboardButton
                 who={name}
                 options={{ since: startOf(choice), includePlain, accept }}
-                start={report.mutate}
+                start={start}
               />
             )}
           </Actions>
         </SpaceBetween>
       </form>
-      {report.isPending && progress !== "" && <Loading>{progress}</Loading>}
-      {report.error && <ErrorAlert error={report.error} />}
-      {report.data && <ReportView report={report.data} />}
+      {isPending && progress !== "" && <Loading>{progress}</Loading>}
+      {error && <ErrorAlert error={error} />}
+      {report && (
+        <ReportView report={report}>
+          {report.checklist && (
+            <ChecklistView
+              {...{ report, checklist: report.checklist, isPending }}
+              selected={accept}
+              onSelect={setAccept}
+              onAccept={submit}
+            />
+          )}
+        </ReportView>
+      )}
     </SpaceBetween>
   );
 }

@@ -2,6 +2,7 @@
 import Button from "@cloudscape-design/components/button";
 import { useState, type ReactNode } from "react";
 import { notifyError } from "./notifications.tsx";
+import { saveFile } from "./save-file.ts";
 
 interface CsvButtonProps {
   /** Without `.csv`. */
@@ -15,12 +16,7 @@ export function CsvButton({ name, csv }: CsvButtonProps): ReactNode {
     setPending(true);
     try {
       // Excel reads a file as UTF-8 only if it has a byte order mark.
-      const file = new Blob(["\uFEFF", await csv()], { type: "text/csv" });
-      const link = document.createElement("a");
-      link.href = URL.createObjectURL(file);
-      link.download = `${name}.csv`;
-      link.click();
-      URL.revokeObjectURL(link.href);
+      saveFile(`${name}.csv`, new Blob(["\uFEFF", await csv()], { type: "text/csv" }));
     } catch (error) {
       notifyError(error);
     } finally {

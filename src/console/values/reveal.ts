@@ -4,6 +4,7 @@ import { useEffect, useEffectEvent, useState } from "react";
 import { call, type ResponseOf } from "../api.ts";
 import { codeOf, read } from "../ui/calls.ts";
 import { notify } from "../ui/notifications.tsx";
+import { saveFile } from "../ui/save-file.ts";
 
 export interface Value {
   readonly versionId?: string | undefined;
@@ -72,11 +73,7 @@ export async function copyValue(
     notify(`Copied the value of ${name}.`);
     return;
   }
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([new Uint8Array(secretBinary ?? [])]));
-  link.download = name.slice(name.lastIndexOf("/") + 1);
-  link.click();
-  URL.revokeObjectURL(link.href);
+  saveFile(name.slice(name.lastIndexOf("/") + 1), new Blob([new Uint8Array(secretBinary ?? [])]));
 }
 
 export const currentLabel = "AWSCURRENT";

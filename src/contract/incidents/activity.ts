@@ -27,13 +27,18 @@ export const exposedStates = {
   copy: "a credential that they saw in another secret",
   pending: "the pending value",
   previous: "the previous login, whose user may still work",
+  token: "a Holdfast token that still works",
+  proposal: "the value of a pending proposal",
   unverified: "changed, not verified",
   unknown: "a version that is lost or cannot be decrypted, and may be in use",
   denied: "a version that you may not check without DescribeSecret",
   plain: "a setting that is marked as plain",
 } as const;
 
-export type VersionState = Exclude<keyof typeof exposedStates, "copy"> | "replaced" | "absent";
+export type VersionState =
+  | Exclude<keyof typeof exposedStates, "copy" | "token" | "proposal">
+  | "replaced"
+  | "absent";
 
 /** Bounds a client's memory. */
 export const maxActivities = 200_000;

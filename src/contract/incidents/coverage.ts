@@ -76,7 +76,7 @@ export class Coverage {
       const gap = `${describeGap(each)}.`;
       if (acceptance === undefined) return `${gap} ${remedy}, or choose a later period.`;
       const name = nodeId === "" ? region : `${region}:${nodeId}`;
-      return acceptance.takes(name, gap) ? [] : `${gap} ${remedy}, or use --accept ${name}.`;
+      return acceptance.takesGap(name, gap) ? [] : `${gap} ${remedy}, or use --accept ${name}.`;
     });
     return [...new Set(lines)];
   }

@@ -52,3 +52,5 @@ export function someOf(names: Iterable<string>): string {
   const all = [...new Set(names)].sort();
   return all.slice(0, 20).join(", ") + (all.length > 20 ? ` and ${all.length - 20} more` : "");
 }
+
+export const unverified = "changed, not verified";

@@ -14,6 +14,7 @@ import {
 import type { Acceptance } from "./acceptance.ts";
 import { Coverage } from "./coverage.ts";
 import { pagesOf } from "../pages.ts";
+import type { Checklist } from "./checklist.ts";
 
 type Method<Name extends PublicOperationName> = OperationMethods[Uncapitalize<Name>];
 type Request<Name extends PublicOperationName> = NonNullable<Parameters<Method<Name>>[0]>;
@@ -43,6 +44,7 @@ export interface Report {
   readonly notes: readonly string[];
   /** Its gaps are what was not checked or not done. */
   readonly verdict: Verdict;
+  readonly checklist?: Checklist;
 }
 
 export interface RegionActivity extends Activity {
@@ -58,6 +60,8 @@ export function pause(ms: number): Promise<void> {
 export class Inquiry {
   readonly notes = new Set<string>();
   readonly problems = new Set<string>();
+  /** The linked regions that `localOnly` leaves out. */
+  leftOut: readonly string[] = [];
   readonly #options: InquiryOptions;
   /** The nearest first. Empty until it has responded. */
   #regions: readonly string[] = [];
@@ -145,7 +149,7 @@ export class Inquiry {
 
   report(tables: Report["tables"], findings: number, acceptance?: Acceptance): Report {
     const gaps = [...this.problems, ...this.#coverage.gaps(acceptance)];
-    const accepted = { name: "Accepted", title: "Accepted", rows: acceptance?.rows ?? [] };
+    const accepted = { name: "Accepted", rows: acceptance?.rows ?? [] };
     return {
       tables: acceptance?.names ? [...tables, accepted] : tables,
       regions: this.#regions.filter((each) => !this.#unreachable.has(each)),
@@ -160,7 +164,10 @@ export class Inquiry {
     if (region === "" || region === this.nearest) {
       const response = await call(operation, request as never);
       const { regions = [] } = response as { readonly regions?: readonly string[] };
-      if (this.nearest === "") this.#regions = localOnly ? regions.slice(0, 1) : regions;
+      // The `regions` of ListRegions are links, not names.
+      if (operation === "ListRegions" || this.nearest !== "") return response;
+      this.#regions = localOnly ? regions.slice(0, 1) : regions;
+      this.leftOut = regions.slice(this.#regions.length);
       return response;
     }
     const send = (relayed: object) =>

@@ -1,8 +1,8 @@
 // Finds the secrets that still hold something which a person has seen. Every region is checked,
 // because a secret may have moved, a replica may be behind, and a copy may be anywhere.
-import type { ComparedVersion, ValuePart } from "../../generated/public-contract.ts";
+import type { ComparedVersion, ValuePart, SecretCopy } from "../../generated/public-contract.ts";
 import { pagesOf } from "../pages.ts";
-import type { Acceptance } from "./acceptance.ts";
+import { type Acceptance, copySearch } from "./acceptance.ts";
 import { exposedStates, proposalSightings, valueReads, valueWrites } from "./activity.ts";
 import { someOf } from "./credentials.ts";
 import { batchesOf, type Inquiry, type RegionActivity } from "./inquiry.ts";
@@ -24,12 +24,21 @@ export interface Exposure {
   readonly secret: Pick<
     ComparedVersion,
     "primaryRegion" | "hasRotation" | "isDeleted" | "hasAlternatingUsers" | "hasAutoMark"
-  >;
+  > &
+    Pick<SecretCopy, "versionId" | "environment">;
   readonly seen: Sighting;
   readonly parts: readonly ValuePart[];
 }
 
+export type Compared = ComparedVersion & { readonly region: string };
+
 export interface KnownValues {
+  /** Each region's result for each version that they have seen. */
+  readonly compared: ReadonlyMap<Sighting, readonly Compared[]>;
+  /** What the search for copies has found. */
+  readonly copies: readonly Exposure[];
+  /** The secrets of which they saw a version that no region can open. */
+  readonly gone: ReadonlySet<string>;
   /** By name. */
   readonly exposures: readonly Exposure[];
   /** By digest: where that part was last seen. */
@@ -53,8 +62,11 @@ export async function knownValues(
   );
   await search.compare(activities.flatMap((each) => sightingIn(each, applied)));
   await search.findCopies();
-  const { exposures, sources, rotated } = search;
+  const { exposures, sources, rotated, compared, copies, unopened } = search;
   return {
+    compared,
+    copies,
+    gone: unopened.gone,
     exposures: [...exposures.keys()].sort().flatMap((key) => exposures.get(key) ?? []),
     sources,
     rotated,
@@ -71,9 +83,21 @@ function sightingIn(
   return [{ name, versionId: id, how, isProposed, at: rest.lastDate, region: rest.region }];
 }
 
+/** Call it after the checklist is made, because the lines that close a row also accept its gap. */
+export function noteGone({ problems }: Inquiry, known: KnownValues, acceptance: Acceptance): void {
+  const gone = acceptance.remaining(known.gone, "a version that is gone");
+  if (gone.length > 0) {
+    problems.add(
+      `They saw a version that is gone or cannot be decrypted, so its value may still be in use: ${someOf(gone)}. If it is replaced or was no credential, use --accept with its name or folder.`,
+    );
+  }
+}
+
 class Search {
   readonly exposures = new Map<string, Exposure>();
   readonly sources = new Map<string, readonly [Sighting, ValuePart]>();
+  readonly compared = new Map<Sighting, Compared[]>();
+  readonly copies: Exposure[] = [];
   readonly rotated = new Map<string, string>();
   readonly #inquiry: Inquiry;
   readonly #acceptance: Acceptance;
@@ -82,7 +106,7 @@ class Search {
   readonly #digests = new Map<string | undefined, Set<string>>();
   /** By digest and name. */
   readonly #seenIn = new Map<string, readonly [Sighting, ValuePart]>();
-  readonly #unopened = { gone: new Set<string>(), closed: new Set<string>() };
+  readonly unopened = { gone: new Set<string>(), closed: new Set<string>() };
 
   constructor(inquiry: Inquiry, acceptance: Acceptance) {
     this.#acceptance = acceptance;
@@ -90,7 +114,8 @@ class Search {
   }
 
   async compare(sightings: readonly Sighting[]): Promise<void> {
-    const results = new Map<Sighting, ComparedVersion[]>(sightings.map((each) => [each, []]));
+    const results = this.compared;
+    for (const each of sightings) results.set(each, []);
     await this.#inquiry.inEachRegion(async (region) => {
       for (const batch of batchesOf(sightings, 100)) {
         const versions = batch.map(({ name, versionId, at }) => ({
@@ -98,11 +123,15 @@ class Search {
           versionId,
           seenDate: at,
         }));
-        const compared = await this.#inquiry.call(region, "CompareVersions", { versions });
+        const compared = await this.#inquiry.call(region, "CompareVersions", {
+          versions,
+          withEvidence: true,
+        });
         this.#keys.set(region, compared.digestKey);
         for (const [at, seen] of batch.entries()) {
           const version = compared.versions[at] ?? { parts: [], references: [] };
-          results.get(seen)?.push(version);
+          results.get(seen)?.push({ ...version, region });
+          this.#noteEvidence(seen, version, region);
           if (!seen.isProposed || !version.isGone) this.#note(seen, version, compared.digestKey);
         }
       }
@@ -110,8 +139,8 @@ class Search {
     const unapplied = new Set<string>();
     for (const [seen, versions] of results) {
       if (versions.some(({ isOpened }) => isOpened)) continue;
-      const gone = seen.isProposed ? unapplied : this.#unopened.gone;
-      (versions.every(({ isGone }) => isGone) ? gone : this.#unopened.closed).add(seen.name);
+      const gone = seen.isProposed ? unapplied : this.unopened.gone;
+      (versions.every(({ isGone }) => isGone) ? gone : this.unopened.closed).add(seen.name);
     }
     if (unapplied.size === 0) return;
     this.#inquiry.notes.add(
@@ -133,6 +162,23 @@ class Search {
     this.#add({ name: seen.name, state, secret: version, seen, parts: [] });
   }
 
+  #noteEvidence(
+    seen: Sighting,
+    { evidence, primaryRegion }: ComparedVersion,
+    region: string,
+  ): void {
+    if (!evidence?.hasWorkingToken && !evidence?.isProposed) return;
+    // A rotation of the secret would end neither.
+    const secret = { primaryRegion: primaryRegion ?? region };
+    this.#add({
+      name: seen.name,
+      state: evidence.isProposed ? "proposal" : "token",
+      secret,
+      seen,
+      parts: [],
+    });
+  }
+
   #add(exposure: Exposure): void {
     const rank = ({ state }: Exposure): number => urgency.indexOf(state);
     if (rank(exposure) < 0) return;
@@ -151,19 +197,12 @@ class Search {
   }
 
   async findCopies(): Promise<void> {
-    const { problems } = this.#inquiry;
-    const gone = this.#acceptance.remaining(this.#unopened.gone, "a version that is gone");
-    const closed = this.#acceptance.remaining(this.#unopened.closed, "not searched for copies");
-    if (gone.length > 0) {
-      problems.add(
-        `They saw a version that is gone or cannot be decrypted, so its value may still be in use: ${someOf(gone)}. If it is replaced or was no credential, use --accept with its name or folder.`,
-      );
-    }
+    const closed = this.#acceptance.remaining(this.unopened.closed, "not searched for copies");
     if (closed.length > 0) {
-      problems.add(`Copies were not searched, because you may not read ${someOf(closed)}.`);
+      this.#noteUnsearched(`Copies were not searched, because you may not read ${someOf(closed)}.`);
     }
     if (new Set(this.#keys.values()).size > 1) {
-      problems.add(
+      this.#noteUnsearched(
         "Copies between regions were not searched, because they have no common key. Upgrade them, or try again.",
       );
     }
@@ -174,6 +213,14 @@ class Search {
         await this.#searchIn(region, { digestKey, digests });
       }
     });
+  }
+
+  #noteUnsearched(gap: string): void {
+    if (this.#acceptance.takesGap(copySearch, gap)) return;
+    this.#inquiry.problems.add(gap);
+    this.#inquiry.notes.add(
+      `If you have checked for copies in another way, use --accept ${copySearch}.`,
+    );
   }
 
   async #searchIn(
@@ -187,9 +234,11 @@ class Search {
     );
     for await (const page of pages) {
       inquiry.advance("secrets", page.scanned ?? 0);
-      undecryptable.push(...this.#acceptance.remaining(page.undecryptable, "cannot be decrypted"));
+      undecryptable.push(
+        ...this.#acceptance.remainingGaps(page.undecryptable, "cannot be decrypted"),
+      );
       if (page.isPartial === true) {
-        inquiry.problems.add("Copies were not searched in the secrets that you may not read.");
+        this.#noteUnsearched("Copies were not searched in the secrets that you may not read.");
       }
       for (const { name = "", parts: all, ...secret } of page.copies) {
         const sensitive = all.filter(({ isPlain }) => isPlain !== true);
@@ -198,11 +247,14 @@ class Search {
         const [seen] = this.sources.get(parts.at(-1)?.digest ?? "") ?? [];
         const held = secret.isPrevious ? "previous" : seen?.name === name ? "partial" : "copy";
         const state = sensitive.length === 0 ? "plain" : held;
-        if (seen !== undefined) this.#add({ name, state, secret, seen, parts });
+        if (seen === undefined) continue;
+        const copy = { name, state, secret, seen, parts } as const;
+        this.#add(copy);
+        this.copies.push(copy);
       }
     }
     if (undecryptable.length === 0) return;
-    inquiry.problems.add(
+    this.#noteUnsearched(
       `${region}: These cannot be decrypted, and may hold a copy: ${someOf(undecryptable)}.`,
     );
   }

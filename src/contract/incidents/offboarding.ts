@@ -1,23 +1,17 @@
 // Offboards a person in every region. Access ends first, so the audit logs that are read afterwards
 // have every value that they saw.
-import type { Holding, LeftRotation } from "../../generated/public-contract.ts";
 import { leftOutNote } from "../sensitive.ts";
-import { Acceptance, unrecordedAcceptance } from "./acceptance.ts";
+import { Acceptance, acceptedPerCall } from "./acceptance.ts";
 import { exposedStates } from "./activity.ts";
-import {
-  pause,
-  type Inquiry,
-  type RegionActivity,
-  type Report,
-  type Response,
-  type Row,
-} from "./inquiry.ts";
+import type { Inquiry, RegionActivity, Report, Row } from "./inquiry.ts";
 import { isoTime } from "./coverage.ts";
 import { byCredential, placesIn, someOf, type Credential } from "./credentials.ts";
-import { knownValues, type Exposure, type KnownValues } from "./known-values.ts";
-import { creations, type Configured } from "./creations.ts";
+import { knownValues, type Exposure, type KnownValues, noteGone } from "./known-values.ts";
+import { creations } from "./creations.ts";
 import { rotateExposed } from "./rotate-exposed.ts";
-import { quotedCommand } from "../commands/remedy.ts";
+import { noFindings, recordAcceptances, revoke, type Findings } from "./revoke-leaver.ts";
+import { type ChecklistRow, isOpen, rowsOf, type Checklist, type KnownItem } from "./checklist.ts";
+import { leaverItems } from "./leaver-items.ts";
 
 export interface OffboardOptions {
   readonly dryRun?: boolean | undefined;
@@ -25,24 +19,6 @@ export interface OffboardOptions {
   readonly since?: number | undefined;
   readonly accept?: readonly string[] | undefined;
   readonly includePlain?: boolean | undefined;
-}
-
-/** How long a follower may take to receive the revocations, before it makes them itself. */
-const replication = { attempts: 12, intervalMs: 250 };
-
-interface Findings {
-  /** The person's names. More are added while they are being offboarded. */
-  readonly names: Set<string>;
-  readonly revoked: Map<string, Row>;
-  readonly remaining: Map<string, Row>;
-  /** In a dry run: the leased secrets of which they hold a login. */
-  readonly logins: Map<string, Row>;
-  readonly configured: Configured;
-  /** The regions that run a release before 0.6.0. */
-  readonly earlierReleases: Set<string>;
-  isKnown: boolean;
-  isRecorded: boolean;
-  unmatched?: string | undefined;
 }
 
 export async function offboard(
@@ -53,31 +29,36 @@ export async function offboard(
   const { dryRun, since } = options;
   const names = new Set([who]);
   const acceptance = new Acceptance(options.accept);
-  const found: Findings = {
-    names,
-    revoked: new Map(),
-    remaining: new Map(),
-    logins: new Map(),
-    configured: { byRegion: new Map(), partial: new Set(), takenOver: new Set() },
-    earlierReleases: new Set(),
-    isKnown: false,
-    isRecorded: false,
-  };
+  const found = noFindings(names);
   let activities: readonly RegionActivity[] = [];
   for (const name of names) {
-    await revoke(inquiry, found, { who: name, dryRun, accepted: acceptance.names });
+    await revoke(inquiry, found, {
+      who: name,
+      dryRun,
+      accepted: acceptance.names?.slice(0, acceptedPerCall),
+    });
     const own = await inquiry.activities({ who: name, since, view: "exposure" });
     activities = activities.concat(own);
     if (name !== who || found.isRecorded) continue;
     for (const alias of await formerAliases(inquiry, who, own)) names.add(alias);
   }
   if (!found.isKnown && activities.length === 0) inquiry.problems.add(unknown(who, found, options));
+  await recordAcceptances(inquiry, who, acceptance.names);
   const known = await knownValues(inquiry, activities, acceptance);
+  const left = [
+    ...found.remaining.values(),
+    ...(await creations(inquiry, activities, names, found.configured)),
+  ];
+  const rows = rowsOf(await itemsOf(inquiry, { found, known, left }, options), acceptance);
+  noteGone(inquiry, known, acceptance);
   const exposures: Rotated[] = [];
   for (const exposure of withoutSettings(inquiry, known.exposures, options)) {
     if (isAccepted(acceptance, exposure)) continue;
     const rotation = await rotateExposed(inquiry, exposure, found.configured, options);
     exposures.push({ ...exposure, rotation });
+  }
+  for (const each of unretired(known, rows)) {
+    await rotateExposed(inquiry, each, found.configured, options);
   }
   await doubtEarlierReleases(inquiry, found, known, acceptance);
   const logins = [...found.logins.values()];
@@ -86,21 +67,96 @@ export async function offboard(
     ...byCredential(exposures).map((each) => credentialRow(each, known)),
   ];
   const revoked = [...found.revoked.values()];
-  const remaining = [
-    ...found.remaining.values(),
-    ...(await creations(inquiry, activities, names, found.configured)),
-  ].filter(({ Name, Kind }) => !acceptance.takesFinding(String(Name), String(Kind)));
+  const remaining = left.filter(
+    ({ Name, Kind }) => !acceptance.takesFinding(String(Name), String(Kind)),
+  );
   const tables = [
     { name: "Revoked", title: dryRun ? "Would be revoked" : "Revoked", rows: revoked },
     { name: "Remaining", title: "Created by them, and not removed", rows: remaining },
-    { name: "Credentials", title: "Credentials to change", rows: credentials },
+    { name: "Credentials", rows: credentials },
     { name: "Secrets", rows: [...logins, ...exposures.map(secretRow)] },
   ];
-  return inquiry.report(
-    tables,
-    (dryRun ? revoked.length : 0) + remaining.length + credentials.length,
-    acceptance,
-  );
+  const findings = (dryRun ? revoked.length : 0) + remaining.length + credentials.length;
+  const report = inquiry.report(tables, findings, acceptance);
+  const [{ acceptedBy }, { acceptedGaps, gapLines }] = [found, acceptance];
+  const access = accessOf(who, found, {
+    ...options,
+    regions: report.regions,
+    leftOut: inquiry.leftOut,
+  });
+  return {
+    ...report,
+    checklist: { ...access, rows, acceptedBy, acceptedGaps, gapLines: [...gapLines] },
+  };
+}
+
+function accessOf(
+  who: string,
+  { revoked, mayHaveAccess, isKnown }: Findings,
+  { dryRun, regions, leftOut }: OffboardOptions & Record<"regions" | "leftOut", readonly string[]>,
+): Pick<Checklist, "heading" | "hasAccess"> {
+  if (leftOut.length > 0) {
+    const heading = `The list is incomplete: the access of ${who} in ${leftOut.join(", ")}, and what they saw there, were not checked.`;
+    return { heading, hasAccess: true };
+  }
+  if (dryRun && revoked.size > 0) {
+    return {
+      heading: `The access of ${who} has not ended. This dry run changed nothing.`,
+      hasAccess: true,
+    };
+  }
+  if (mayHaveAccess) {
+    return { heading: `The access of ${who} may not have ended everywhere.`, hasAccess: true };
+  }
+  const where = regions.join(", ");
+  return {
+    heading: isKnown
+      ? `The access of ${who} has ended in ${where}.`
+      : `There is no ${who} in ${where}.`,
+  };
+}
+
+async function itemsOf(
+  inquiry: Inquiry,
+  { found, known, left }: { found: Findings; known: KnownValues; left: readonly Row[] },
+  { includePlain }: OffboardOptions,
+): Promise<readonly KnownItem[]> {
+  const seen = await leaverItems(inquiry, known, {
+    held: new Set([...found.logins.values()].map(({ Name }) => String(Name))),
+    confirmed: new Set(
+      [...found.stuckLeases].flatMap(([region, isStuck]) => (isStuck ? [] : region)),
+    ),
+  });
+  const created = left.map(({ Name, Kind }): KnownItem => ({
+    name: String(Name),
+    versionId: "created",
+    environment: "created by them",
+    state: "in-use",
+    why: `their ${String(Kind)}`,
+  }));
+  const isCounted = ({ state }: KnownItem): boolean => includePlain === true && state === "setting";
+  return [
+    ...seen.map((each): KnownItem => (isCounted(each) ? { ...each, state: "in-use" } : each)),
+    ...created,
+  ];
+}
+
+/** The open logins that look replaced, and that only a further rotation can prove to be retired. */
+function unretired(
+  { compared, exposures }: KnownValues,
+  rows: readonly ChecklistRow[],
+): Exposure[] {
+  const names = new Set(rows.filter(isOpen).map(({ Name }) => Name));
+  for (const { name, secret, state } of exposures) {
+    if (secret.hasRotation && state !== "plain") names.delete(name);
+  }
+  return [...compared].flatMap(([seen, versions]): Exposure[] => {
+    const secret = versions.find(({ evidence }) => evidence?.isRetirable);
+    const { name } = seen;
+    return secret && names.delete(name)
+      ? [{ name, state: "unverified", secret, seen, parts: [] }]
+      : [];
+  });
 }
 
 /** A version that is lost or may not be checked is both a gap and a row. */
@@ -146,114 +202,6 @@ function unknown(who: string, { unmatched }: Findings, { dryRun }: OffboardOptio
     return `No grant, request or audit record names ${who}. Check the spelling.`;
   }
   return dryRun ? unmatched : `${unmatched} The name is blocked, in case they sign in later.`;
-}
-
-async function revoke(
-  inquiry: Inquiry,
-  found: Findings,
-  request: {
-    readonly who: string;
-    readonly dryRun: boolean | undefined;
-    readonly accepted: Acceptance["names"];
-  },
-): Promise<void> {
-  const pending = new Set<string>();
-  const send = async (named: string, more: { readonly withoutSource?: true } = {}) => {
-    const response = await inquiry.call(named, "Offboard", { ...request, ...more });
-    const Region = named || inquiry.nearest;
-    noteFindings(found, Region, response);
-    // An address can pass to another person, so the aliases of an alias are not followed.
-    const [first] = found.names;
-    for (const each of request.who === first ? response.aliases : []) found.names.add(each);
-    const open = request.dryRun ? [] : response.remaining.filter((each) => each.givesAccess);
-    for (const { name, command } of open) {
-      inquiry.problems.add(`They still have access as ${name}. Run: ${command}`);
-    }
-    noteProblems(inquiry, Region, response);
-    if (request.accepted && Region === inquiry.nearest && !response.isAcknowledged) {
-      inquiry.problems.add(unrecordedAcceptance);
-    }
-    if (response.isPending) pending.add(Region);
-    else pending.delete(Region);
-  };
-  await inquiry.inEachRegion(send);
-  await inquiry.inEachRegion(async (region) => {
-    for (let attempt = 0; pending.has(region) && attempt < replication.attempts; attempt += 1) {
-      await pause(replication.intervalMs);
-      await send(region);
-    }
-    if (pending.has(region)) await send(region, { withoutSource: true });
-    if (pending.has(region)) inquiry.problems.add(`${region}: They still have access. Try again.`);
-  });
-  for (const region of request.dryRun ? [] : inquiry.unreachable) {
-    inquiry.problems.add(
-      `${region}: They may keep their access there until it has caught up. Offboard them again when it is back, or if it takes over.`,
-    );
-  }
-}
-
-function noteFindings(found: Findings, Region: string, response: Response<"Offboard">): void {
-  for (const { kind: Kind = "", name: Name = "" } of response.revoked) {
-    const key = `${Kind} ${Name}`;
-    if (!found.revoked.has(key)) found.revoked.set(key, { Kind, Name, Region });
-  }
-  for (const each of response.remaining) noteRemaining(found, Region, each);
-  noteLogins(found, Region, response);
-  noteConfigured(found.configured, Region, response);
-  if (response.hasAllRotations === undefined) found.earlierReleases.add(Region);
-  found.isKnown ||= response.isKnown === true;
-  found.isRecorded ||= response.isRecorded === true;
-  found.unmatched ??= response.unmatched;
-}
-
-function noteConfigured(
-  { byRegion, partial, takenOver }: Configured,
-  region: string,
-  { rotations, hasAllRotations, leasedByOthers }: Response<"Offboard">,
-): void {
-  const listed = byRegion.get(region) ?? new Map<string, LeftRotation>();
-  for (const each of rotations) listed.set(each.name ?? "", each);
-  byRegion.set(region, listed);
-  if (hasAllRotations !== true) partial.add(region);
-  for (const name of leasedByOthers) takenOver.add(`${region} ${name}`);
-}
-
-function noteLogins(
-  { logins }: Findings,
-  Region: string,
-  { leasedSecrets }: Response<"Offboard">,
-): void {
-  const Knows = "a leased login that still works";
-  for (const [at, { name = "", command = "" }] of leasedSecrets.entries()) {
-    // Secrets that the caller may not see all have one name.
-    const repeats = leasedSecrets.slice(0, at).filter((each) => each.name === name).length;
-    logins.set(`${name} ${repeats}`, {
-      Name: name,
-      Region,
-      Knows,
-      How: "read",
-      When: "",
-      Rotation: command,
-    });
-  }
-}
-
-function noteRemaining(
-  { remaining }: Findings,
-  Region: string,
-  { kind: Kind = "", name: Name = "", command: Command = "" }: Holding,
-): void {
-  // Only webhooks differ between regions that share identities.
-  const key = `${Kind === "webhook" ? Region : ""} ${Kind} ${Name}`;
-  if (!remaining.has(key)) remaining.set(key, { Kind, Name, Region, Command });
-}
-
-function noteProblems({ problems }: Inquiry, region: string, response: Response<"Offboard">): void {
-  if (response.isPartial) problems.add("Their webhooks need holdfast:ListWebhooks.");
-  if (!response.hasStuckLeases) return;
-  problems.add(
-    `${region}: A database may still have their login. See ${quotedCommand("lease list")}.`,
-  );
 }
 
 /**

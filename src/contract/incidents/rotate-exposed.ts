@@ -3,6 +3,7 @@ import { quotedCommand } from "../commands/remedy.ts";
 import type { Configured } from "./creations.ts";
 import { codeOf, pause, type Inquiry } from "./inquiry.ts";
 import type { Exposure } from "./known-values.ts";
+import type { SeenVersion } from "../../generated/public-contract.ts";
 
 /** How long the first of two rotations may take. */
 const firstRotation = { attempts: 120, intervalMs: 500 };
@@ -10,7 +11,7 @@ const firstRotation = { attempts: 120, intervalMs: 500 };
 /** Returns the state of the rotation, as the report shows it. */
 export async function rotateExposed(
   inquiry: Inquiry,
-  { name: secretId, secret: version, state }: Exposure,
+  { name: secretId, secret: version, state, seen }: Exposure,
   configured: Configured,
   { rotate, dryRun }: Readonly<Partial<Record<"rotate" | "dryRun", boolean | undefined>>>,
 ): Promise<string> {
@@ -22,6 +23,14 @@ export async function rotateExposed(
   if (!version.hasRotation) return "none";
   if (!rotate || dryRun) return "available";
   const region = version.primaryRegion;
+  if (
+    await hasMoved(inquiry, region, {
+      name: secretId,
+      versionId: version.versionId ?? seen.versionId,
+    })
+  ) {
+    return "failed to start";
+  }
   const isTheirs = configured.byRegion.get(region)?.get(secretId)?.losesAccess === true;
   const obstacle = isTheirs && (await obstacleTo(inquiry, region, secretId, version));
   if (obstacle) {
@@ -37,6 +46,9 @@ export async function rotateExposed(
   };
   try {
     const versionId = await start();
+    inquiry.notes.add(
+      `The rotation of ${secretId} has started. Run the report again when it has ended.`,
+    );
     if (state === "previous") {
       inquiry.notes.add(
         "If a previous login is still listed after a successful rotation, and no program uses its user, disable that user in the database and accept the row.",
@@ -58,6 +70,15 @@ export async function rotateExposed(
     inquiry.fail(`Cannot rotate ${secretId}`, error);
     return "failed to start";
   }
+}
+
+/** A rotation would change the old server only, and lock the programs out of the new one. */
+async function hasMoved(inquiry: Inquiry, region: string, version: SeenVersion): Promise<boolean> {
+  const request = { versions: [version], withEvidence: true };
+  const response = await inquiry.call(region, "CompareVersions", request).catch(() => undefined);
+  const evidence = response?.versions[0]?.evidence;
+  if (evidence?.hasMoved) inquiry.problems.add(`${version.name} was not rotated. ${evidence.why}`);
+  return evidence?.hasMoved === true;
 }
 
 /** Why a rotation that runs as the leaver would fail, and so stand in the way of its takeover. */

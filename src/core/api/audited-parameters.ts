@@ -5,6 +5,7 @@ import type { AuditFields } from "../audit/audit-event.ts";
 import { beginningOf, wellFormed } from "../../base/bytes.ts";
 import { operations, type PublicOperationName } from "../../contract/operations.ts";
 import { withoutTokens } from "../../contract/token-text.ts";
+import { acceptanceLimits } from "../../contract/incidents/acceptance-file.ts";
 
 /** An oversized request is rejected but still recorded, truncated to these limits. */
 const textBytes = 2_048;
@@ -57,7 +58,9 @@ function acceptedNames(names: unknown): unknown {
   if (!Array.isArray(names)) return null;
   return names
     .slice(0, 100)
-    .map((name) => (typeof name === "string" ? beginningOf(fittingText(name), 512) : null));
+    .map((name) =>
+      typeof name === "string" ? beginningOf(fittingText(name), acceptanceLimits.lineLength) : null,
+    );
 }
 
 export function fittingText(text: string): string {

@@ -25,6 +25,8 @@ import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { resourceNamed } from "../../core/services/secrets/find-secret.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { recordsIn } from "../../core/storage/codecs/record-table.ts";
+import { EvidenceReader } from "./version-evidence.ts";
+import { environmentAround } from "../proposals/batch.ts";
 
 type Compared = NonNullable<ResponseOf<"CompareVersions">["versions"]>[number];
 
@@ -50,18 +52,22 @@ export const compareVersions: Handler<"CompareVersions"> = async (call, request)
   const slices = new WorkSlices(call.deps.clock, call.caller.deadlineMs);
   using digester = digesterOf(call.deps);
   const versions: Compared[] = [];
+  const reader = request.withEvidence ? new EvidenceReader(call) : undefined;
   for (const { name, versionId, seenDate = 0 } of request.versions ?? []) {
     if (slices.isOver()) await slices.rest();
     const { secret, resource } = resourceNamed(call.deps, name);
     const isGone = secret?.versions.has(versionId) !== true && !parseLeaseVersion(versionId);
-    if (!mayDescribe(call, resource)) versions.push({ state: "denied" });
-    else if (secret === undefined) versions.push({ state: "absent", isGone });
+    const isAllowed = mayDescribe(call, resource);
+    const evidence = isAllowed && reader && { evidence: await reader.of(name, versionId, secret) };
+    if (!isAllowed) versions.push({ state: "denied" });
+    else if (secret === undefined) versions.push({ state: "absent", isGone, ...evidence });
     else {
       const state = stateOfSeen(call, secret, { versionId, seenDate });
       versions.push({
         // An earlier command line takes a state that it does not know for clear.
         ...(state === "unverified" ? { state: "unknown", isUnverified: true } : { state }),
         ...summaryOf(call.deps, secret),
+        ...evidence,
         ...(isGone ? { isGone } : contentOf(call, secret, { versionId, seenDate, digester })),
       });
     }
@@ -143,7 +149,11 @@ export const findCopies: Handler<"FindCopies"> = async (call, request) => {
       const other = otherLoginParts(call.deps, secret, value, mayRead.bind(undefined, call));
       const held = [{ parts: among(value.parts) }, { parts: among(other ?? []), isPrevious: true }];
       for (const each of held.filter(({ parts }) => parts.length > 0)) {
-        copies.push({ name, ...summaryOf(call.deps, secret), ...each });
+        const [versionId, environment] = [
+          secret.labels.get(currentLabel),
+          environmentAround(call, name),
+        ];
+        copies.push({ name, versionId, environment, ...summaryOf(call.deps, secret), ...each });
         found += each.parts.length;
       }
       isPartial ||= other === undefined;

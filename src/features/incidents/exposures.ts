@@ -2,15 +2,19 @@
 // Nothing is stored for an item, so one that returns by a rollback or from a replica is listed too.
 import { optionalTime } from "../../base/ids.ts";
 import { autoMark, markIn } from "../../contract/sensitive.ts";
-import { someOf } from "../../contract/incidents/credentials.ts";
+import { undecryptableGap, unsearchedCopies } from "../../contract/incidents/theft.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
-import { recordsIn, type RecordTable } from "../../core/storage/codecs/record-table.ts";
+import { readRecord, recordsIn, type RecordTable } from "../../core/storage/codecs/record-table.ts";
 import { signOnClients } from "../../core/services/access/sign-on-clients.ts";
 import { requireKeyring, type ServiceDeps } from "../../core/services/deps.ts";
-import type { Handler } from "../../core/services/operation-call.ts";
+import type { AuthorizedCall, Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
-import { isExposedPart, partDigest } from "../../core/services/exposure/exposed-values.ts";
+import {
+  isExposedPart,
+  namesRecordedId,
+  partDigest,
+} from "../../core/services/exposure/exposed-values.ts";
 import {
   keyReplacement,
   revealedUntil,
@@ -29,6 +33,8 @@ import { isBootstrapToken } from "../../core/access/principal.ts";
 import { kindOf } from "../../core/services/extensions.ts";
 import { pendingRecordId, unrecordedValues } from "./record-stolen-values.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
+import { displayName } from "../../core/services/access/holder-names.ts";
+import { StolenRows } from "./stolen-rows.ts";
 
 interface Exposure {
   readonly kind: string;
@@ -103,7 +109,7 @@ export const credentialSources: readonly ExposureSource[] = [
   }),
 ];
 
-function secretsByOrder(isReadable: Examined["isReadable"]): ExposureSource {
+function secretsByOrder(isReadable: Examined["isReadable"], rows?: StolenRows): ExposureSource {
   return async (deps, at, after) => {
     const range = {
       direction: "ascending",
@@ -121,7 +127,7 @@ function secretsByOrder(isReadable: Examined["isReadable"]): ExposureSource {
         return;
       }
     }
-    const examined = { names: inTime(), isReadable, comparison: "parts and runs" } as const;
+    const examined = { names: inTime(), isReadable, rows, comparison: "parts and runs" } as const;
     const page = await exposedSecrets(deps, at, examined);
     return { ...page, next: last?.order.toString() };
   };
@@ -132,35 +138,41 @@ interface Examined {
   /** Only such a secret is compared with other secrets. */
   readonly isReadable: (secret: SecretRecord, versionId?: string) => boolean;
   readonly comparison: Comparison;
+  readonly rows?: StolenRows | undefined;
 }
 
 export async function exposedSecrets(
   deps: ServiceDeps,
   at: number,
-  { names, isReadable, comparison }: Examined,
+  { names, isReadable, comparison, rows }: Examined,
 ): Promise<Omit<ExposurePage, "next">> {
   const slices = new WorkSlices(deps.clock, Infinity);
   const [exposures, undecryptable] = [[] as Exposure[], [] as string[]];
   let isPartial = false;
+  const examine = async (secret: SecretRecord): Promise<Exposure | undefined> => {
+    const { name } = secret;
+    // A secret that the stolen region never had is exposed only if it reuses a stolen value.
+    const isRevealed = wasRevealed(deps.group.view, secret);
+    const produced = isRevealed ? kindOf(deps, secret)?.exposureOf(secret) : undefined;
+    if (produced !== undefined) return { kind: produced, name };
+    if (!hasStoredValue(secret)) return undefined;
+    const value = valueOf(deps, secret, secret.labels.get(currentLabel));
+    if (value === undefined) {
+      undecryptable.push(name);
+      return { kind: "secret", name };
+    }
+    const reach = { at: isRevealed ? at : never, isReadable, comparison };
+    const exposure = await exposureOf(deps, secret, value, reach);
+    isPartial ||= exposure?.kind !== "secret" && !isReadable(secret);
+    return exposure;
+  };
   for (const { name } of names) {
     if (slices.isOver()) await slices.rest();
     const secret = deps.group.view.secret(name, "once");
     if (secret === undefined) continue;
-    // A secret that the stolen region never had is exposed only if it reuses a stolen value.
-    const isRevealed = wasRevealed(deps.group.view, secret);
-    const produced = isRevealed ? kindOf(deps, secret)?.exposureOf(secret) : undefined;
-    if (produced !== undefined) exposures.push({ kind: produced, name });
-    if (produced !== undefined || !hasStoredValue(secret)) continue;
-    const value = valueOf(deps, secret, secret.labels.get(currentLabel));
-    if (value === undefined) {
-      undecryptable.push(name);
-      exposures.push({ kind: "secret", name });
-      continue;
-    }
-    const reach = { at: isRevealed ? at : never, isReadable, comparison };
-    const exposure = await exposureOf(deps, secret, value, reach);
+    const exposure = await examine(secret);
     if (exposure !== undefined) exposures.push(exposure);
-    isPartial ||= exposure?.kind !== "secret" && !isReadable(secret);
+    await rows?.add(secret, exposure);
   }
   return { exposures, undecryptable, isPartial };
 }
@@ -226,28 +238,55 @@ export const listExposures: Handler<"ListExposures"> = async (call, request) => 
     gap,
     ...(accepted.length > 0 && { isAcknowledged: true }),
   };
-  if (at === undefined) return response;
-  const secrets = secretsByOrder((secret, versionId) => mayRead(call, secret, versionId));
-  for (const [index, source] of [...credentialSources, secrets].entries()) {
+  if (at === undefined || request.acceptOnly) return response;
+  const rows = request.withRows ? new StolenRows(call, at) : undefined;
+  const pages: ExposurePage[] = [];
+  let nextToken: string | undefined;
+  for (const [index, source] of sourcesFor(call, rows).entries()) {
     if (index < first) continue;
     const page = await source(call.deps, at, index === first ? after : undefined);
     const { exposures, next } = page;
+    pages.push(page);
     response.gap ??= gapOf(page, accepted);
     response.exposures.push(...exposures.filter(({ kind }) => includePlain || kind !== "plain"));
-    if (next !== undefined) {
-      return { ...response, nextToken: sealPosition(call, listing, [index, next]) };
-    }
+    if (next === undefined) continue;
+    nextToken = sealPosition(call, listing, [index, next]);
+    break;
   }
-  return response;
+  const checklist = rows && { ...checklistOf(call, pages, accepted), rows: rows.rows, gap };
+  return { ...response, nextToken, checklist };
 };
+
+function sourcesFor(call: OperationCall, rows: StolenRows | undefined): readonly ExposureSource[] {
+  return [
+    ...credentialSources,
+    secretsByOrder((secret, versionId) => mayRead(call, secret, versionId), rows),
+    async (_deps, _at, after) => ({
+      exposures: [],
+      next: await rows?.addAbsent(after, maxExamined),
+    }),
+  ];
+}
+
+function checklistOf(
+  { deps: { group }, caller }: AuthorizedCall,
+  pages: readonly ExposurePage[],
+  accepted: readonly string[],
+) {
+  const id = namesRecordedId(keyReplacement(group.view)?.at ?? 0);
+  return {
+    undecryptable: pages.flatMap(({ undecryptable = [] }) => undecryptable),
+    isPartial: pages.some(({ isPartial }) => isPartial),
+    hasAllNames: readRecord(group.view, recordTables.exposedValue, id) !== undefined,
+    acceptedBy: accepted.length > 0 ? displayName(caller.principal) : undefined,
+  };
+}
 
 function gapOf(
   { undecryptable: all = [], isPartial }: ExposurePage,
   accepted: readonly string[],
 ): string | undefined {
   const undecryptable = all.filter((name) => !accepted.includes(name));
-  if (undecryptable.length > 0) {
-    return `These cannot be decrypted, so they could not be compared: ${someOf(undecryptable)}.`;
-  }
-  return isPartial ? "Copies were not searched in the secrets that you may not read." : undefined;
+  if (undecryptable.length > 0) return undecryptableGap(undecryptable);
+  return isPartial ? unsearchedCopies : undefined;
 }

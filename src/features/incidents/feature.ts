@@ -12,6 +12,8 @@ import { incidentRequirements } from "./requirements.ts";
 import { exposureChecks } from "./exposure-check.ts";
 import { startRecordingStolenValues } from "./record-stolen-values.ts";
 import { knownCallers } from "./known-callers.ts";
+import { proposals } from "../proposals/feature.ts";
+import { rotation } from "../rotation/feature.ts";
 
 export const incidentHandlers = handlersIn(
   compareVersions,
@@ -24,7 +26,7 @@ export const incidentHandlers = handlersIn(
 
 export const incidents = defineFeature({
   name: "incidents",
-  needs: [grants],
+  needs: [grants, proposals, rotation],
   knownCallers,
   requirements: incidentRequirements,
   start(node: NodeParts) {

@@ -38,6 +38,8 @@ import { decidesHere, resetIdentityCursor } from "../../core/services/regions/id
 import { leftBehind } from "./left-behind.ts";
 import { allRegions, isBehind, parseWho, type Who } from "../../core/services/prediction/who.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
+import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
+import { displayName } from "../../core/services/access/holder-names.ts";
 
 type Holdings = readonly { readonly kind: string; readonly name: string }[];
 
@@ -57,6 +59,8 @@ export const offboard: Handler<"Offboard"> = async (call, request) => {
   const who = parseWho(call, request.who);
   if (!dryRun) requireOther(call, who);
   requireUnambiguous(who);
+  const acknowledged = acknowledge(call, who, request);
+  if (dryRun && request.acceptOnly) return acknowledged;
   const leaver = await findLeaver(call, who);
   const plan = (records: PlannedRecords): Holdings => {
     const local = revokeGrants(records, leaver, regional);
@@ -84,7 +88,7 @@ export const offboard: Handler<"Offboard"> = async (call, request) => {
     ],
     remaining: [...remaining, ...held.flatMap((each) => each.remaining ?? [])],
     isPartial,
-    ...(request.accepted?.length ? { isAcknowledged: true } : {}),
+    ...acknowledged,
     isPending: !dryRun && revokeShared(new PlannedRecords(group.view), leaver).length > 0,
     ...(await identitiesOf(leaver)),
     regions: await allRegions(call),
@@ -159,6 +163,18 @@ function requireOther({ caller }: AuthorizedCall, who: Who): void {
   if (isBehind(who, caller.principal)) {
     throw invalid("who", "not be the caller, who could not finish the offboarding");
   }
+}
+
+function acknowledge(
+  { caller: { principal } }: AuthorizedCall,
+  who: Who,
+  { accepted = [] }: RequestOf<"Offboard">,
+): ResponseOf<"Offboard"> {
+  if (accepted.length === 0) return {};
+  if (isBehind(who, principal)) {
+    throw invalid("accepted", "be empty: nobody accepts their own rows");
+  }
+  return { isAcknowledged: true, acceptedBy: displayName(principal) };
 }
 
 function requireUnambiguous({ person }: Who): void {

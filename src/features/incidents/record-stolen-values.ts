@@ -18,6 +18,7 @@ import { changeRecords } from "../../core/services/change-records.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import {
   exposedValueWrites,
+  namesRecordedId,
   recordedId,
   recordExposed,
 } from "../../core/services/exposure/exposed-values.ts";
@@ -56,6 +57,7 @@ export function startRecordingStolenValues(deps: ServiceJobDeps): BackgroundJob 
       const id = pendingRecordId(group.view);
       if (id === undefined) return Infinity;
       if (!supports(group.view, "followUps")) return maxIntervalMs;
+      const { at = 0, region } = keyReplacement(group.view) ?? {};
       const secrets =
         left?.id === id
           ? [...left.names].flatMap((name) => group.view.secret(name) ?? [])
@@ -71,6 +73,8 @@ export function startRecordingStolenValues(deps: ServiceJobDeps): BackgroundJob 
       if (names.size > 0) return retryMs;
       await changeRecords(jobCall(deps), (records) => {
         records.put(table, id, {});
+        // Since a restore by an earlier release, secrets may have been deleted without a record.
+        if (region !== undefined) records.put(table, namesRecordedId(at), {});
       });
       return Infinity;
     },

@@ -64,11 +64,13 @@ describe("a leaver who knows the password of an alternating user", () => {
     const logIn = (user: string) => server.as({ ...loginOf(user), dbname: "postgres" }, "SELECT 1");
     for (const user of users) await logIn(user);
 
-    const report = await node.holdfast("access offboard user/lee --rotate");
+    const report = await node.holdfast("access offboard user/lee --rotate -o text");
 
     assert.match(report, /rotated#password \(the previous login[^]*waiting#password/);
     await until("the preview is clear", async () =>
-      (await node.holdfast("access offboard user/lee --dry-run")).includes("Verdict: clear"),
+      (await node.holdfast("access offboard user/lee --dry-run -o yaml")).includes(
+        "Verdict: clear",
+      ),
     );
     for (const user of users) await assert.rejects(logIn(user), /password/);
   });
@@ -105,7 +107,10 @@ describe("a leaver who knows the password of an alternating user", () => {
     assert.doesNotMatch(await node.says(0, "access offboard user/pat --rotate"), /cancel|take it/);
     await settled("db/shop");
     await assert.rejects(server.as({ ...known, dbname: "postgres" }, "SELECT 1"), /password/);
-    assert.match(await node.holdfast("access offboard user/pat --dry-run"), /Verdict: clear/);
+    assert.match(
+      await node.holdfast("access offboard user/pat --dry-run -o yaml"),
+      /Verdict: clear/,
+    );
 
     // After a switch to a single user, nothing changes the other user's password.
     const sam = await node.holder("sam");
@@ -155,11 +160,11 @@ describe("a leaver who configured a rotation in another region", () => {
     }
     await server.admin("ALTER USER locked NOLOGIN");
 
-    const report = await near.says(1, "access offboard user/pat --rotate");
+    const report = await near.says(1, "access offboard user/pat --rotate -o text");
 
     assert.deepEqual(report.match(/\S+ was not rotated/g), ["db/locked was not rotated"], report);
     assert.match(report, /was not rotated.*not permitted to log in/);
-    assert.match(report, /db\/sound.* started/);
+    assert.match(report, /db\/sound.*\tstarted/);
     assert.match(report, /In eu-west-1, check its value, and take it over/);
   });
 });
@@ -195,14 +200,14 @@ describe("a leaver who configured the rotation of a Redis user", () => {
     await takeOver(node, report, "db/weak");
     await Promise.all(["db/strong", "db/weak"].map(settled));
     assert.match(
-      await node.says(0, "access offboard user/kim --rotate"),
+      await node.says(0, "access offboard user/kim --rotate -o text"),
       /weak#password \(the prev/,
     );
     await settled("db/weak");
     for (const login of known) await assert.rejects(send(login, "PING"), /WRONGPASS/);
     await node.client.deleteSecret({ secretId: "db/strong" });
     assert.match(
-      await node.says(0, "access offboard user/kim --dry-run"),
+      await node.says(0, "access offboard user/kim --dry-run -o text"),
       /secret restore db\/strong[^]*Credentials to change: none/,
     );
 
@@ -219,7 +224,10 @@ describe("a leaver who configured the rotation of a Redis user", () => {
     assert.match(await node.says(0, "access offboard user/max --rotate"), /the previous login/);
     await settled("db/weak");
     await assert.rejects(send(older, "PING"), /WRONGPASS/);
-    assert.match(await node.says(0, "access offboard user/max --dry-run"), /Verdict: clear/);
+    assert.match(
+      await node.says(0, "access offboard user/max --dry-run -o yaml"),
+      /Verdict: clear/,
+    );
 
     // A switch to alternating users leaves the first user all of its passwords.
     const lou = await node.holder("lou");
@@ -242,6 +250,9 @@ describe("a leaver who configured the rotation of a Redis user", () => {
     assert.match(await node.says(0, "access offboard user/lou --rotate"), /the previous login/);
     await settled("db/weak");
     await assert.rejects(send({ username, password }, "PING"), /WRONGPASS/);
-    assert.match(await node.says(0, "access offboard user/lou --dry-run"), /Verdict: clear/);
+    assert.match(
+      await node.says(0, "access offboard user/lou --dry-run -o yaml"),
+      /Verdict: clear/,
+    );
   });
 });

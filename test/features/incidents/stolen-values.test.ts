@@ -50,6 +50,12 @@ describe("the survivor of a theft", () => {
 
     await until("the values are recorded", async () => !(await client.listExposures({})).gap);
     assert.deepEqual(secretsIn(await client.listExposures({})), ["reused", "line", "field"]);
+    const flags = "--accept reused --accept line --accept field --strict";
+    await assert.rejects(
+      second.holdfast(`cluster exposed ${flags}`),
+      /^old@stolen-\d+ +# no longer current/m,
+    );
+    assert.ok((await client.listExposures({ withRows: true })).checklist?.hasAllNames);
   });
 
   it("is incomplete while a disabled key hides a stolen value", async () => {

@@ -1,0 +1,86 @@
+// The options and the text that `access offboard` and `cluster exposed` share.
+import { Option } from "commander";
+import type { Output } from "../core/output.ts";
+import { acceptanceLimits, parseAcceptances } from "../../contract/incidents/acceptance-file.ts";
+import {
+  tallyOf,
+  isOpen,
+  type Checklist,
+  groupsOf,
+  isSettled,
+  listOf,
+} from "../../contract/incidents/checklist.ts";
+import { inFile, readText } from "../core/input.ts";
+import { oneLine } from "../../base/terminal.ts";
+import { collect } from "../core/command.ts";
+import type { HoldfastClient } from "../../client/client.ts";
+import type { InquiryOptions } from "../../contract/incidents/inquiry.ts";
+
+export interface ChecklistFlags {
+  readonly accept?: readonly string[] | undefined;
+  readonly acceptFile?: string;
+  readonly strict?: true;
+}
+
+export const checklistOptions = [
+  new Option("--strict", "exit with 1 while a row or a gap is open"),
+  new Option(
+    "--accept <name>",
+    "close a row, a gap, or a folder's replaced rows, which you have checked; repeatable",
+  ).argParser(collect),
+  new Option("--accept-file <file>", "close the rows whose NAME@VERSION lines this file has"),
+];
+
+/** Throws `UsageError`. */
+export async function acceptedBy({
+  accept = [],
+  acceptFile,
+}: ChecklistFlags): Promise<readonly string[]> {
+  if (acceptFile === undefined) return accept;
+  const input = { what: "the acceptances", limitBytes: acceptanceLimits.bytes };
+  const text = await readText(acceptFile, input);
+  return [...accept, ...inFile(acceptFile, input, () => parseAcceptances(text))];
+}
+
+/** With its other lines, the summary fits a terminal of 24 rows. */
+const maxSummarized = 16;
+
+/** Puts the summary and the rows before the sections of a report. */
+export function withChecklist(
+  output: Output,
+  checklist: Checklist,
+  { strict }: ChecklistFlags,
+): Output {
+  const { rows, heading } = checklist;
+  const { gaps = [] } = output.verdict ?? {};
+  const open = groupsOf(rows.filter(isOpen)).map(
+    (each) => `${String(each.rows.length).padStart(5)}  ${each.title}`,
+  );
+  const more = open.splice(maxSummarized).length;
+  const advice =
+    "Revoke each open credential at its issuer. Then add --accept NAME, or copy its lines into a file for --accept-file. Acceptances are audited but not stored, so give them with each run.";
+  const summary = [
+    heading,
+    tallyOf(checklist, gaps),
+    ...open,
+    ...(more > 0 ? [`       Further groups: ${more}`] : []),
+    ...(open.length > 0 ? [advice] : []),
+  ];
+  // Only a line that can be accepted is no comment, so any part of the list is a valid file.
+  const list = listOf(checklist, ({ Lines }) => Lines.length > 0);
+  const text = `${[...summary, ...list].map(oneLine).join("\n")}\n\n`;
+  return {
+    ...output,
+    json: { ...output.json, Checklist: rows, Open: rows.filter(isOpen).length },
+    sections: [{ text }, ...(output.sections ?? [])],
+    lastLine: (all) => tallyOf(checklist, all),
+    isFailure: output.isFailure === true || (strict === true && !isSettled(checklist, gaps)),
+  };
+}
+
+export function callsOf(client: HoldfastClient): InquiryOptions["call"] {
+  return (operation, request) => {
+    const method = operation.replace(/^./, (first) => first.toLowerCase());
+    return client[method as Uncapitalize<typeof operation>](request);
+  };
+}

@@ -1,0 +1,170 @@
+// The checklist of a leaver or a theft. A selected row counts only once the report has run again
+// with its lines, because that run writes the audit record.
+import Alert from "@cloudscape-design/components/alert";
+import Button from "@cloudscape-design/components/button";
+import Checkbox from "@cloudscape-design/components/checkbox";
+import Container from "@cloudscape-design/components/container";
+import FileInput from "@cloudscape-design/components/file-input";
+import SpaceBetween from "@cloudscape-design/components/space-between";
+import { useState, type Dispatch, type ReactNode, type SetStateAction } from "react";
+import { Acceptance } from "../../contract/incidents/acceptance.ts";
+import {
+  groupsOf,
+  isSettled,
+  tallyOf,
+  type Checklist,
+  type ChecklistRow,
+  type RowGroup,
+} from "../../contract/incidents/checklist.ts";
+import type { Report } from "../../contract/incidents/inquiry.ts";
+import { breakable } from "../ui/breakable.tsx";
+import { useCall } from "../ui/calls.ts";
+import { Actions } from "../ui/page.tsx";
+import { saveFile } from "../ui/save-file.ts";
+import { ErrorAlert } from "../ui/states.tsx";
+import { useUnsaved } from "../ui/unsaved.tsx";
+import { acceptancesIn, checklistText } from "./checklist-file.ts";
+import { lines, notesOf } from "./report.tsx";
+import { usePage } from "./use-page.tsx";
+
+interface Props {
+  readonly report: Report;
+  readonly checklist: Checklist;
+  /** The lines that the next run accepts. */
+  readonly selected: readonly string[];
+  readonly isPending: boolean;
+  readonly onSelect: Dispatch<SetStateAction<readonly string[]>>;
+  readonly onAccept: () => void;
+}
+
+function selectionOf({ selected, onSelect }: Props) {
+  const all = new Set(selected);
+  return {
+    has: ({ Lines }: ChecklistRow) => Lines.length > 0 && Lines.every((line) => all.has(line)),
+    add(rows: readonly ChecklistRow[]): void {
+      onSelect((old) => [...new Set([...old, ...rows.flatMap(({ Lines }) => Lines)])]);
+    },
+    remove(rows: readonly ChecklistRow[]): void {
+      const removed = new Set(rows.flatMap(({ Lines }) => Lines));
+      onSelect((old) => old.filter((line) => !removed.has(line)));
+    },
+  };
+}
+
+function groupsWithGaps({ rows, gapLines, acceptedGaps }: Checklist): readonly RowGroup[] {
+  const gap = (State: ChecklistRow["State"], Name: string, Why: string): ChecklistRow => ({
+    Name,
+    State,
+    Why,
+    Environment: "",
+    Lines: [Name],
+  });
+  const advice = "Accept this gap if you have checked it in another way.";
+  return [
+    { title: "Open gaps", rows: gapLines.map((line) => gap("in-use", line, advice)) },
+    ...groupsOf(rows),
+    {
+      title: "Accepted gaps",
+      rows: acceptedGaps.map(({ Name, What }) => gap("accepted", Name, What)),
+    },
+  ].filter((group) => group.rows.length > 0);
+}
+
+export function ChecklistView(props: Props): ReactNode {
+  const { report, checklist, isPending, onAccept } = props;
+  const { gaps } = report.verdict;
+  const { arn = "an unknown user", person: user = arn } = useCall("WhoAmI", {}).data ?? {};
+  const [loadResult, setLoadResult] = useState<ReactNode>();
+  const selection = selectionOf(props);
+  const groups = groupsWithGaps(checklist);
+  const [visible, pagination] = usePage(groups, 10, "groups");
+  const rows = groups.flatMap((group) => group.rows);
+  const changes = rows.filter((row) => selection.has(row) !== (row.State === "accepted")).length;
+  useUnsaved(changes > 0 ? "unsaved" : "none");
+  const download = (): void => {
+    saveFile("checklist.txt", new Blob([checklistText(report, checklist, user)]));
+  };
+  const load = async (file: File): Promise<void> => {
+    try {
+      const loaded = new Acceptance(await acceptancesIn(file));
+      selection.add(rows.filter(({ Name, Lines, State }) => loaded.closes(Name, Lines, State)));
+      setLoadResult(<Alert header={`Loaded ${file.name}`}>{lines(loaded.notes)}</Alert>);
+    } catch (error) {
+      setLoadResult(
+        <ErrorAlert error={`Cannot load ${file.name}: ${(error as Error).message}.`} />,
+      );
+    }
+  };
+  return (
+    <SpaceBetween size="m">
+      <div role="status" className="wrap">
+        <Alert type={isSettled(checklist, gaps) ? "success" : "warning"} header={checklist.heading}>
+          <strong>{tallyOf(checklist, gaps)}</strong>
+          {lines([...gaps, ...notesOf(report)])}
+        </Alert>
+      </div>
+      <span>
+        Revoke each open credential at its issuer, then select and accept its row. Acceptance is
+        audited but not stored, so download the list to continue later.
+      </span>
+      <Actions>
+        <Button disabled={changes === 0} loading={isPending} onClick={onAccept}>
+          Accept selected
+        </Button>
+        <Button iconName="download" onClick={download}>
+          Download list
+        </Button>
+        <FileInput
+          value={[]}
+          onChange={({ detail: { value } }) => void (value[0] && load(value[0]))}
+        >
+          Load list
+        </FileInput>
+        <span role="status">{changes > 0 && `Changes that do not count yet: ${changes}`}</span>
+      </Actions>
+      {loadResult}
+      {visible.map((group) => (
+        <Group key={group.title} {...group} selection={selection} />
+      ))}
+      {pagination}
+    </SpaceBetween>
+  );
+}
+
+type GroupProps = RowGroup & { readonly selection: ReturnType<typeof selectionOf> };
+
+function Group({ title, rows, selection }: GroupProps): ReactNode {
+  const [visible, pagination] = usePage(rows, 30, title);
+  const box = (own: readonly ChecklistRow[], label: ReactNode, why?: string): ReactNode =>
+    own.every(({ Lines }) => Lines.length === 0) ? (
+      <>
+        {label}
+        {why && `: ${why}`}
+      </>
+    ) : (
+      <Checkbox
+        checked={own.every(selection.has)}
+        indeterminate={own.some(selection.has) && !own.every(selection.has)}
+        description={why}
+        onChange={({ detail }) => {
+          selection[detail.checked ? "add" : "remove"](own);
+        }}
+      >
+        {label}
+      </Checkbox>
+    );
+  return (
+    <div role="group" aria-label={title} className="wrap">
+      <Container
+        header={box(rows, <strong>{`${title} (${rows.length})`}</strong>)}
+        footer={pagination}
+      >
+        <SpaceBetween size="xs">
+          {visible.map((row) => (
+            <div key={row.Name}>{box([row], breakable(row.Name), row.Why)}</div>
+          ))}
+        </SpaceBetween>
+      </Container>
+    </div>
+  );
+}
