@@ -219,7 +219,20 @@ export function parseLinkedDotenv(
   const notes = [...last.values()]
     .filter(({ expandable }) => dialect === undefined && /\$[\w$]/.test(expandable))
     .map(({ key }) => ({ name: key, detail: "its $ stays text" }));
-  return { ...parsed, links, notes: [...parsed.notes, ...notes] };
+  const defaults = dialect === "compose" || dialect === "python" ? defaultsIn(assignments) : [];
+  return { ...parsed, links, notes: [...parsed.notes, ...notes, ...defaults] };
+}
+
+/** Notes each `${NAME:-default}` whose NAME the file's usual reader could get from elsewhere. */
+function* defaultsIn(assignments: readonly Assignment[]): Generator<Note> {
+  const earlier = new Set<string>();
+  for (const { key, expandable } of assignments) {
+    const names = new Set(expandable.replaceAll("$$", "").match(/(?<=\$\{)\w+(?=:?[-+])/g));
+    const unset = firstOf([...names].filter((name) => !earlier.has(name)));
+    const detail = `takes ${unset} as unset, because only earlier lines count, and no stored or inherited variable`;
+    if (unset !== "") yield { name: key, detail };
+    earlier.add(key);
+  }
 }
 
 /**

@@ -6,7 +6,14 @@ import { packageVersion } from "../base/package-folder.ts";
 import { hasColour, printEscaped, styled } from "../base/terminal.ts";
 import { quotedCommand } from "../contract/commands/remedy.ts";
 import { group, isListed, subcommand, type CliCommand } from "./core/command.ts";
-import { exitCodes, mayBeMistyped, reportFailure, reportUsage, UsageError } from "./core/errors.ts";
+import {
+  exitCodes,
+  isCallError,
+  mayBeMistyped,
+  reportFailure,
+  reportUsage,
+  UsageError,
+} from "./core/errors.ts";
 import { formatOf, formats, printWarning } from "./core/output.ts";
 
 type Loader = () => Promise<{ readonly commands: readonly CliCommand[] }>;
@@ -93,6 +100,29 @@ const unlisted: Record<string, Loader> = {
   project: () => import("./commands/project.ts"),
 };
 
+/** These guesses can mean only one command, so they run it. No help lists them. */
+const guesses = new Map([
+  ["ls", "list"],
+  ["whoami", "access whoami"],
+  ["open", "console"],
+  ["proposals", "proposal list"],
+  ["secrets", "list"],
+  ["secrets get", "get"],
+  ["secrets set", "set"],
+]);
+
+function withGuessReplaced(args: readonly string[]): readonly string[] {
+  const flagWithValue = /^(?:-[eo]|--(?:output|profile|endpoint|\w+-file|env|environment))$/;
+  const operands = [...args.keys()].filter(
+    (at) => args[at]?.startsWith("-") === false && !flagWithValue.test(args[at - 1] ?? ""),
+  );
+  const [first, second] = operands;
+  const typed = operands.slice(0, 2).map((at) => args[at]);
+  const meant = guesses.get(typed.join(" "))?.split(" ");
+  if (meant === undefined) return args;
+  return args.flatMap((word, at) => (at === first ? meant : at === second ? [] : word));
+}
+
 /** What a developer does every day, in the order in which they first do it. */
 const daily =
   "login setup import run list get set unset edit diff promote proposal env export secret access console";
@@ -123,7 +153,8 @@ Environment:
 Exit codes: 0 success, 1 rejected or incomplete, 2 usage error, 3 no node reachable`;
 
 /** Runs one command line and returns the exit code. */
-export async function runProgram(args: readonly string[]): Promise<number> {
+export async function runProgram(typed: readonly string[]): Promise<number> {
+  const args = withGuessReplaced(typed);
   if (args[0] === "__complete") {
     await (await completion()).complete(buildProgram);
     return exitCodes.success;
@@ -145,6 +176,10 @@ export async function runProgram(args: readonly string[]): Promise<number> {
     return exitCodes.success;
   } catch (error) {
     if (error instanceof CommanderError) return reportMistake(error, current, args);
+    if (isCallError(error) && ["access_denied", "secret_not_found"].includes(error.code)) {
+      const advice = await (await import("./guesses/names.ts")).unknownEnvironment(current, error);
+      if (advice !== "") return reportFailure(error, current, advice, `${advice} If it exists:`);
+    }
     if (!mayBeMistyped(error)) return reportFailure(error, current);
     const { nearMatches } = await import("./guesses/names.ts");
     return reportFailure(error, current, await nearMatches(current));

@@ -5,9 +5,7 @@ import { runHoldfast } from "./run-holdfast.ts";
 
 const guesses: Readonly<Record<string, string>> = {
   // Doppler and Infisical
-  secrets: '"holdfast list"',
-  "secrets get API_KEY --plain": '"holdfast get VARIABLE"',
-  "secrets set API_KEY=hunter2": '"holdfast set NAME=VALUE"',
+  "secrets get API_KEY --plain": 'For example: "holdfast get ',
   "secrets delete API_KEY": '"holdfast unset VARIABLE"',
   "secrets download --format env": '"holdfast export DESTINATION"',
   "secrets upload .env": '"holdfast import SOURCE"',
@@ -15,7 +13,6 @@ const guesses: Readonly<Record<string, string>> = {
   projects: '"holdfast setup APPLICATION"',
   init: '"holdfast setup APPLICATION"',
   me: '"holdfast access whoami"',
-  open: '"holdfast console"',
   "list --config dev": "Use --environment",
   "list secrets": '"holdfast secret list"',
   environments: '"holdfast env list"',
@@ -29,7 +26,6 @@ const guesses: Readonly<Record<string, string>> = {
   "secrets generate SESSION_KEY": '"holdfast random-password"',
   "secrets copy API_KEY --from dev": '"holdfast promote ',
   "change-requests": '"holdfast proposal list"',
-  proposals: '"holdfast proposal list"',
   "proposal merge abc": '"holdfast proposal approve ID"',
   "proposal cancel abc": '"holdfast proposal withdraw ID"',
   "proposal create": "Add --propose",
@@ -57,7 +53,6 @@ const guesses: Readonly<Record<string, string>> = {
   "item list": '"holdfast secret list"',
   "inject -i app.tpl -o app.conf": 'use --out. For example: "holdfast inject ',
   signin: '"holdfast login"',
-  whoami: '"holdfast access whoami"',
   config: '"holdfast list"',
   "config:set API_KEY=hunter2": '"holdfast set NAME=VALUE"',
   "config:unset API_KEY": '"holdfast unset VARIABLE"',
@@ -72,7 +67,6 @@ const guesses: Readonly<Record<string, string>> = {
   "secret list --prefix prod/":
     'That is an argument here. For example: "holdfast secret list prod/',
   // Ours, in another place or misspelled
-  ls: '"holdfast list"',
   "offboard dana": '"holdfast access offboard PERSON"',
   failover: '"holdfast region failover"',
   "server start --data-dir node": "run the command line that first started it",

@@ -93,6 +93,26 @@ describe("holdfast login with an address", () => {
     assert.deepEqual(stored.profiles[stored.current], other);
   });
 
+  it("does not use the current profile if the project's server is mistyped", async () => {
+    await type(`login ${url()}`, `yes\n${token()}`);
+    const list = (text: string, flags = "") => {
+      writeFileSync(join(home, "holdfast.yaml"), text);
+      return type(`secret list${flags}`);
+    };
+    const head = "version: 3\napplication: a/\n";
+
+    for (const line of ["server: localhost", `server: ${url()}/console/`, `sever: ${url()}`]) {
+      assert.match(
+        (await list(head + line)).stderr,
+        /"server" must be .* without a user or a path/,
+      );
+      assert.equal((await list(head + line, " --profile default")).exitCode, 0);
+    }
+    for (const text of [`${head}server: ${url()}\t# ours`, `${head}# server: a`, "server: a"]) {
+      assert.equal((await list(text)).exitCode, 0, text);
+    }
+  });
+
   it("stores nothing unless the CA is accepted", async () => {
     const { exitCode, stderr } = await type(`login ${url()}`, token());
 

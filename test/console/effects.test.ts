@@ -66,6 +66,24 @@ describeConsole("the effect of a change", (harness) => {
     await assert.rejects(storedValue(harness, "quay/prod/KEY"), /marked for deletion/);
   });
 
+  it("imports a guarded variable with the remedy for run, but asks about a break beside it", async () => {
+    await create("/mole");
+    await storeAll(harness.client, {
+      "/mole/worker/A": "{{holdfast:./DB#a}}",
+      "/mole/prod/DB": '{"a":"1"}',
+    });
+    const page = await harness.open("/secrets?folder=/mole/prod/");
+    await importFile(page, "NODE_OPTIONS=--no-warnings\nPORT=80\nDB=text");
+    await shown(dialogOf(page), "--env 'NODE_OPTIONS=/mole/prod/NODE_OPTIONS'");
+    await shown(dialogOf(page), "would no longer resolve: A");
+    assert.ok(await button(dialogOf(page), "Save 3 changes").isDisabled());
+
+    await button(page, "Leave out /mole/prod/DB").click();
+    await confirm(page, "Save 2 changes");
+
+    assert.equal(await storedValue(harness, "/mole/prod/NODE_OPTIONS"), "--no-warnings");
+  });
+
   it("shows the error of a long review beside its button", async () => {
     await create("pier");
     const page = await harness.open("/secrets?folder=pier/prod/");

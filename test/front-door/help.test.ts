@@ -12,7 +12,7 @@ const { scripts } = JSON.parse(manifest) as Record<"scripts", object>;
 describe("a script of package.json", () => {
   const terminal = new Terminal(packageFolder());
 
-  for (const script of Object.keys(scripts)) {
+  for (const script of new Set(["build", ...Object.keys(scripts)])) {
     it(`answers npm run ${script} -- --help`, async () => {
       assert.match(await terminal.type(`npm run --silent ${script} -- --help`), /^Usage: /m);
     });

@@ -160,7 +160,10 @@ export async function diff(
     const values = await Promise.all([valueOf(left, one), valueOf(right, other)]);
     return side === "changed" ? differences(...values) : [wholeValues(side, ...values)];
   };
-  const found = await forEachSecret(withoutLeased(pairs, self), async (pair) => {
+  // Each folder has its own definition, which `copy` does not replace either.
+  const compared =
+    left.isPrefix && left.name !== right.name ? pairs.filter(hasOrdinarySecret) : pairs;
+  const found = await forEachSecret(withoutLeased(compared, self), async (pair) => {
     const rows = await compare(live(pair.left), live(pair.right)).catch(
       (error: unknown): Difference[] => [{ Difference: "unreadable", Error: readProblem(error) }],
     );
@@ -183,6 +186,10 @@ export async function diff(
     isFailure:
       hasErrors || isPartial || unmatched !== undefined || (exitCode === true && rows.length > 0),
   };
+}
+
+function hasOrdinarySecret({ left, right }: Pair): boolean {
+  return [left, right].some((each) => each !== undefined && !isMarkedAsDefinition(each));
 }
 
 function sideOf(left: unknown, right: unknown): string {

@@ -1,6 +1,6 @@
 // The commands that treat a folder as an environment. `run`, `import`, `export` and `diff` do that
 // too. The work is in ../environment, which loads only when one of them runs.
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import { command } from "../core/command.ts";
 import {
   breakOption,
@@ -10,6 +10,7 @@ import {
   requireReason,
   yesOption,
 } from "../core/input.ts";
+import { expiry } from "../core/time.ts";
 import type { EnvironmentOptions } from "../environment/session.ts";
 import type { SetupOptions } from "../environment/setup.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -27,6 +28,7 @@ export const commands = [
     ),
 
   command("list", "list the variables, their origins and the values of settings", "", "-e prod")
+    .option("--show-values", "print every value as a program would get it, secrets included")
     .addOption(environmentOption)
     .run(async (options: EnvironmentOptions, self: Command) =>
       (await import("../environment/show.ts")).list(options, self),
@@ -44,11 +46,19 @@ export const commands = [
     "set variables, all or none",
     "LOG_LEVEL=debug PORT=3000",
     "-e prod STRIPE_KEY",
+    'SESSION_KEY --generate --note "Signs cookies" --expires 90d',
     '-e prod MAPS_KEY --propose --reason "Maps go live"',
     "cat key.pem | holdfast set SIGNING_KEY",
   )
     .argument("<name=value...>", "a name without = takes its value from a prompt or a pipe")
     .option("--plain", "mark them as settings, which are shown in lists and are not masked")
+    .option("--generate", "give each name without = a random value of 64 hexadecimal digits")
+    .addOptions([
+      new Option("--note <text>", "describe them; an empty note removes it").conflicts("propose"),
+      new Option("--expires <time>", "when to replace them, such as 2030-12-31 or 90d")
+        .argParser(expiry)
+        .conflicts("propose"),
+    ])
     .addOptions([environmentOption, breakOption, ...proposeOptions, ...planOptions])
     .hook("preAction", requireReason)
     .details(

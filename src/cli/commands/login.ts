@@ -17,6 +17,7 @@ import {
   settingsOf,
   type Settings,
 } from "../core/connection.ts";
+import { attempt } from "../core/attempt.ts";
 import { UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import {
@@ -174,9 +175,10 @@ function destinationOf(
 
 /** It never replaces a login to another server. */
 function projectDestination(self: Command): Destination | undefined {
-  const [url, named, profiles] = [projectServer(self), namedProfile(self), readProfiles()];
+  const [named, profiles] = [namedProfile(self), readProfiles()];
   const { current, byName } = profiles;
-  if (url === undefined || byName.has(named ?? "")) return undefined;
+  const url = byName.has(named ?? "") ? undefined : projectServer(self);
+  if (url === undefined) return undefined;
   const stem =
     byName.size === 0
       ? "default"
@@ -273,7 +275,7 @@ async function login(url: string | undefined, typed: LoginOptions, self: Command
     `Logged in to ${profile.endpoint} as ${principal ?? "an unknown principal"}.`,
     `Saved as the profile "${name}" in ${profilesPath()}.`,
   ];
-  if (nowCurrent !== name && projectLogin(self)?.name !== name) {
+  if (nowCurrent !== name && attempt(() => projectLogin(self))?.name !== name) {
     lines.push(`To use it, add --profile ${name} or run ${quotedCommand("profile use", name)}.`);
   }
   return { json: viewOf(name, stored, nowCurrent), text: lines.join("\n") };

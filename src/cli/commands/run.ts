@@ -64,6 +64,11 @@ export const commands = [
         "how to read lines of a .env file on which readers differ",
       ).choices(dialects),
     )
+    .option(
+      "--file <name>",
+      "put this variable's value in a temporary file, and its path in the variable; repeatable",
+      collect,
+    )
     .option("--upcase", "convert the names from --from and --from-prefix to upper case")
     .option("--no-mask", "do not mask values in output that goes to a pipe or a file")
     .option("--offline", "start from the offline copy, without trying the server")

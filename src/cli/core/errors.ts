@@ -134,8 +134,16 @@ export function mayBeMistyped(error: unknown): boolean {
   return error instanceof Error && error.name === "ResolveError";
 }
 
-/** Prints the error and returns the exit code. A bug is rethrown, so that its stack is shown. */
-export function reportFailure(error: unknown, command: Command, advice = ""): number {
+/**
+ * Prints the error and returns the exit code. A bug is rethrown, so that its stack is shown.
+ * In the text of a denial, `headline` takes the place of "Access denied" and of `advice`.
+ */
+export function reportFailure(
+  error: unknown,
+  command: Command,
+  advice = "",
+  headline?: string,
+): number {
   if (error instanceof SilentExit) {
     const isJson = command.optsWithGlobals()["output"] === "json";
     if (advice !== "") {
@@ -165,10 +173,11 @@ export function reportFailure(error: unknown, command: Command, advice = ""): nu
     const what = styled(
       "stderr",
       "red",
-      oneLine(denial ? `Access denied. ${withRemedy(denial.remedy)}` : message),
+      oneLine(denial ? `${headline ?? "Access denied."} ${withRemedy(denial.remedy)}` : message),
     );
     const details = denial ? `\n${oneLine(denial.details)}` : "";
-    void printEscaped("stderr", `${what}${details} ${oneLine(`${failure.Hint}${type}`)}\n`);
+    const { Hint } = denial && headline !== undefined ? plain : failure;
+    void printEscaped("stderr", `${what}${details} ${oneLine(`${Hint}${type}`)}\n`);
   }
   return failure.ExitCode;
 }

@@ -4,12 +4,16 @@ import { dirname, join } from "node:path";
 import type { Command } from "commander";
 import { textIfRegular } from "../../base/followed-file.ts";
 import { readFailure, readTextFile, TextError } from "../../base/text-file.ts";
+import { SettingsError } from "../../client/environment.ts";
 import { UsageError } from "./errors.ts";
 import type { Input } from "./input.ts";
 import { attempt } from "./attempt.ts";
 
 export const projectFileName = "holdfast.yaml";
 export const projectInput = { what: "the project file", limitBytes: 64 * 1024 };
+
+export const nameRule =
+  "must have up to 64 letters, digits and _ . - and start with a letter or digit";
 
 export function isEnvironmentName(text: string): boolean {
   return /^[A-Za-z\d][\w.-]{0,63}$/.test(text);
@@ -50,7 +54,19 @@ export function nearestText(): string | undefined {
 }
 
 const address = String.raw`https://(?:[A-Za-z\d.-]{1,253}|\[[\da-f:]{2,39}\])(?::\d{1,5})?/?`;
-const serverLine = new RegExp(String.raw`^server: +(["']?)(${address})\1(?: +#| *$)`, "m");
+const serverLine = new RegExp(
+  String.raw`^server:[ \t]+(["']?)(${address})\1(?:[ \t]+#|[ \t]*$)`,
+  "m",
+);
+export const serverRule =
+  "must be a line such as server: https://secrets.example.com, unindented, with https:// and without a user or a path";
+
+/** A file that matches all of these is a project file, and tries to name a server. */
+const signsOfServer = [
+  /\bversion["']?\s*:\s*["']?3\b/,
+  /\bapplication["']?\s*:/,
+  /^[^#\n]*(?:\bserver["']?\s*:|:\/\/)/im,
+];
 
 /** Any command may need it, so it has a form that can be found without the YAML parser. */
 export function serverIn(text: string): string | undefined {
@@ -58,7 +74,7 @@ export function serverIn(text: string): string | undefined {
   return URL.canParse(server) ? server : undefined;
 }
 
-/** The origin that the command's project file names as its `server`. It is untrusted. */
+/** The origin of the project file's `server`. It is untrusted. Throws `SettingsError`. */
 export function projectServer(command: Command): string | undefined {
   const { hook, project = hook } = command.opts<{
     hook?: string | true;
@@ -67,5 +83,10 @@ export function projectServer(command: Command): string | undefined {
   if (typeof project === "boolean") return undefined;
   const text = project === undefined ? nearestText() : attempt(() => textIfRegular(project));
   const server = serverIn(text ?? "");
+  if (server === undefined && signsOfServer.every((sign) => sign.test(text ?? ""))) {
+    throw new SettingsError(
+      `Cannot use the project file: "server" ${serverRule}. Correct "${project ?? nearestFile()}", or choose a login with --profile`,
+    );
+  }
   return server && new URL(server).origin;
 }

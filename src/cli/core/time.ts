@@ -35,6 +35,16 @@ export function fixedTime(text: string): string {
   throw new InvalidArgumentError(`Expected a time such as 2027-01-31T12:00:00Z${reason}.`);
 }
 
+/** Parses a date, or a duration from now, into a value for the tag `holdfast:expires-at`. */
+export function expiry(text: string): string {
+  const ahead = durationMs(text);
+  const date = new Date(Number.isNaN(ahead) ? dateMs(text) : Date.now() + ahead);
+  if (date.getUTCFullYear() <= 9999) {
+    return date.toISOString().replace(/\.\d+/, "").replace("T00:00:00Z", "");
+  }
+  throw new InvalidArgumentError("Expected a date such as 2030-12-31, or a duration such as 90d.");
+}
+
 /** A number of seconds, or a duration. */
 export function seconds(text: string): number {
   return countOf(text, 1_000, "seconds, or a duration such as 30m, 12h or 7d");

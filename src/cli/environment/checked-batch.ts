@@ -1,7 +1,6 @@
 // Sends a plan's changes, and has the server check them against the environments that they reach.
 import type { Command } from "commander";
-import type { Plan } from "../../contract/environment/changes.ts";
-import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
+import { withoutGuarded, type Plan } from "../../contract/environment/changes.ts";
 import { applyChanges, splitIntoBatches, type ApplyOptions } from "../core/batches.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { printWarning } from "../core/output.ts";
@@ -35,15 +34,7 @@ export async function prepared(
   const warn = (warning: string): void => {
     printWarning(warning, self);
   };
-  // A guarded variable needs a confirmation, as it does without a definition, and not --force too.
-  const unguarded = changes.filter(({ name, action }) => {
-    const variable = name.slice(home.length);
-    return (
-      action === "delete" ||
-      !isGuardedInEnvironment(variable) ||
-      definition?.allow.includes(variable) !== false
-    );
-  });
+  const unguarded = withoutGuarded({ changes, prefix: home, definition });
   const isForced = force ?? unguarded.length < changes.length;
   if (isForced && !force) {
     const rest = effect && (await effectOf(client, unguarded, check?.lists));

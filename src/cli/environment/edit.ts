@@ -3,8 +3,10 @@ import type { Command } from "commander";
 import { parseDotenv } from "../../base/dotenv.ts";
 import { printErr } from "../../base/terminal.ts";
 import { decodeText, readFailure, TextError } from "../../base/text-file.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { isSameContent, type Wanted } from "../../contract/environment/changes.ts";
-import { renamedFrom, strandedOverrides } from "../../contract/environment/protection.ts";
+import { unless } from "../../contract/environment/defined.ts";
+import { lossIn, renamedFrom, strandedOverrides } from "../../contract/environment/protection.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { CommandFailure, reportFailure, SilentExit, UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
@@ -122,18 +124,26 @@ async function protectRenamed(session: Session, wanted: Map<string, Wanted>): Pr
     const reject = (reason: string): void => {
       requirePossible(session, [{ name, action: "cannot", notes: [reason] }]);
     };
-    const wish = await renamedFrom(session.client, former);
     const existing = session.variables.get(name);
-    const notes = await strandedOverrides(session.client, session.home, former[0]?.name ?? "");
-    if ("reason" in wish) reject(wish.reason);
-    else if (existing?.prefix === session.home) {
-      const { kmsKeyId = existing.secret.kmsKeyId, tags = [] } = wish.protection ?? {};
-      const staysInside = former.every(({ secret }) => secret.name === existing.secret.name);
-      if (!staysInside && (tags.length > 0 || kmsKeyId !== existing.secret.kmsKeyId)) {
-        reject("the renamed value would lose its key or tags there; remove this variable first");
+    const gone = former.find((each) => wanted.get(each.name)?.value === undefined);
+    const notes = gone ? await strandedOverrides(session.client, session.home, gone.name) : [];
+    if (existing?.prefix === session.home) {
+      // If every variable keeps its name, as in a key rollover, the right to write is enough.
+      const loss = await unless(
+        gone ? [] : ["access_denied"],
+        lossIn(session.client, existing, former),
+      );
+      if (loss !== undefined) {
+        reject(
+          `${loss}; to store it anyway, use ${quotedCommand("set", name, { environment: session.environment.name })}`,
+        );
       }
-      wanted.set(name, { ...wanted.get(name), value, notes });
-    } else wanted.set(name, { ...wish, value, notes: [...(wish.notes ?? []), ...notes] });
+      wanted.set(name, { value, notes });
+      continue;
+    }
+    const wish = await renamedFrom(session.client, former);
+    if ("reason" in wish) reject(wish.reason);
+    else wanted.set(name, { ...wish, value, notes: [...(wish.notes ?? []), ...notes] });
   }
 }
 

@@ -242,5 +242,6 @@ export async function exportEnvironment(
     Destination: destination,
   };
   const variables = `${fields.size} variable${fields.size === 1 ? "" : "s"} of ${labelOf(environment)}`;
-  return exportFile(contents, options.file, ends, { ...options, from: name, variables });
+  const isEmpty = session.variables.size === 0;
+  return exportFile(contents, options.file, ends, { ...options, from: name, variables, isEmpty });
 }

@@ -12,7 +12,7 @@ import {
   type FolderSecret,
   type Variable,
 } from "../../contract/environment/variables.ts";
-import { ResolveError } from "../../contract/references.ts";
+import { ResolveError, type Template } from "../../contract/references.ts";
 import { readProblem } from "../changes/read-secrets.ts";
 import { CommandFailure } from "../core/errors.ts";
 import type { ProposeOptions } from "../core/input.ts";
@@ -156,11 +156,11 @@ export class Session implements Disposable {
   }
 
   /** The value, or why there is none. */
-  async outcome(variable: Variable): Promise<Buffer | { readonly reason: string }> {
-    const reason = this.unreadable.get(variable.secret.name);
+  async outcome(source: Variable | Template): Promise<Buffer | { readonly reason: string }> {
+    const reason = "secret" in source ? this.unreadable.get(source.secret.name) : undefined;
     if (reason !== undefined) return { reason };
     try {
-      return await this.resolve(variable);
+      return await ("secret" in source ? this.resolve(source) : this.resolver.render(source));
     } catch (error) {
       return { reason: error instanceof ResolveError ? error.message : readProblem(error) };
     }

@@ -1,9 +1,11 @@
 // `holdfast set` and `unset`.
+import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import { isVariableName } from "../../contract/environment/changes.ts";
 import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
+import { expiryTag } from "../../contract/sensitive.ts";
 import { applyChanges } from "../core/batches.ts";
 import { UsageError } from "../core/errors.ts";
 import { promptForValues, splitAssignment } from "../core/typed-values.ts";
@@ -17,6 +19,9 @@ import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 interface SetOptions extends EnvironmentOptions {
   readonly plain?: true;
+  readonly generate?: true;
+  readonly note?: string;
+  readonly expires?: string;
 }
 
 /** Every round has a winner, so this many concurrent writers all succeed. */
@@ -28,15 +33,19 @@ export async function set(
   self: Command,
 ): Promise<Output> {
   const given = assignments.map(splitAssignment);
-  const prompted = given.filter(([, value]) => value === undefined).map(([name]) => name);
-  requireWellFormed(given, prompted);
+  const bare = given.filter(([, value]) => value === undefined).map(([name]) => name);
+  const prompted = options.generate ? [] : bare;
+  requireWellFormed(given, bare, options);
   for (const [name, value] of given) {
     if (value?.startsWith("@") !== true || !existsSync(value.slice(1))) continue;
     const advice = `For the file's content, run ${quotedCommand("set", name)} with the file on standard input.`;
     printWarning(`The value of ${name} begins with @, and is stored as that text. ${advice}`, self);
   }
   using session = await openEnvironment(await environmentOf(options.environment), "write", self);
-  const values = new Map(given.map(([name, value]) => [name, value ?? crypto.randomUUID()]));
+  // Without --generate, the random value only stands in for the typed one during the rehearsal.
+  const values = new Map(
+    given.map(([name, value]) => [name, value ?? randomBytes(32).toString("hex")]),
+  );
   if (prompted.length > 0) await rehearse(session, values, options, self);
   const typed = await promptForValues(prompted);
   for (const [at, name] of prompted.entries()) {
@@ -69,7 +78,8 @@ async function rehearse(
 /** No message quotes an argument, which may be a value. */
 function requireWellFormed(
   given: readonly (readonly [string, string | undefined])[],
-  prompted: readonly string[],
+  bare: readonly string[],
+  { generate }: SetOptions,
 ): void {
   const names = given.map(([name]) => name);
   const problems = {
@@ -77,10 +87,11 @@ function requireWellFormed(
       names[0]?.includes("/") === true,
     "Expected NAME=VALUE, without spaces around the =; quote a value that has spaces":
       !names.every(isVariableName) ||
-      (names.length > 1 && prompted.some((name) => !/^[A-Z_][A-Z\d_]*$/.test(name))),
+      (names.length > 1 && bare.some((name) => !/^[A-Z_][A-Z\d_]*$/.test(name))),
     "A name is given twice: set each variable once": new Set(names).size < names.length,
     "Only one value can come from a pipe: write the others as NAME=VALUE":
-      prompted.length > 1 && !process.stdin.isTTY,
+      bare.length > 1 && !generate && !process.stdin.isTTY,
+    "--generate needs a name without a value": generate && bare.length === 0,
   };
   const [problem] = Object.entries(problems).find(([, isFound]) => isFound) ?? [];
   if (problem !== undefined) throw new UsageError(problem);
@@ -103,7 +114,12 @@ type Values = ReadonlyMap<string, string | undefined>;
 
 function planOf(session: Session, values: Values, options: SetOptions): Promise<SavablePlan> {
   const isSetting = options.plain === true;
-  const wanted = new Map(Array.from(values, ([name, value]) => [name, { value, isSetting }]));
+  const { note, expires } = options;
+  const tags = expires === undefined ? [] : [{ key: expiryTag, value: expires }];
+  const details = (note ?? expires) === undefined ? undefined : { description: note, tags };
+  const wanted = new Map(
+    Array.from(values, ([name, value]) => [name, { value, isSetting, details }]),
+  );
   return planFor(session, wanted, { ...options, isTyped: () => true });
 }
 

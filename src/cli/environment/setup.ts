@@ -7,7 +7,7 @@ import { readFailure, TextError } from "../../base/text-file.ts";
 import { writeWholeFile } from "../../base/whole-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { defaultOffline } from "../../contract/environment/definition.ts";
+import { defaultOffline, folderRule } from "../../contract/environment/definition.ts";
 import {
   isDevelopment,
   isUsualEnvironment,
@@ -34,6 +34,7 @@ import {
   planDefinitions,
   type Application,
 } from "./conversion.ts";
+import { offerToIgnoreOverrides } from "./gitignore.ts";
 import { definitionsOf, emptyDefinition } from "../../contract/environment/defined.ts";
 import { namesIn } from "../core/list-definitions.ts";
 import { withShares } from "../../contract/environment/shares.ts";
@@ -58,7 +59,9 @@ export async function setup(
   self: Command,
 ): Promise<Output> {
   const prefix = folderNamed(application);
-  if (prefix === undefined) throw new UsageError("Expected an application's folder, such as shop");
+  if (prefix === undefined) {
+    throw new UsageError(`Expected an application's folder, such as shop; ${folderRule}`);
+  }
   const defined = await definitionsOf(client, { prefix }).catch((error: unknown) => {
     const isOlder =
       isCallError(error) && ["unknown_operation", "operation_unimplemented"].includes(error.code);
@@ -67,7 +70,14 @@ export async function setup(
   });
   const found = await environmentsIn({ client, prefix, defined });
   const task = { ...options, client, prefix, defined, found, server: loginAddress(self), self };
-  if (options.force || !lstatSync(projectFileName, { throwIfNoEntry: false })) return fresh(task);
+  const output = await setUpProject(task);
+  if (!options.dryRun) await offerToIgnoreOverrides(self);
+  return output;
+}
+
+async function setUpProject(task: Setup): Promise<Output> {
+  const { prefix, force } = task;
+  if (force || !lstatSync(projectFileName, { throwIfNoEntry: false })) return fresh(task);
   const { project } = (await findProject().catch(() => undefined)) ?? {};
   if (project?.version === 3 && project.application === prefix) return completed(task, project);
   if (project?.version === 2 && foldersOf(project).some((each) => each.startsWith(prefix))) {
@@ -88,7 +98,7 @@ async function environmentsIn({ client, prefix, defined }: Application): Promise
     folders.push(...page.folders, ...page.requestableFolders);
     hasSecrets ||= page.secretList.length > 0;
   }
-  if (folders.length === 0 && hasSecrets && /\/./.test(prefix)) {
+  if (folders.length === 0 && hasSecrets && /.\/./.test(prefix)) {
     const parent = prefix.replace(/\/[^/]*\/$/, "");
     throw new UsageError(
       `${prefix} is an environment: name its application, ${quotedCommand("setup", parent)}`,

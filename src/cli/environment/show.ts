@@ -19,6 +19,18 @@ function overridesOf(environment: Environment): EnvFile {
   return local ?? { file: "", variables: {} };
 }
 
+/** Makes the values that refer to an overridden variable resolve to its override. */
+function applyOverrides(session: Session, { file, variables }: EnvFile): Map<string, Template> {
+  const overrides = new Map<string, Template>();
+  for (const entry of Object.entries(variables)) {
+    const template = inFolder(embedded(entry, `"${file}"`).template, session.home);
+    const variable = session.variables.get(entry[0]);
+    if (variable !== undefined) overrideSources(variable, template, session.resolver);
+    overrides.set(entry[0], template);
+  }
+  return overrides;
+}
+
 export async function get(
   name: string,
   options: EnvironmentOptions,
@@ -29,13 +41,7 @@ export async function get(
   const only = Object.keys(variables).length === 0 && { only: name };
   const needs = { only: name.slice(0, 1_024), overridden: Object.keys(variables) };
   using session = await openEnvironment({ ...environment, ...only, needs }, "read", self);
-  const overrides = new Map<string, Template>();
-  for (const entry of Object.entries(variables)) {
-    const template = inFolder(embedded(entry, `"${file}"`).template, session.home);
-    const variable = session.variables.get(entry[0]);
-    if (variable !== undefined) overrideSources(variable, template, session.resolver);
-    overrides.set(entry[0], template);
-  }
+  const overrides = applyOverrides(session, { file, variables });
   const own = overrides.get(name);
   const Origin = own === undefined ? originOf(session.require(name)) : file;
   // A value that the caller cannot see might cover this one.
@@ -45,6 +51,10 @@ export async function get(
   const value = await (own === undefined
     ? session.resolve(session.require(name))
     : session.resolver.render(own));
+  for (const [used, template] of overrides) {
+    if (!session.resolver.evaluator.usedOverrides.has(template)) continue;
+    printWarning(`This value uses ${used} from "${file}".`, self);
+  }
   const text = textOf(value);
   const content = text === undefined ? { Binary: value.toString("base64") } : { Value: text };
   const ending = process.stdout.isTTY && text?.endsWith("\n") === false ? "\n" : "";
@@ -54,14 +64,19 @@ export async function get(
   };
 }
 
-export async function list(options: EnvironmentOptions, self: Command): Promise<Output> {
+export async function list(
+  options: EnvironmentOptions & { readonly showValues?: true },
+  self: Command,
+): Promise<Output> {
   const environment = await environmentOf(options.environment);
   const local = overridesOf(environment);
   using session = await openEnvironment(environment, "read", self);
   // Someone who proposes changes may be allowed to list only the environment's own folder.
-  const isFailure = session.warnOfGaps(self, session.folders.slice(-1));
-  const settings = [...session.variables.values()].filter(isSetting);
-  await session.read(settings.map(({ name }) => name));
+  const hasGaps = session.warnOfGaps(self, session.folders.slice(-1));
+  const shown = [...session.variables.values()].filter((each) =>
+    options.showValues ? !Object.hasOwn(local.variables, each.name) : isSetting(each),
+  );
+  await session.read(shown.map(({ name }) => name));
   const rows = new Map(
     Array.from(session.variables, ([name, each]) => [name, rowOf(each, session)]),
   );
@@ -81,12 +96,14 @@ export async function list(options: EnvironmentOptions, self: Command): Promise<
     if (isLeased !== true || isDeleted === true) continue;
     printWarning(`The leased secret ${name} gives no variable unless one refers to it.`, self);
   }
+  const problems = options.showValues ? await addValues(rows, session, local) : [];
+  for (const problem of problems) printWarning(problem, self);
   const Variables = [...rows.values()].sort((one, other) => (one.Name < other.Name ? -1 : 1));
   const lines = Variables.map(({ Name, Value, Origin, Note, Hides }) => {
     const notes = [Note, Hides && `hides ${Hides.join(", ")}`].filter(Boolean).join("; ");
     return [
       Name,
-      Value === undefined ? "*****" : shortened(Value),
+      Value === undefined ? "*****" : options.showValues ? Value : shortened(Value),
       notes === "" ? Origin : `${Origin} (${notes})`,
     ];
   });
@@ -94,9 +111,29 @@ export async function list(options: EnvironmentOptions, self: Command): Promise<
   return {
     json: { Environment: environment.name, Variables },
     text: lines.length === 0 ? `${labelOf(environment)} has no variables.` : aligned(lines),
-    isFailure: isFailure || isUnmatched,
+    isFailure: hasGaps || problems.length > 0 || isUnmatched,
     isUnmatched,
   };
+}
+
+/** Puts each resolved value in its row. Returns a message for each one that does not resolve. */
+async function addValues(
+  rows: Map<string, Row>,
+  session: Session,
+  local: EnvFile,
+): Promise<string[]> {
+  const overrides = applyOverrides(session, local);
+  const problems: string[] = [];
+  for (const [name, row] of rows) {
+    const value = await session.outcome(overrides.get(name) ?? session.require(name));
+    if ("reason" in value) {
+      problems.push(`${name}: ${value.reason}`);
+      continue;
+    }
+    const Value = textOf(value);
+    rows.set(name, { ...row, Value, ...(Value === undefined && { Note: "binary" }) });
+  }
+  return problems;
 }
 
 /** Of the secret that holds the variable, or that held it until it was unset. */

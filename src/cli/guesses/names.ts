@@ -3,6 +3,7 @@
 import type { Command } from "commander";
 import { secretNameIn } from "../../base/arn.ts";
 import { closestWord } from "../../base/closest-word.ts";
+import type { HoldfastError } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { knownHolders, namesOfKind } from "../core/bare-names.ts";
@@ -10,6 +11,7 @@ import { allPages, clientOptionsOf, connect } from "../core/connection.ts";
 import { isCallError, isSettingsError } from "../core/errors.ts";
 import { environmentOf, findFolderProject } from "../run/project.ts";
 import { definitionsOf } from "../../contract/environment/defined.ts";
+import { usualEnvironments } from "../../contract/environment/stages.ts";
 import { namesIn } from "../core/list-definitions.ts";
 import { printWarning } from "../core/output.ts";
 import { holderKinds, parametersOf } from "../core/parameters.ts";
@@ -199,9 +201,7 @@ export async function nearMatches(command: Command): Promise<string> {
     .filter(({ kind }) => kind in sources || pathKinds.includes(kind))
     .flatMap(({ kind, values }) => values.slice(0, 5).map((value) => ({ kind, value })));
   if (named.length === 0) return "";
-  try {
-    const options = { ...clientOptionsOf(command), onAnswer: () => undefined };
-    using client = await connect({ ...options, otherRegions: [], deadlineMs: 2_000 });
+  return adviceFrom(command, async (client) => {
     const hints = named.map(async ({ kind, value }) => {
       const near =
         isEnvironmentKind(kind) && !value.includes("/")
@@ -217,6 +217,36 @@ export async function nearMatches(command: Command): Promise<string> {
       return isRight ? "" : `Did you mean ${near}?`;
     });
     return [...new Set(await Promise.all(hints))].filter(Boolean).join(" ");
+  });
+}
+
+/**
+ * Lists the project's environments if the error is about another one. The server does not reveal
+ * whether a denied environment exists, so the names that `setup` creates are presumed to be right.
+ */
+export async function unknownEnvironment(command: Command, error: HoldfastError): Promise<string> {
+  const { project } = (await findFolderProject().catch(() => undefined)) ?? {};
+  if (project?.version !== 3 || command.name() === "create") return "";
+  const typed = parametersOf(command)
+    .flatMap(({ kind, values }) => (isEnvironmentKind(kind) ? values : []))
+    .find((name) => error.message.includes(`${project.application}${name}/`));
+  if (typed === undefined || usualEnvironments.includes(typed)) return "";
+  return adviceFrom(command, async (client) => {
+    const names = [...(await projectEnvironments(client)).keys()];
+    if (names.length === 0 || names.includes(typed)) return "";
+    const near = closestWord(typed, names);
+    return `There is no environment ${typed} among those that you can see: ${names.join(", ")}.${near === undefined ? "" : ` Did you mean ${near}?`}`;
+  });
+}
+
+async function adviceFrom(
+  command: Command,
+  lookUp: (client: HoldfastClient) => Promise<string>,
+): Promise<string> {
+  try {
+    const options = { ...clientOptionsOf(command), onAnswer: () => undefined };
+    using client = await connect({ ...options, otherRegions: [], deadlineMs: 2_000 });
+    return await lookUp(client);
   } catch (error) {
     // The command needs no region.
     if (!isSettingsError(error)) throw error;

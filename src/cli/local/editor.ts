@@ -85,7 +85,7 @@ async function startCleaner(folder: string): Promise<ChildProcess> {
 }
 
 /** In memory where the system offers that, unless TMPDIR says otherwise. */
-function scratchFolder(): string {
+export function scratchFolder(): string {
   const { TMPDIR: chosen = "", XDG_RUNTIME_DIR: runtime = "" } = process.env;
   return chosen === "" ? ([runtime, "/dev/shm"].find(isWritable) ?? tmpdir()) : chosen;
 }

@@ -56,6 +56,8 @@ export interface Sources {
   readonly overrides: readonly EnvFile[];
   /** Literal text, which wins over `overrides`. */
   readonly values: readonly KeyValue[];
+  /** These variables go to files, which can hold any bytes, so they are rendered in base64. */
+  readonly asFiles?: readonly string[];
   readonly warn: (warning: string) => void;
   /** The wrapper's own tokens, under whatever name they were inherited. */
   readonly tokens: readonly string[];
@@ -123,7 +125,7 @@ export async function buildEnvironment(
       .filter((each) => chosen.get(each.name) === each),
     resolver,
   );
-  return render([...chosen.values()], resolver);
+  return render([...chosen.values()], resolver, sources);
 }
 
 function harmless(name: string, reference: Reference): Variable {
@@ -218,19 +220,29 @@ function choose(chosen: Map<string, Variable>, variable: Variable): void {
   chosen.set(name, variable);
 }
 
-async function render(variables: readonly Variable[], resolver: Resolver): Promise<Variables> {
+async function render(
+  variables: readonly Variable[],
+  resolver: Resolver,
+  { asFiles = [] }: Sources,
+): Promise<Variables> {
+  const missing = asFiles.find((name) => !variables.some((each) => each.name === name));
+  if (missing !== undefined) throw new ResolveError(`There is no variable ${missing} for --file`);
   for (const { template } of variables) resolver.prefetch(template);
   const entries: [string, string][] = [];
   let total = 0;
   for (const { name, template, origin } of variables) {
     const value = await resolver.render(template);
+    if (asFiles.includes(name)) {
+      entries.push([name, value.toString("base64")]);
+      continue;
+    }
     const size = Buffer.byteLength(`${name}=`) + value.length;
     total += size;
     const failure = (reason: string): ResolveError =>
       new ResolveError(`Cannot set ${name} from ${origin}: ${reason}`);
     if (!isUtf8(value) || value.includes(0)) {
       const filtered = `--env '${name}={{ holdfast:REFERENCE | base64 }}'`;
-      throw failure(`the value is binary. Use ${filtered}, or a file`);
+      throw failure(`the value is binary. Use ${filtered}, or a file with --file ${name}`);
     }
     if (size > maxEnvironmentBytes.variable) {
       throw failure(`it is longer than ${maxEnvironmentBytes.variable} bytes`);

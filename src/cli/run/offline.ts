@@ -79,10 +79,10 @@ export class OfflineCopy {
   readonly #warn: Sources["warn"];
   readonly #owner: string;
   readonly #hasProfile: boolean;
-  /** Of the names of this environment's files. */
+  /** The file name of each copy for this identity, server and environment has this prefix. */
   readonly #prefix: string;
   #use: Use;
-  /** Of the current pass: what the server has returned, or else the copy in use. */
+  /** `load` keeps the server's response in `#fresh`, or the copy that replaces it in `#opened`. */
   #fresh: Copy | undefined;
   #opened: Opened | undefined;
 

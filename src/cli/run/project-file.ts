@@ -6,10 +6,11 @@ import { lineOfField, parseYaml, yamlText } from "../../base/yaml-text.ts";
 import { ResolveError } from "../../contract/references.ts";
 import { isObject } from "../../base/json-object.ts";
 import { isReservedInProject } from "../../contract/environment/guarded-names.ts";
+import { folderRule } from "../../contract/environment/definition.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
 import { soleReference } from "./environment.ts";
 import { attempt } from "../core/attempt.ts";
-import { isEnvironmentName, serverIn } from "../core/found-file.ts";
+import { isEnvironmentName, nameRule, serverIn, serverRule } from "../core/found-file.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export interface FolderProject {
@@ -49,11 +50,9 @@ export type Project = ListingProject | ApplicationProject;
 
 const maxEntries = 100;
 const tooMany = `must have at most ${maxEntries} entries`;
-const aName = "must have up to 64 letters, digits and _ . - and start with a letter or digit";
 const aReference = "must be one reference such as shop/dev/db#password, without other text";
 const aPrefix = "must be the start of a name, such as shop/dev/";
-const aFolder = "must be a folder, such as shop/dev/";
-const aServer = "must be a line such as server: https://secrets.example.com";
+const aFolder = `must be a folder, such as shop/dev/; ${folderRule}`;
 const aFile = "must be a file in the project's folder, such as .env.local";
 const aVersion = "must be 1, 2 or 3; a later format needs a later release of Holdfast";
 
@@ -150,7 +149,7 @@ function folders(value: unknown, path: Path): string[] {
   return list.length > 0 ? list : reject(path, aFolder);
 }
 
-const environmentName = textThat(isEnvironmentName, aName);
+const environmentName = textThat(isEnvironmentName, nameRule);
 const overridesFile = textThat(
   (text) => /^(?!(?:.*\/)?\.\.(?:\/|$))[\w.-][\w./-]{0,255}$/.test(text),
   aFile,
@@ -181,7 +180,7 @@ const applicationProject = onlyKeys<ApplicationProject>(
     application: oneFolder,
     default: environmentName,
     overrides: overridesFile,
-    server: textThat((text) => URL.canParse(text), aServer),
+    server: textThat((text) => URL.canParse(text), serverRule),
   },
   "application",
 );
@@ -191,7 +190,7 @@ function checkedProject(content: unknown, text: string): Project {
     isObject(content) && [version, String(version)].includes(content["version"] as string);
   if (has(3)) {
     const project = applicationProject(content, []);
-    return project.server === serverIn(text) ? project : reject(["server"], aServer);
+    return project.server === serverIn(text) ? project : reject(["server"], serverRule);
   }
   const project = (has(2) ? folderProject : olderProject)(content, []);
   const names = Object.keys(project.environments);

@@ -1,12 +1,14 @@
 // Finds the project file, and the environment in it that a command uses.
 import { lstatSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
+import { folderRule } from "../../contract/environment/definition.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
 import type { GetEnvironmentRequest } from "../../generated/public-contract.ts";
 import { UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
 import {
   isEnvironmentName,
+  nameRule,
   nearestFile,
   nearestText,
   projectFileName,
@@ -96,7 +98,7 @@ function definedIn(file: string, project: ApplicationProject, name = project.def
       `Cannot use ${input.what}: it has no default environment; name one of ${quotedCommand("env list")} with -e (in "${file}")`,
     );
   }
-  if (!isEnvironmentName(name)) throw new UsageError(invalidName);
+  if (!isEnvironmentName(name)) throw new UsageError(`${invalidName}; a name ${nameRule}`);
   const overrides = overridesOf(file, project.overrides);
   return { name, folders: [`${project.application}${name}/`], definition: "required", overrides };
 }
@@ -110,7 +112,7 @@ export function folderEnvironment(requested: string | undefined): Environment | 
   if (requested?.includes("/") !== true) return undefined;
   const folder = folderNamed(requested);
   if (folder !== undefined) return { name: folder, folders: [folder], definition: "optional" };
-  throw new UsageError(invalidName);
+  throw new UsageError(`${invalidName}; ${folderRule}`);
 }
 
 export function noProject(requested: string | undefined): UsageError {

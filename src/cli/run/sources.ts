@@ -29,6 +29,7 @@ export interface SourceOptions {
   readonly env?: readonly KeyValue[];
   readonly envFile?: readonly string[];
   readonly fromFile?: readonly string[];
+  readonly file?: readonly string[];
   readonly set?: readonly string[];
   readonly overrides?: readonly string[];
   readonly overridesIfExists?: readonly string[];
@@ -63,6 +64,7 @@ export async function sourcesOf(
     tokens,
     files,
     values,
+    asFiles: (options.file ?? []).map(fileVariable),
     environment,
     local,
     overrides: await readEnvFiles(overrideNames, own),
@@ -163,6 +165,12 @@ function joined<Item>(...lists: readonly (readonly Item[] | undefined)[]): Item[
 function plainVariable(text: string): KeyValue {
   if (text.indexOf("=") < 1) throw new UsageError("--set takes VARIABLE=VALUE, such as PORT=3001");
   return keyValue(text, "VARIABLE=VALUE");
+}
+
+/** The variable's name becomes the file's, so it must not be a path. */
+function fileVariable(name: string): string {
+  if (/^\w[\w.-]*$/.test(name)) return name;
+  throw new UsageError("--file takes a variable's name; for a .env file, use --from-file");
 }
 
 /** With --watch, the environment is built again and again. */

@@ -21,6 +21,7 @@ import { Listing } from "./listing.ts";
 import { patternsFor } from "./masking.ts";
 import type { OfflineCopy } from "./offline.ts";
 import { dieOf } from "./processes.ts";
+import { removeAbandonedFiles, ValueFiles } from "./value-files.ts";
 import { SeenVersions } from "../../client/steady-source.ts";
 
 export interface RunPlan {
@@ -36,7 +37,11 @@ export interface RunPlan {
 
 /** Throws `SilentExit` for the program's exit code, or does not return. */
 export async function supervise(client: HoldfastClient, plan: RunPlan): Promise<void> {
-  const ending = await new Supervisor(client, plan).run();
+  removeAbandonedFiles();
+  const files = new ValueFiles();
+  // An uncaught exception skips `finally`, and a death by signal skips this event.
+  process.once("exit", files.remove);
+  const ending = await new Supervisor(client, plan, files).run().finally(files.remove);
   if (typeof ending === "string") dieOf(ending);
   if (ending !== 0) throw new SilentExit(ending);
 }
@@ -44,6 +49,7 @@ export async function supervise(client: HoldfastClient, plan: RunPlan): Promise<
 class Supervisor {
   readonly #client: HoldfastClient;
   readonly #plan: RunPlan;
+  readonly #files: ValueFiles;
   readonly #watching = new AbortController();
   /** The latest attempt's resolver, which knows the secrets that the environment depends on. */
   #resolver: Resolver;
@@ -56,26 +62,33 @@ class Supervisor {
   #interruption: NodeJS.Signals | undefined;
   #lastWarning = "";
 
-  constructor(client: HoldfastClient, plan: RunPlan) {
+  constructor(client: HoldfastClient, plan: RunPlan, files: ValueFiles) {
+    this.#files = files;
     this.#client = client;
     this.#plan = plan;
-    this.#listing = new Listing(client, plan.copy?.load.bind(plan.copy, client));
+    this.#listing = new Listing(client, async (request) =>
+      this.#versions.environment(
+        await (plan.copy?.load(client, request) ?? client.getEnvironment(request)),
+      ),
+    );
     this.#versions = new SeenVersions(plan.sources.warn);
     this.#resolver = new Resolver(client);
   }
 
   async run(): Promise<Ending> {
     const { watch, descriptors } = this.#plan;
+    const { asFiles = [] } = this.#plan.sources;
     // PID 1 gets no signal for which it has no handler. Any other process may yet be replaced, and
     // would lose a signal that it has caught but not handled.
     const late = process.pid === 1 ? [] : ["SIGTERM", "SIGINT", "SIGHUP"];
     this.#handle(forwarded.filter((signal) => !late.includes(signal)));
     let launch = await this.#prepare();
     if (watch === undefined) this.#client.close();
-    replaceProcess(launch);
+    if (asFiles.length === 0) replaceProcess(launch);
     this.#handle(forwarded.filter((signal) => late.includes(signal)));
     for (;;) {
-      const child = (this.#child = await Child.start(launch));
+      const environment = this.#files.write(asFiles, launch.environment);
+      const child = (this.#child = await Child.start({ ...launch, environment }));
       this.#isRestarting = false;
       if (this.#interruption !== undefined) await child.forward(this.#interruption);
       if (watch === undefined) {
@@ -97,14 +110,18 @@ class Supervisor {
   }
 
   #onSignal(signal: NodeJS.Signals): void {
+    const die = (): void => {
+      this.#files.remove();
+      dieOf(signal);
+    };
     const isTerminating = terminating.includes(signal);
     if (this.#isRestarting && isTerminating) this.#interruption = signal;
     // A program that is shutting down is not started again.
     if (signal === "SIGTERM") this.#watching.abort();
     if (this.#child?.hasExited === false) void this.#child.forward(signal);
     // An exited child's ending is about to be reported, and Ctrl-C may reach us after it.
-    else if (this.#child === undefined && isTerminating) dieOf(signal);
-    else if (isTerminating && !this.#isRestarting) setTimeout(dieOf, 2_000, signal).unref();
+    else if (this.#child === undefined && isTerminating) die();
+    else if (isTerminating && !this.#isRestarting) setTimeout(die, 2_000).unref();
   }
 
   async #prepare(): Promise<Launch> {
@@ -117,7 +134,12 @@ class Supervisor {
         copy?.read(server, request) ??
         server.getSecretValue(request),
     };
-    const source = watch === undefined ? reads : this.#versions.steady(reads);
+    const steady = watch === undefined ? reads : this.#versions.steady(reads);
+    const source: SecretSource = {
+      getSecretValue: async (request) =>
+        (this.#listing.isStamped ? this.#listing.loaded(request) : undefined) ??
+        steady.getSecretValue(request),
+    };
     const naming = sources.environment ? "environment" : "keys";
     const resolver = (this.#resolver = new Resolver(source, naming));
     const environment = await buildEnvironment(sources, this.#listing, resolver).catch(

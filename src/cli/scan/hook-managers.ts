@@ -59,11 +59,18 @@ export function managersIn(folders: readonly string[]): (Manager & { readonly fi
 }
 
 /** Whether the file has these settings, and none that could keep them from running. */
-export function hasSettings(file: string, settings: object): boolean {
+export function hasSettings(file: string, settings: object, keys = conditions): boolean {
   return includes(
     attempt(() => parseYaml(textIfRegular(file) ?? "").content),
     settings,
+    keys,
   );
+}
+
+/** The keys that could keep the settings from running, if the file has the settings. */
+export function conditionsOn(file: string, settings: object): string[] {
+  if (!hasSettings(file, settings, [])) return [];
+  return conditions.filter((key) => !hasSettings(file, settings, [key]));
 }
 
 /** Lefthook merges a personal file into the team's. Returns it if it may skip the scan. */
@@ -90,11 +97,17 @@ const conditions = [
   "default_stages",
 ];
 
-function includes(whole: unknown, part: unknown): boolean {
+function maySkip(key: string, value: unknown): boolean {
+  if (value === undefined || (key === "skip" && value === false)) return false;
+  const stages: unknown[] = key.endsWith("stages") && Array.isArray(value) ? value : [];
+  return !stages.includes("commit") && !stages.includes("pre-commit");
+}
+
+function includes(whole: unknown, part: unknown, keys = conditions): boolean {
   if (Array.isArray(whole) && Array.isArray(part)) {
-    return part.every((item) => whole.some((each) => includes(each, item)));
+    return part.every((item) => whole.some((each) => includes(each, item, keys)));
   }
   if (!isObject(whole) || !isObject(part)) return whole === part;
-  if (conditions.some((key) => key in whole)) return false;
-  return Object.entries(part).every(([key, value]) => includes(whole[key], value));
+  if (keys.some((key) => maySkip(key, whole[key]))) return false;
+  return Object.entries(part).every(([key, value]) => includes(whole[key], value, keys));
 }

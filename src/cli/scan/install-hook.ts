@@ -24,7 +24,7 @@ import { projectFileName } from "../core/found-file.ts";
 import type { Output } from "../core/output.ts";
 import { findProject } from "../run/project.ts";
 import { gitPath } from "./git.ts";
-import { hasSettings, managersIn, overrideOf } from "./hook-managers.ts";
+import { conditionsOn, hasSettings, managersIn, overrideOf } from "./hook-managers.ts";
 import { checkVariable, projectFiles } from "./hook.ts";
 
 type Result = "unchanged" | "created" | "added";
@@ -134,9 +134,11 @@ function managed(
   }
   if (isActive === true && hasSettings(file, settings)) return installed(file, "unchanged");
   const lines = yamlText(settings);
+  const found = conditionsOn(file, settings).join(" and ");
+  const cause = found && `, and may skip the scan because of ${found}`;
   return {
     json: { File: file, Result: "not_installed", Lines: lines },
-    text: `The hook is not installed: ${name} manages this repository's hooks.\nMake sure that "${file}" has these settings, without a condition, and run "${name} install":\n\n${lines}`,
+    text: `The hook is not installed: ${name} manages this repository's hooks${cause}.\nMake sure that "${file}" has these settings, without a condition, and run "${name} install":\n\n${lines}`,
     isFailure: true,
   };
 }

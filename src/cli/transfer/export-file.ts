@@ -4,6 +4,7 @@ import { jsonFields } from "../../base/json-object.ts";
 import { stageFile, type StagedFile } from "../../base/rendered-file.ts";
 import { printErr, oneLine } from "../../base/terminal.ts";
 import { maxFileBytes, readFailure, TextError, decodeText } from "../../base/text-file.ts";
+import { definedFolder } from "../../contract/environment/definition.ts";
 import { UsageError } from "../core/errors.ts";
 import { exposureWarning } from "../core/input.ts";
 import type { Output } from "../core/output.ts";
@@ -28,6 +29,8 @@ import { currentOf, TransferError, type Contents, type Secret } from "./secrets.
 export interface ExportFileOptions extends TransferOptions, FileOptions {
   readonly from?: string;
   readonly settings: FileSettings;
+  /** Whether the source has no variable. By default, whether it has only definitions. */
+  readonly isEmpty?: boolean;
 }
 
 /** Rendering and checking a file takes several copies of its values. */
@@ -41,7 +44,9 @@ export function exportFile(
 ): Output {
   const { secrets, entries } = contents;
   const content = checkedContent(contents, file, options);
-  if (file !== "-" && !write(file, content, options)) {
+  const { isEmpty = secrets.every(({ name }) => definedFolder(`/${name}`) !== undefined) } =
+    options;
+  if (file !== "-" && !write(file, content, { ...options, isEmpty })) {
     return { json: { ...ends, ...planJson([]) }, text: `Kept ${file}.` };
   }
   const created = secrets.map(({ name }) => ({ action: "create", name }) as const);
@@ -125,6 +130,12 @@ function write(file: string, content: Buffer, options: ExportFileOptions): boole
       settings,
     );
     if (isKept(staged, file, existing)) return false;
+    if (options.isEmpty && staged.previous?.length && !staged.previous.equals(content)) {
+      throw new TransferError(
+        `Nothing was written: there is no variable to export, and "${file}" is not empty`,
+        "Check the environment's name, or delete the file first.",
+      );
+    }
     const dropped = droppedNames(staged.previous, content, options);
     if (dropped !== undefined) {
       printErr(`${entryText({ action: "update", name: file, detail: dropped })}\n`);
@@ -133,7 +144,7 @@ function write(file: string, content: Buffer, options: ExportFileOptions): boole
     if (dryRun !== true) staged.commit();
     return true;
   } catch (error) {
-    if (error instanceof UsageError) throw error;
+    if (error instanceof UsageError || error instanceof TransferError) throw error;
     throw new TransferError(
       `Cannot write "${file}": ${readFailure(error)}`,
       "Check the path, --mode and --owner, and the free space.",

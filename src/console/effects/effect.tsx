@@ -4,6 +4,7 @@ import Checkbox from "@cloudscape-design/components/checkbox";
 import { Fragment, useEffect, useEffectEvent, useState, type ReactNode } from "react";
 import type { Change } from "../../contract/environment/defined.ts";
 import {
+  breakMessage,
   effectRows,
   needsConsent,
   sharesToOffer,
@@ -29,6 +30,8 @@ interface Options extends Batch, Pick<EffectContext, "reviewed"> {
   readonly known?: BatchEffect | undefined;
   /** The folders whose plain changes the caller shows itself. Default: those of `changes`. */
   readonly own?: readonly string[] | undefined;
+  /** The result of `withoutGuarded`. A break needs a checked box only if these cause one. */
+  readonly unguarded?: readonly Change[] | undefined;
   /** The harms that need a checked box. */
   readonly asks?: readonly (keyof typeof waivers)[];
 }
@@ -85,6 +88,15 @@ function useDryRun(
   return last?.key === key ? last : undefined;
 }
 
+/** Whether the batch has guarded variables, and its other changes are known to break nothing. */
+function useIsOnlyGuarded(options: Options, attempt: number): boolean {
+  const { changes = [], unguarded = changes } = options;
+  const hasGuarded = options.folder === undefined && unguarded.length < changes.length;
+  const { effect } = useDryRun({ ...options, changes: hasGuarded ? unguarded : [] }, attempt) ?? {};
+  if (effect === undefined) return hasGuarded && unguarded.length === 0;
+  return !effect.omittedEnvironments && breakMessage(effect) === undefined;
+}
+
 export function useBatchEffect(options: Options): ShownEffect {
   const { changes = [], own = foldersOf(changes), asks = ["break", "lock-out"] } = options;
   // A break can arise after the dry run, and a region that is being upgraded returns no effect.
@@ -97,7 +109,8 @@ export function useBatchEffect(options: Options): ShownEffect {
     : [];
   const harms = rows.filter((row) => needsConsent([row]));
   const kinds = effect === undefined && rejections > 0 ? ["break"] : harms.map(({ kind }) => kind);
-  const asked = asks.find((kind) => kinds.includes(kind));
+  const isOnlyGuarded = useIsOnlyGuarded(options, rejections);
+  const asked = asks.find((kind) => kinds.includes(kind) && !(kind === "break" && isOnlyGuarded));
   const [accepted, setAccepted] = useState<string>();
   const isAccepted = accepted === JSON.stringify(harms);
   return {
@@ -126,7 +139,7 @@ export function useBatchEffect(options: Options): ShownEffect {
       </div>
     ),
     isCleared: outcome !== undefined && !offer.isLoading && (!asked || !effect || isAccepted),
-    isForced: asked === "break" && isAccepted,
+    isForced: isOnlyGuarded || (asked === "break" && isAccepted),
     apply: (change) =>
       offer.share(change).catch((error: unknown) => {
         if (codeOf(error) === "environments_broken") setRejections(rejections + 1);

@@ -13,7 +13,10 @@ interface Props {
 }
 
 export function folderProblem(name: string): string | false {
-  return !/^\w[\w.-]{0,63}$/.test(name) && "Use up to 64 letters, digits and characters of _.-";
+  return (
+    !/^\w[\w.-]{0,63}$/.test(name) &&
+    "Use up to 64 letters, digits and characters of _.- and do not start with . or -"
+  );
 }
 
 export function NameButton(props: Props): ReactNode {

@@ -6,7 +6,12 @@ import Button from "@cloudscape-design/components/button";
 import { useQueries } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { batchLimits } from "../../contract/batch-limits.ts";
-import { changesFor, type Plan, type Step } from "../../contract/environment/changes.ts";
+import {
+  changesFor,
+  withoutGuarded,
+  type Plan,
+  type Step,
+} from "../../contract/environment/changes.ts";
 import {
   outsideReferences,
   withOutsideChecked,
@@ -151,7 +156,8 @@ export function Review({ sheet, onSaved, onDismiss }: Props): ReactNode {
   const fits = batch.changes.length <= batchLimits.changes;
   const isPlanned = count === steps.length && fits && reads === 0 && !isChecking;
   const own = plans.map(({ prefix }) => prefix);
-  const effect = useBatchEffect({ ...(isPlanned && batch), folder: proposal?.prefix, own });
+  const context = { folder: proposal?.prefix, own, unguarded: plans.flatMap(withoutGuarded) };
+  const effect = useBatchEffect({ ...(isPlanned && batch), ...context });
   const apply = async (): Promise<void> => {
     const checkEnvironments =
       (sides.every((side) => side.isUpgraded) && !effect.isForced) || undefined;

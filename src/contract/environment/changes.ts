@@ -8,7 +8,7 @@ import { isSameValue, type Value } from "../undo/values.ts";
 import { definedFolder, type Definition } from "./definition.ts";
 import { isGuardedInEnvironment, powerOf } from "./guarded-names.ts";
 import { brokenReferences, referencesIn, withVariablesLocated } from "./links.ts";
-import { looksLikeSetting } from "../obvious-settings.ts";
+import { looksLikeSetting, suggestsCredential } from "../obvious-settings.ts";
 import { surprisesIn } from "./surprises.ts";
 import {
   hasVariables,
@@ -34,12 +34,16 @@ export interface Wanted {
   readonly value: Content | undefined;
   /** Marks it as a setting, whatever it looks like. */
   readonly isSetting?: boolean;
+  /** A renamed setting stays one, unless its new name suggests a credential. */
+  readonly wasSetting?: boolean;
   /** The variable that it copies. A new one is stored in the same way, so references still fit. */
   readonly like?: Source;
   /** An inherited variable that already has the value gets no override. */
   readonly mayInherit?: boolean;
   /** That of the secret from which the value moves. */
   readonly protection?: Protection;
+  /** The variable's secret gets this description and these tags, even if its value stays. */
+  readonly details?: Omit<Protection, "kmsKeyId"> | undefined;
   /** For the plan. */
   readonly notes?: readonly string[];
 }
@@ -104,6 +108,22 @@ export function changesFor(
   return { steps: [...steps.values()], changes: planner.changes };
 }
 
+/** The changes that must break nothing. A guarded variable needs only the plan's confirmation. */
+export function withoutGuarded({
+  changes,
+  prefix,
+  definition,
+}: Pick<Plan & Folder, "changes" | "prefix" | "definition">): Plan["changes"] {
+  return changes.filter(({ name, action }) => {
+    const variable = name.slice(prefix.length);
+    return (
+      action === "delete" ||
+      !isGuardedInEnvironment(variable) ||
+      definition?.allow.includes(variable) !== false
+    );
+  });
+}
+
 function cannot(name: string, reason: string, obstacle?: Step["obstacle"], source?: Source): Step {
   return { name, action: "cannot", notes: [reason], obstacle, source };
 }
@@ -159,9 +179,11 @@ class Planner {
         this.#protections.get(after.name),
       ];
       if (protection === undefined) return change;
-      // A restored secret would keep its former key.
-      const { kmsKeyId = before?.kmsKeyId && "", tags = [], description } = protection;
-      return { ...change, kmsKeyId, description, tags: [...tags, ...(change.tags ?? [])] };
+      return {
+        ...change,
+        ...protection,
+        tags: [...(protection.tags ?? []), ...(change.tags ?? [])],
+      };
     });
   }
 
@@ -199,11 +221,21 @@ class Planner {
     const { name, secret, key, prefix } = current;
     const step = { name, isSetting: isSetting(current), notes: [] };
     const mark = this.#markOf(name, wanted, secret);
-    if (step.isSetting || key !== undefined || prefix !== this.#prefix || mark === undefined) {
+    const marks = !step.isSetting && key === undefined && mark !== undefined;
+    if (prefix !== this.#prefix && wanted.details) {
+      return cannot(name, `set its note or expiry in the shared folder ${prefix}`);
+    }
+    if (prefix !== this.#prefix || !(marks || wanted.details)) {
       return { ...step, action: "unchanged" };
     }
-    this.#put({ ...secret, mark });
-    return { name, action: "update", isSetting: true, notes: ["its value stays"] };
+    this.#put({ ...secret, ...this.#after.get(secret.name), ...(marks && { mark }) });
+    if (wanted.details) this.#protections.set(secret.name, wanted.details);
+    return {
+      name,
+      action: "update",
+      isSetting: step.isSetting || marks,
+      notes: ["its value stays"],
+    };
   }
 
   /** In the secret that `model` is derived from, or in its namesake in this folder. */
@@ -266,7 +298,7 @@ class Planner {
     const versionId = secret.versionId ?? "";
     const after = { ...secret, versionId, value: content, mark, kmsKeyId, isDeleted: false };
     this.#put(after);
-    if (wanted.protection) this.#protections.set(secret.name, wanted.protection);
+    this.#protect(secret.name, wanted);
     const source = sourcesIn(this.#prefix, after).find((each) => each.name === name);
     const isNowSetting = source !== undefined && isSetting(source);
     const notes = [
@@ -281,12 +313,21 @@ class Planner {
         wanted.value,
         (each) => this.#variables.has(each) || this.#after.has(this.#prefix + each),
       ),
-      isGuardedInEnvironment(name) &&
-        `${quotedCommand("run")} will not start with it unless --env names it, because it controls ${powerOf(name)}`,
+      source &&
+        isGuardedInEnvironment(name) &&
+        `${quotedCommand("run")} will not start with it unless you add --env '${name}=${originOf(source)}', because it controls ${powerOf(name)}`,
     ].filter((note) => typeof note === "string");
     const isNew = current === undefined;
     const action = secret.isDeleted === true ? "restore" : isNew ? "create" : "update";
     return { name, action, isSetting: isNowSetting, notes, source };
+  }
+
+  #protect(name: string, { protection, details }: Wanted): void {
+    if (protection) {
+      // A restored secret would keep its former key.
+      const { kmsKeyId = this.#before.get(name)?.kmsKeyId && "" } = protection;
+      this.#protections.set(name, { ...protection, kmsKeyId });
+    } else if (details) this.#protections.set(name, details);
   }
 
   /** Undefined for a value that is no setting. */
@@ -294,8 +335,9 @@ class Planner {
     const { value, isSetting: isChosen, like } = wanted;
     const mayMark = this.#choices.marksSettings || mark !== undefined;
     if (isChosen === true && (mayMark || like === undefined)) return "true";
-    if (!mayMark || typeof value !== "string" || !looksLikeSetting(name, value)) return undefined;
-    return mark === "true" ? mark : autoMark;
+    if (!mayMark || typeof value !== "string") return undefined;
+    if (looksLikeSetting(name, value)) return mark === "true" ? mark : autoMark;
+    return wanted.wasSetting && !suggestsCredential(name) ? "true" : undefined;
   }
 
   /** Its neighbours' usual key, or its original's, so that it is not open to more readers. */

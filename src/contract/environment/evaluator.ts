@@ -70,6 +70,8 @@ export function missingError(chain: Chain, reason: string): UnresolvedError {
 export class Evaluator {
   /** Set it before the first value of an environment that has a definition is rendered. */
   binding: Binding | undefined;
+  /** The overrides that have been inserted into a value so far. */
+  readonly usedOverrides = new Set<Template>();
   readonly #naming: Naming;
   readonly #observer: Observer;
   readonly #fields = new Map<Stored, ReadonlyMap<string, string> | undefined>();
@@ -134,6 +136,7 @@ export class Evaluator {
     const name = nameOf(reference);
     const [override, step] = [this.#overrides.get(name), `the override of ${name}`];
     if (override !== undefined && which === "own" && !outer.includes(step)) {
+      this.usedOverrides.add(override);
       return yield* this.#render(override, [...outer, step], undefined);
     }
     const chain = [...outer, name];

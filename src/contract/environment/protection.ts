@@ -1,4 +1,5 @@
 // A value that moves to another secret takes its key, tags and description with it.
+import { canonicalJson } from "../../base/json-object.ts";
 import type {
   DescribeSecretResponse,
   GetResourcePolicyResponse,
@@ -7,7 +8,7 @@ import { plainTag } from "../sensitive.ts";
 import type { Protection, Wanted } from "./changes.ts";
 import { foldersWith, unless, type Reader } from "./defined.ts";
 import { foldersIn } from "./load.ts";
-import { variablesOf, type Source } from "./variables.ts";
+import { isSetting, variablesOf, type Source } from "./variables.ts";
 
 export interface Describer {
   describeSecret(request: { secretId: string }): Promise<DescribeSecretResponse>;
@@ -54,11 +55,40 @@ export async function renamedFrom(
   return {
     protection,
     isSetting: former.every(({ secret, key }) => secret.mark === "true" && key === undefined),
+    wasSetting: former.every(isSetting),
     notes: [
       `was ${former.map(({ name }) => name).join(" or ")}`,
       "access that was given or denied by name does not follow",
     ],
   };
+}
+
+/** Names the protection that the secret value of `former` would lose in an existing variable. */
+export async function lossIn(
+  reader: Describer,
+  { secret: target }: Source,
+  former: readonly Source[],
+): Promise<string | undefined> {
+  const policyOf = async (secretId: string): Promise<string | undefined> =>
+    canonicalJson((await reader.getResourcePolicy({ secretId })).resourcePolicy);
+  const tagsOf = async (secretId: string): Promise<string[]> =>
+    ((await reader.describeSecret({ secretId })).tags ?? [])
+      .filter(({ key }) => key !== plainTag)
+      .map(({ key, value }) => JSON.stringify([key, value]));
+  for (const { secret } of former.filter((each) => !isSetting(each))) {
+    const policy = await policyOf(secret.name);
+    if (policy && policy !== (await policyOf(target.name))) {
+      return `${secret.name} has a resource policy that ${target.name} lacks`;
+    }
+    const [had, has] = [await tagsOf(secret.name), await tagsOf(target.name)];
+    if (
+      (secret.kmsKeyId && secret.kmsKeyId !== target.kmsKeyId) ||
+      had.some((tag) => !has.includes(tag))
+    ) {
+      return `the value of ${secret.name} would lose its key or tags there`;
+    }
+  }
+  return undefined;
 }
 
 /** A note on the environments that include `folder`, and keep an override under the old name. */

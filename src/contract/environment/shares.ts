@@ -128,7 +128,7 @@ function requestFor({ folder, target }: Pick<PossibleShare, "folder" | "target">
 
 /**
  * Shares first, so that no reader is denied in between. After a failure it restores the earlier
- * shares, and adds to the error's message whatever it could not restore.
+ * shares, unless the change may have been applied. The error's message names the shares that stay.
  */
 export async function withShares<Result>(
   client: Client,
@@ -147,12 +147,14 @@ export async function withShares<Result>(
     }
     return await change();
   } catch (error) {
+    const mayBeApplied = (error as { code?: string }).code === "outcome_unknown";
     for (const [share, earlier] of made) {
-      await restore(client, share, earlier).catch(() => {
-        if (error instanceof Error) {
-          error.message += ` A new share may remain. To end it: ${unshareCommand(share)}`;
-        }
-      });
+      const warn = (): void => {
+        if (!(error instanceof Error)) return;
+        error.message += ` A new share may remain. To end it: ${unshareCommand(share)}`;
+      };
+      if (mayBeApplied) warn();
+      else await restore(client, share, earlier).catch(warn);
     }
     throw error;
   }

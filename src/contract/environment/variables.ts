@@ -194,7 +194,7 @@ export function isSetting({ secret, key, value }: Source): boolean {
 
 /** `shop/dev`, `shop/dev/` and `shop/dev/*` are one folder. Undefined if the text names none. */
 export function folderNamed(text: string): string | undefined {
-  const [, name] = /^([\w+=.@-][\w/+=.@!-]{0,500}?)(?:\/\*?)?$/.exec(text) ?? [];
+  const [, name] = /^(\/?[\w+=.@-][\w/+=.@!-]{0,500}?)(?:\/\*?)?$/.exec(text) ?? [];
   return name === undefined ? undefined : `${name}/`;
 }
 

@@ -52,6 +52,21 @@ describe("a defined environment on the command line", () => {
     await ci.fails("env update APP/previews/12/ --allow NODE_OPTIONS", /denied/);
   });
 
+  it("runs while it is empty, but empties no file", async () => {
+    const admin = new Workspace(node);
+    await admin.ok("setup APP");
+    admin.write("old.json", '{"A":"1"}');
+
+    for (const source of ["-e prod", "--prefix APP/prod/"]) {
+      await admin.fails(`export old.json ${source} --existing overwrite`, /no variable to export/);
+    }
+
+    assert.equal(readFileSync(join(admin.root, "old.json"), "utf8"), '{"A":"1"}');
+    await admin.ok("export new.json -e prod");
+    await admin.ok("export new.json -e prod --existing overwrite");
+    assert.deepEqual(await admin.variables("-e prod"), {});
+  });
+
   it("is deleted without the environments inside it, and by force if one includes it", async () => {
     const admin = await withStaging();
     await admin.store({ "staging/eu/OWN": "1" });
@@ -90,10 +105,37 @@ describe("a defined environment on the command line", () => {
     await admin.ok("env create prod --include live");
 
     await admin.ok("copy APP/staging/ APP/prod/ --overwrite --yes");
+    await admin.ok("diff APP/staging/ APP/prod/ --exit-code");
+    await admin.fails("diff APP/staging/.environment APP/prod/.environment --exit-code", /include/);
     await admin.ok("export s.json --prefix APP/staging/");
     await admin.fails("import s.json --prefix APP/prod/ --existing overwrite --yes", /inherits/);
 
     assert.deepEqual(await served(admin, "prod/"), { HOST: "staging", URL: "live" });
+  });
+
+  it("may start with a slash, and names the rule that another folder breaks", async () => {
+    const admin = new Workspace(node);
+    await admin.ok("setup /APP");
+    await admin.ok("set -e /APP/base/ HOST=base URL=//{{holdfast:./HOST}}");
+    await admin.ok("env update prod --include /APP/base/ --yes");
+    await admin.ok("set -e prod HOST=prod");
+    const reader = await admin.as("web", "read /APP/");
+
+    assert.deepEqual(await reader.variables("-e prod"), { HOST: "prod", URL: "//prod" });
+    assert.match(await reader.ok("secret get /APP/prod/"), /\/\/prod/);
+    await admin.ok("set -e prod HOST=next --propose --reason Move");
+    await admin.fails("env create //APP/", /first part is not empty/);
+    await admin.fails("env create _a", /start with a letter or digit/);
+  });
+
+  it("has no leading slash at level 16, because 0.6.0 could not parse it", async () => {
+    await using held = await startDevNode({ settings: { maxFeatureLevel: 16 } });
+    await held.holdfast("set -e /dev/ A=1");
+    await held.holdfast("env create dev/");
+
+    for (const words of ["create /dev/", "update dev/ --include /dev/"]) {
+      await assert.rejects(held.holdfast(`env ${words} --yes`), /upgrade/i);
+    }
   });
 
   it("names who lacks a secret that it begins to use, and one that it no longer needs", async () => {
@@ -132,10 +174,21 @@ describe("a defined environment on the command line", () => {
     const stdin = "NODE_OPTIONS=--no-warnings\n";
 
     await admin.fails("promote APP/x/ staging --yes", /--use APP\/keys\/K/);
-    const { exitCode, stderr } = await admin.type("import - --yes", { stdin });
+    const { exitCode, stdout, stderr } = await admin.type("import - --yes", { stdin });
 
     assert.equal(exitCode, 0, stderr);
     assert.match(stderr, /--allow NODE_OPTIONS/);
+    const [, remedy] = /--env '(.*?)'/.exec(stdout) ?? [];
+    assert.equal((await admin.variables(`--env ${remedy}`))["NODE_OPTIONS"], "--no-warnings");
+  });
+
+  it("says that an imported default ignores an inherited variable", async () => {
+    const admin = await withStaging();
+    const stdin = "A=${URL:-none}\nB=${A:-none}\nC=$${URL:-none}\n";
+
+    const plan = await admin.ok("import - --dialect compose --yes", { stdin });
+
+    assert.deepEqual(plan.match(/takes \w+ as unset/g), ["takes URL as unset"]);
   });
 
   it("gets the layers of version 2 even if it was defined without them", async () => {

@@ -110,6 +110,29 @@ describe("holdfast edit", () => {
     });
   }
 
+  it("rolls a value over to a variable that has the same protection", async () => {
+    const Statement = {
+      Effect: "Deny",
+      Principal: "*",
+      Action: "secretsmanager:RotateSecret",
+      Resource: "*",
+    };
+    const resourcePolicy = JSON.stringify({ Version: "2012-10-17", Statement });
+    for (const [key, secretString] of Object.entries({ KEY: "k2", LAST_KEY: "k1" })) {
+      const name = `${space.app}/dev/${key}`;
+      await node.client.createSecret({ name, secretString, tags: [{ key: "a", value: "b" }] });
+      await node.client.putResourcePolicy({ secretId: name, resourcePolicy });
+    }
+
+    await space.ok("edit --yes", editor(`sed -i 's/=k2/=k3/; s/=k1/=k2/' "$f"`));
+    assert.equal(await space.stored("dev/LAST_KEY"), "k2");
+
+    const secretId = `${space.app}/dev/KEY`;
+    await node.client.tagResource({ secretId, tags: [{ key: "a", value: "c" }] });
+    const again = editor(`sed -i 's/=k3/=k4/; s/=k2/=k3/' "$f"`);
+    await space.fails("edit --yes", /lose its key or tags.*holdfast set LAST_KEY/, again);
+  });
+
   it("keeps what a colleague changes in another variable meanwhile", async () => {
     await space.ok("edit --yes", editor(`holdfast set B=theirs N=new; sed -i s/^A=1/A=mine/ "$f"`));
 
@@ -120,6 +143,18 @@ describe("holdfast edit", () => {
       N: "new",
       URL: "u:mine",
     });
+  });
+
+  it("keeps a renamed setting a setting, unless its name suggests a credential", async () => {
+    await space.ok("set REGION=eu-west TITLE=Shop");
+
+    const plan = await space.ok(
+      "edit --yes",
+      editor(`sed -i 's/^REGION/AREA/; s/^TITLE/PASS/' "$f"`),
+    );
+
+    assert.match(plan, /create +AREA\W+setting/);
+    assert.match(plan, /create +PASS\W+secret/);
   });
 
   it("stops at a conflict, and shows both values in the next edit", async () => {

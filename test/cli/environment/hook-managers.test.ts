@@ -112,6 +112,19 @@ describe("the commit hook", () => {
     }
   }
 
+  it("accepts stages that include commits, and names those that do not", async function () {
+    const { file, install } = managers["pre-commit"];
+    requireProgram(this, { places: install.split(" ", 1), install: "see .ci/run" });
+    const settings = blocks.find((each) => each.startsWith("repos:"));
+    await addProject(".");
+    await addCommand();
+
+    writeFileSync(join(root, file), `default_stages: [commit, push]\n${settings}`);
+    assert.match(await ok(`${install}; ${ours()}`), /already installed/);
+    writeFileSync(join(root, file), `default_stages: [push]\n${settings}`);
+    assert.match((await shell(ours())).printed, /not installed.*because of default_stages\./);
+  });
+
   it("uses Husky's script in a folder of any name, unless Husky is switched off", async () => {
     await addProject(".");
     await addCommand();

@@ -5,6 +5,7 @@ import { startDevNode, type DevNode } from "../dev-node.ts";
 import { holdfast } from "../background.ts";
 import { TerminalSession } from "../terminal-session.ts";
 import { Workspace } from "./workspace.ts";
+import { withShares } from "../../../src/contract/environment/shares.ts";
 
 describe("sharing the sources of an environment", () => {
   let node: DevNode;
@@ -38,6 +39,21 @@ describe("sharing the sources of an environment", () => {
     space = new Workspace(node);
     await space.store({ "shared/HOST": "db1", "prod/OWN": "own", "keys/KEY": "key" });
     await space.ok("env create APP/prod/");
+  });
+
+  it("keeps a new share only if its change may have been applied", async () => {
+    const share = {
+      folder: "unsure/prod/",
+      source: "unsure/base/",
+      target: "unsure/base/",
+      warnings: [],
+    };
+    for (const [count, code] of ["version_conflict", "outcome_unknown"].entries()) {
+      const fail = () => Promise.reject(Object.assign(new Error(code), { code }));
+      await assert.rejects(withShares(node.client, [share], fail), { code });
+      const { grants } = await node.client.listGrants({ holder: `readers/${share.folder}` });
+      assert.equal(grants.length, count);
+    }
   });
 
   it("lets a token, a break-glass grant and a later colleague run it with one grant", async () => {

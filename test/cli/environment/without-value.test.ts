@@ -31,6 +31,6 @@ describe("the command line, for a variable without a value,", () => {
 
     await space.ok("set API_KEY=Mq7Zr2Kx9Lp4Tt05Hs3e");
 
-    assert.match(await space.ok("access offboard user/lee-APP"), /Verdict: clear/);
+    assert.match(await space.ok("access offboard user/lee-APP"), /^0 open/m);
   });
 });

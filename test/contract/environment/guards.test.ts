@@ -38,7 +38,7 @@ const plan = (home: LoadedFolder, name: string, wanted: Wanted = { value: "1" })
 describe("a plan for an environment", () => {
   it("needs a valid folder, distinct sources, and an offline period of at most 30 days", () => {
     assert.equal(typeof parseDefinition("dev/", '{"uses":["a"],"offline":"30d"}'), "object");
-    assert.equal(typeof parseDefinition("/dev/", "{}"), "string");
+    assert.equal(typeof parseDefinition("//dev/", "{}"), "string");
     for (const text of ['{"uses":["a","a"]}', '{"offline":"0s"}', '{"offline":"31d"}']) {
       assert.equal(typeof parseDefinition("dev/", text), "string", text);
     }
