@@ -2,25 +2,19 @@
 import assert from "node:assert/strict";
 import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { after, before, describe, it } from "mocha";
 import { parse } from "yaml";
-import { packageFolder } from "../../src/base/package-folder.ts";
 import { startDevNode, type DevNode } from "../cli/dev-node.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
 import { platformProgram } from "../support/kube-apiserver.ts";
 import { ScriptedProvider } from "../support/scripted-provider.ts";
 import { eventually } from "../support/waiting.ts";
-
-function blocksOf(page: string, language: string): string[] {
-  const text = readFileSync(join(packageFolder(), page), "utf8");
-  const blocks = text.matchAll(RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, "gms"));
-  return Array.from(blocks, ([, block = ""]) => block);
-}
+import { blocksOf } from "./code-blocks.ts";
 
 describe("the recipe", () => {
   const [workflow = "", pipeline = ""] = blocksOf("docs/guides/ci.md", "yaml");
