@@ -28,7 +28,6 @@ import {
   type BenchmarkResult,
 } from "./benchmark/report.ts";
 import { measureCopies } from "./benchmark/copies.ts";
-import { measurePreviews } from "./benchmark/previews.ts";
 import { measureQuestions } from "./benchmark/questions.ts";
 import { measureScan } from "./benchmark/scan.ts";
 import { measureSites } from "./benchmark/sites.ts";
@@ -48,7 +47,6 @@ const withExitCode = {
   console: async (count: number) => (await import("./benchmark/console.ts")).measureConsole(count),
   leases: async (count: number) => (await import("./benchmark/leases.ts")).measureLeases(count),
   environments: measureEnvironments,
-  previews: measurePreviews,
   questions: measureQuestions,
   copies: measureCopies,
   scan: measureScan,

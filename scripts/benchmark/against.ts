@@ -1,5 +1,5 @@
-// The cost of a call in the working tree against that in a commit. docs/performance.md has the
-// method, under "Comparing two builds".
+// The cost of a call in the working tree against that in a commit. docs/internals/benchmarks.md
+// has the method, under "Comparing two builds".
 import { isDeepStrictEqual } from "node:util";
 import { BenchRegion, regionName, type Build } from "./bench-region.ts";
 import { buildOf } from "./commit-build.ts";

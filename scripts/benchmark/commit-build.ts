@@ -16,7 +16,7 @@ export function resolveCommit(revision: string): string {
 }
 
 /** Only the most recent commit's build stays cached. */
-export async function buildOf(commit: string): Promise<Build & { readonly folder: string }> {
+export async function buildOf(commit: string): Promise<Build> {
   const folder = await cachedFolder("against", commit, (target) => {
     const archive = join(target, "source.tar");
     execFileSync("git", ["archive", "-o", archive, commit, ".", ":!test", ":!scripts/benchmark*"]);
@@ -30,7 +30,6 @@ export async function buildOf(commit: string): Promise<Build & { readonly folder
   const load = async (file: string): Promise<Exports> =>
     (await import(pathToFileURL(join(folder, "dist/cluster/local", file)).href)) as Exports;
   return {
-    folder,
     LocalFleet: (await load("local-fleet.js")).LocalFleet,
     limits: (await load("ample-limits.js")).ampleLimits,
   };

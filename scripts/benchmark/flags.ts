@@ -28,7 +28,6 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
     --minutes N   how long to measure, 5 by default
   --commands N    N rounds of secret get and run instead: their CPU time, beside vault kv get
   --environments N  the server's CPU time for environments instead, alone and among N secrets
-  --previews N    the server's CPU time for set of a value that N previews share instead, and 0.6.0's
   --soak N        N minutes of reads and writes instead, ten at least: fails when memory grows
   --large N       one node with N secrets instead: its restart, its memory, its backup
   --new-keys N    a backup of N secrets instead: the time and memory of a restore with new keys
@@ -51,7 +50,6 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
 const others = [
   "commands",
   "environments",
-  "previews",
   "large",
   "new-keys",
   "fill",
@@ -100,7 +98,6 @@ export function parseFlags(words: readonly string[]): Flags {
       minutes: { type: "string", default: "5" },
       commands: { type: "string" },
       environments: { type: "string" },
-      previews: { type: "string" },
       fill: { type: "string" },
       "new-keys": { type: "string" },
       large: { type: "string" },
