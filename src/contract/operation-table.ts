@@ -427,7 +427,7 @@ export const publicRows: {
   AdoptOrphan: {
     kind: "write",
     on: "*",
-    audit: ["id", "label", "dryRun", "prefixes", "force"],
+    audit: ["id", "label", "dryRun", "prefixes", "forced"],
     since: 17,
     newFields: ["prefixes"],
   },

@@ -38,7 +38,7 @@ type FailbackFlags = MoveFlags & { readonly keepNew?: true; readonly takeNew?: t
 const failbackHint =
   "To undo a switchover of single secrets, run the failback in the region that has them now.\n";
 
-const waitingHint = `If a secret keeps waiting, ${quotedCommand("doctor")} names the cause, such as a failed replica or an unfinished rotation.\n`;
+const waitingHint = `If a secret keeps waiting, ${quotedCommand("doctor")} in this region or the other one names the cause, such as a failed replica or an unfinished rotation.\n`;
 
 /** One call works for some seconds, and the next continues. */
 export const regionTimeout = { deadlineMs: 20_000 };

@@ -10,9 +10,14 @@ import {
   confirm,
   isInteractive,
 } from "../core/input.ts";
-import { relatedWarning, adoptedLine, orphanGroups } from "../../contract/environment/orphans.ts";
+import {
+  relatedWarning,
+  adoptedLine,
+  changedSince,
+  orphanGroups,
+} from "../../contract/environment/orphans.ts";
 import { withShares } from "../../contract/environment/shares.ts";
-import { UsageError, CommandFailure } from "../core/errors.ts";
+import { UsageError, CommandFailure, isCallError } from "../core/errors.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { printWarning, reply, formatOf, type Output } from "../core/output.ts";
@@ -116,7 +121,12 @@ async function adoptFolders(
   { prefix: prefixes, force, dryRun, yes }: OrphanFlags,
   self: Command,
 ): Promise<Output> {
-  const plan = await client.adoptOrphan({ prefixes, dryRun: true });
+  const plan = await client.adoptOrphan({ prefixes, dryRun: true }).catch((error: unknown) => {
+    if (!isCallError(error) || error.code !== "batch_too_large") throw error;
+    const remedy =
+      "Nothing was adopted. Adopt some secrets first, each with its own --prefix NAME.";
+    throw new CommandFailure(error.code, error.message, remedy);
+  });
   const { effect, changes, related, left } = plan;
   const warnings = [...plan.warnings, relatedWarning(related)];
   const failure = failureOf(plan, { force });
@@ -128,7 +138,7 @@ async function adoptFolders(
     throw failure;
   }
   const { shares, lines } = await consentTo(client, shown, self);
-  const adopt = () => client.adoptOrphan({ prefixes, force });
+  const adopt = () => client.adoptOrphan({ prefixes, forced: changedSince(changes) });
   const result = dryRun ? plan : { ...(await withShares(client, shares, adopt)), effect };
   const summary = `Changes ${dryRun ? "that would be " : ""}adopted as one batch: ${result.changes.length}`;
   const text = [...lines, summary].join("\n");
@@ -142,14 +152,14 @@ function failureOf(
 ): CommandFailure | undefined {
   const broken = effect && breakMessage(effect);
   if (broken !== undefined) {
-    const remedy = `Nothing was adopted. If ${quotedCommand("region orphans list")} has what is missing, add its folder with another --prefix.`;
+    const remedy = `Nothing was adopted. If ${quotedCommand("region orphans list")} has what is missing, add its folder with another --prefix. If a lost change is the cause, name the other secrets with --prefix, or drop that one with ${quotedCommand("region orphans delete", { prefix: "NAME" })}.`;
     return new CommandFailure("environments_broken", broken, remedy);
   }
-  if (force || !changes.some(({ changedSince }) => changedSince)) return undefined;
+  if (force || changedSince(changes).length === 0) return undefined;
   return new CommandFailure(
     "orphans_changed_since",
     "Nothing was adopted, because some secrets have changed since their writes were lost",
-    `Add --force to replace those changes. To keep one, first run ${quotedCommand("region orphans delete", { prefix: "NAME" })}.`,
+    `Add --force to replace those changes, which stay in the secrets' history. To keep one, first delete its orphans and the rest of its batch, which ${quotedCommand("region orphans delete", { prefix: "NAME", dryRun: true })} names.`,
   );
 }
 
@@ -162,7 +172,8 @@ async function deleteFolders(
   const plan = await client.discardOrphan({ prefixes, dryRun: true });
   const warning = relatedWarning(plan.related);
   if (warning !== undefined) printWarning(warning, self);
-  await confirmPlan(["No other region has the lost writes of:", ...plan.names].join("\n  "), flags);
+  const heading = "This permanently deletes the only copy of the lost writes of:";
+  await confirmPlan([heading, ...plan.names].join("\n  "), flags);
   const result = dryRun ? plan : await client.discardOrphan({ prefixes });
   const text = `Secrets whose orphans ${dryRun ? "would be" : "are"} permanently deleted: ${result.names.length}`;
   return reply("DiscardOrphanResponse", result, text);

@@ -3,7 +3,7 @@ import Button from "@cloudscape-design/components/button";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import { useEffect, useState, type ReactNode } from "react";
 import { breakMessage } from "../../contract/environment/effect.ts";
-import { adoptedLine, relatedWarning } from "../../contract/environment/orphans.ts";
+import { adoptedLine, changedSince, relatedWarning } from "../../contract/environment/orphans.ts";
 import type {
   AdoptOrphanResponse,
   DiscardOrphanResponse,
@@ -71,10 +71,9 @@ function usePlan(action: Decision["action"], prefixes: readonly string[]): Plan 
   return plans.get(prefixes);
 }
 
-function GroupDialog(
-  props: Decision & { readonly title: string; readonly onClose: () => void },
-): ReactNode {
-  const { action, prefix, title, onClose } = props;
+type DialogProps = Decision & { readonly title: string; readonly onClose: () => void };
+
+function GroupDialog({ action, prefix, title, onClose }: DialogProps): ReactNode {
   const [prefixes, setPrefixes] = useState([prefix]);
   const plan = usePlan(action, prefixes);
   const { changes = [], names, warnings = [], related = [], effect: known } = plan ?? {};
@@ -82,7 +81,8 @@ function GroupDialog(
   const effect = useBatchEffect({ known, asks: ["lock-out"] });
   const isBreak = known !== undefined && breakMessage(known) !== undefined;
   // The consent names its secrets, so it does not cover one that a later dry run adds.
-  const changed = changes.flatMap((each) => (each.changedSince ? each.name : [])).join(", ");
+  const replaced = changedSince(changes);
+  const changed = replaced.join(", ");
   const [forced, setForced] = useState("");
   const isPlanned = plan !== undefined && plan.error === undefined;
   const change = useChange(`${action}Orphan`, {
@@ -92,7 +92,7 @@ function GroupDialog(
     around: effect.apply,
   });
   const confirm = async (): Promise<void> => {
-    const result = await change.run({ prefixes, ...(changed !== "" && { force: true }) });
+    const result = await change.run({ prefixes, ...(changed !== "" && { forced: replaced }) });
     // A failure may mean that the plan is outdated, and a new array repeats the dry run.
     if (result === undefined) setPrefixes([...prefixes]);
   };

@@ -24,11 +24,18 @@ export function orphanGroups(orphans: readonly OrphanEntry[]): readonly OrphanGr
   });
 }
 
-export function adoptedLine({ name, kind, changedSince }: AdoptedChange): string {
-  return `${kind} ${name}${changedSince ? " (it has changed since the write was lost)" : ""}`;
+/** The secrets whose later changes an adoption replaces, for each of which it needs consent. */
+export function changedSince(
+  changes: readonly Partial<Record<keyof AdoptedChange, unknown>>[],
+): string[] {
+  return changes.flatMap((each) => (each.changedSince ? String(each.name) : []));
+}
+
+export function adoptedLine({ name, kind, changedSince: isChanged }: AdoptedChange): string {
+  return `${kind} ${name}${isChanged ? " (it has changed since the write was lost)" : ""}`;
 }
 
 export function relatedWarning(related: readonly string[]): string | undefined {
   if (related.length === 0) return undefined;
-  return `The same author changed ${related.join(", ")} at the same time, probably in the same batch. Decide on them together.`;
+  return `The same author changed ${related.join(", ")} at the same time, probably in the same batch. Decide on them together, or half of that change takes effect.`;
 }

@@ -31,7 +31,7 @@ export interface LostState {
   readonly isChangedSince?: boolean;
   /** The unique IDs of the principals that the lost policy named. */
   readonly principals?: readonly string[] | undefined;
-  readonly warning?: string;
+  readonly warnings?: readonly string[];
   /** Why the secret's orphans stay. */
   readonly obstacle?: string;
 }
@@ -145,7 +145,9 @@ function deletionOf(
   const { name, deletion: { requestedAt, scheduledFor } = { requestedAt: 0, scheduledFor: 0 } } =
     kept;
   const dropped = orphans.some(({ versionId }) => versionId !== undefined) && {
-    warning: `${name} was deleted after its lost values were written, so the adoption deletes them permanently.`,
+    warnings: [
+      `${name} was deleted after its lost values were written, so the adoption deletes them permanently.`,
+    ],
   };
   if (!isRelated(kept, secret) || secret?.deletion !== undefined) return { ...dropped };
   const recoveryWindowInDays = Math.round((scheduledFor - requestedAt) / dayMs) || undefined;
@@ -167,9 +169,13 @@ function writeOf(view: StateView, lost: Write, secret: SecretRecord | undefined)
   const fields = { ...settings, labels: unlessEmpty(labels), restore: secret?.deletion && true };
   const isSame = versions.length === 0 && Object.values(fields).every((each) => each === undefined);
   const change = { name, action: secret ? "update" : "create", ...fields } as const;
+  const dropped = lost.orphans.filter(
+    ({ id, versionId }) => versionId !== undefined && versions.every((each) => each.id !== id),
+  );
+  const loss = `The adoption permanently deletes earlier lost values of ${name}: ${dropped.length}. To keep one, first adopt it by its ID with a label.`;
   return {
     ...(!(secret && isSame) && { change, versions, principals }),
-    ...(warning && { warning }),
+    warnings: [warning ?? [], dropped.length > 0 ? loss : []].flat(),
   };
 }
 
@@ -203,7 +209,7 @@ function settingsOf(
   view: StateView,
   { kept, policy, isChangedSince }: Write,
   secret: SecretRecord | undefined,
-): Partial<Change> & Pick<LostState, "warning"> {
+): Partial<Change> & { readonly warning?: string } {
   const differing = (lost = "", own = ""): string | undefined => (lost === own ? undefined : lost);
   const texts = {
     description: differing(kept.description, secret?.description),

@@ -319,13 +319,13 @@ export class EnvironmentPlay {
       ...(changed.length > 0 ? ["orphans_changed_since"] : []),
       ...(needsForce ? [] : [forced]),
     ];
-    for (const flags of [{ dryRun: true }, {}, { force: true }]) {
+    for (const flags of [{ dryRun: true }, {}, { forced: names }]) {
       const outcome = await outcomeOf(origin.call("AdoptOrphan", { prefixes, ...flags }));
       this.#note(`adoption ${JSON.stringify(flags)}: ${outcome}`);
       this.#check(
         "adoption is refused only with reason",
         outcome,
-        ...(flags.dryRun ? ["ok"] : flags.force ? [forced] : unforced),
+        ...(flags.dryRun ? ["ok"] : flags.forced ? [forced] : unforced),
       );
       if (outcome === "ok" && !flags.dryRun) {
         this.#values = { ...this.#values, ...lost };

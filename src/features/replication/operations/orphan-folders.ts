@@ -24,6 +24,7 @@ import {
   recordExposed,
   type WrittenValue,
 } from "../../../core/services/exposure/exposed-values.ts";
+import { changedSince } from "../../../contract/environment/orphans.ts";
 import { folderOf } from "../../../contract/references.ts";
 import { activeRegion } from "../../../core/services/regions/new-secrets.ts";
 import type { Orphan } from "../../../generated/record-types.ts";
@@ -56,9 +57,9 @@ async function orphansIn(
   // `shop/prod` must not select `shop/production/`. In an ID, a space ends the name.
   const starts = prefixes.flatMap((each) => (each.endsWith("/") ? each : [`${each} `, `${each}/`]));
   for (const start of starts) {
-    for await (const [orphan, id] of contentsOf(call.deps.group.view, table, start)) {
-      found.set(id, { ...without(orphan, "sealedValue"), id });
-      if (found.size > maxOrphans) throw refuseCall("too_many_orphans", { limit: maxOrphans });
+    for (const orphan of await selectedBy(call, start)) {
+      const { id } = orphan;
+      requireFew(found.set(id, orphan).size);
       const needs = required<typeof operation, Promise<Iterable<Requirement>>>;
       enforce(call, await needs(orphanRequirements, call, operation, { id }));
     }
@@ -67,18 +68,33 @@ async function orphansIn(
   return [...found.values()];
 }
 
-/** The other groups with an orphan of the same author and time, as one batch leaves them. */
+/** A folder that is a group of its own selects no inner group, which is another decision. */
+async function selectedBy(call: OperationCall, start: string): Promise<readonly ListedOrphan[]> {
+  const all: ListedOrphan[] = [];
+  for await (const [orphan, id] of contentsOf(call.deps.group.view, table, start)) {
+    requireFew(all.push({ ...without(orphan, "sealedValue"), id }));
+  }
+  const own = all.filter(({ name }) => groupOfOrphan(call, name) === start);
+  return own.length > 0 ? own : all;
+}
+
+function requireFew(count: number): void {
+  if (count > maxOrphans) throw refuseCall("too_many_orphans", { limit: maxOrphans });
+}
+
+/** The rest of the lost batches: other groups, or secrets of a group that is selected in part. */
 async function relatedTo(call: OperationCall, own: readonly ListedOrphan[]): Promise<string[]> {
   const stampOf = ({ writtenAt, writtenBy }: Orphan): string => `${writtenAt} ${writtenBy}`;
   const stamps = new Set(own.map(stampOf));
-  const groups = new Set<string>();
+  const names = new Set(own.map(({ name }) => name));
+  const groups = new Set(Array.from(names, (name) => groupOfOrphan(call, name)));
+  const related = new Set<string>();
   for await (const [orphan] of contentsOf(call.deps.group.view, table)) {
-    if (stamps.has(stampOf(orphan))) {
-      groups.add(groupOfOrphan(call, orphan.name));
-    }
+    if (!stamps.has(stampOf(orphan)) || names.has(orphan.name)) continue;
+    const group = groupOfOrphan(call, orphan.name);
+    related.add(groups.has(group) ? orphan.name : group);
   }
-  for (const { name } of own) groups.delete(groupOfOrphan(call, name));
-  return [...groups];
+  return [...related];
 }
 
 export async function discardFolders(
@@ -101,7 +117,7 @@ export async function discardFolders(
 /** A dry run reports a later change and a break. Otherwise they are errors. */
 export function adoptFolders(
   call: AuthorizedCall,
-  { prefixes = [], force, dryRun }: RequestOf<"AdoptOrphan">,
+  { prefixes = [], forced = [], dryRun }: RequestOf<"AdoptOrphan">,
 ): Promise<Adoption> {
   const { group, extensions, entropy } = call.deps;
   return planUntilApplied(call, async () => {
@@ -109,8 +125,8 @@ export function adoptFolders(
     const orphans = await orphansIn(call, "AdoptOrphan", prefixes);
     const states = await statesOf(call, orphans);
     const report = { ...reportOf(states), related: await relatedTo(call, orphans) };
-    const names = report.changes.flatMap(({ name, changedSince }) => (changedSince ? name : []));
-    if (names.length > 0 && !force && !dryRun) throw refuseCall("orphans_changed_since", { names });
+    const names = changedSince(report.changes).filter((name) => !forced.includes(name));
+    if (names.length > 0 && !dryRun) throw refuseCall("orphans_changed_since", { names });
     using batch = batchOf(call, [...states.values()]);
     const draft = { clientRequestToken: entropy.uuid(), changes: batch.changes };
     const planned = await planAll(call, draft.changes, draft.clientRequestToken);
@@ -163,10 +179,10 @@ function reportOf(states: ReadonlyMap<string, LostState>) {
       change ? { name, kind: change.action, changedSince: isChangedSince } : [],
     ),
     left: all.flatMap(([name, { obstacle }]) => (obstacle ? name : [])),
-    warnings: all.flatMap(([name, { obstacle, warning }]) =>
+    warnings: all.flatMap(([name, { obstacle, warnings = [] }]) =>
       obstacle
         ? `${name} is left out, because ${obstacle}. Adopt or delete its orphans by their IDs.`
-        : (warning ?? []),
+        : warnings,
     ),
   };
 }
