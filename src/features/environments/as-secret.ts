@@ -6,6 +6,7 @@ import { jsonObject } from "../../base/json-object.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
 import { decodePurged, purgedTable } from "../../core/machine/history.ts";
+import { isByNode } from "../../core/secrets/history-entry.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { recordsOf } from "../../core/services/all-records.ts";
@@ -118,7 +119,10 @@ function stampOf({ name, arn, labels, changedAt }: SecretRecord): string {
   return `${name} ${arnSuffix(arn)} ${labels.get(currentLabel) ?? ""} ${changedAt}`;
 }
 
-/** A permanently deleted secret has no record that could show when the environment changed. */
+/**
+ * A permanently deleted secret has no record that could show when the environment changed. A node's
+ * removal of a lost creation is no change, and must not make a client give up the values it holds.
+ */
 async function lastPurge(
   call: OperationCall,
   { contains }: Snapshot,
@@ -126,8 +130,8 @@ async function lastPurge(
 ): Promise<number> {
   let last = 0;
   for await (const record of recordsOf(call.deps.group.view, purgedTable, prefix)) {
-    const { name, deletedAt } = decodePurged(record);
-    if (contains(name)) last = Math.max(last, deletedAt);
+    const purged = decodePurged(record);
+    if (contains(purged.name) && !isByNode(purged)) last = Math.max(last, purged.deletedAt);
   }
   return last;
 }

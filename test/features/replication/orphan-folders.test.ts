@@ -112,10 +112,56 @@ describe("the lost changes of an environment", () => {
     await loseAndFailBack();
     await america.call("PutResourcePolicy", { secretId: old, resourcePolicy });
     await assertRefused(america.call("AdoptOrphan", { prefixes }), "orphans_changed_since");
-    const { warnings } = await america.call("AdoptOrphan", { prefixes, force: true });
+    const { warnings } = await america.call("AdoptOrphan", { prefixes, forced: [old] });
     assert.match(String(warnings), /keeps its present key, tags, policy/);
     assert.equal(america.group.view.resourcePolicy(old), resourcePolicy);
     assert.equal(await america.value(old), "2");
+  });
+
+  it("replace only the later changes that the caller names", async () => {
+    await save({ [old]: "2", [fresh]: "lost" });
+    await loseAndFailBack();
+    await save({ [old]: "3", [fresh]: "later" });
+    const adoption = america.call("AdoptOrphan", { prefixes, forced: [old] });
+    await assertRefused(adoption, "orphans_changed_since");
+    assert.equal(await resolvedIn(america, "shop/prod/"), "NEW=later OLD=3 S=s");
+  });
+
+  it("leave the version that running clients compare unchanged", async () => {
+    const versionIn = async (region: RegionInProcess) =>
+      (await region.call("GetSecretValue", { secretId: "shop/prod/" })).versionId;
+    const before = await versionIn(europe);
+    await save({ [old]: "2", [fresh]: "n" });
+    await loseAndFailBack();
+    await regions.settle();
+    assert.deepEqual([await versionIn(europe), await versionIn(america)], [before, before]);
+  });
+
+  it("warn of the earlier lost values that an adoption deletes", async () => {
+    for (const value of ["2", "3"]) await save({ [old]: value });
+    await save({ [fresh]: "n" });
+    await loseAndFailBack();
+    const { warnings = [] } = await america.call("AdoptOrphan", { prefixes, dryRun: true });
+    assert.match(warnings.join("\n"), /^.*earlier lost values of shop\/prod\/OLD: 1\..*$/);
+  });
+
+  it("of an inner environment stay when those of its parent folder are discarded", async () => {
+    await save({ "shop/TOP": "1" });
+    await regions.settle();
+    await save({ "shop/TOP": "2", [old]: "2" });
+    await lose();
+    const { names, related } = await america.call("DiscardOrphan", { prefixes: ["shop/"] });
+    assert.deepEqual([names, related, await orphaned()], [["shop/TOP"], prefixes, [old]]);
+  });
+
+  it("name the rest of a batch of which only one secret is selected", async () => {
+    await save({ [old]: "2", [fresh]: "n", "shared/S": "t" });
+    await save({ "shop/prod/OTHER": "o" });
+    await loseAndFailBack();
+    for (const operation of ["AdoptOrphan", "DiscardOrphan"] as const) {
+      const { related } = await america.call(operation, { prefixes: [old], dryRun: true });
+      assert.deepEqual(related, ["shared/", fresh]);
+    }
   });
 
   it("bring back a secret that was since deleted permanently only by force", async () => {
@@ -123,7 +169,7 @@ describe("the lost changes of an environment", () => {
     await loseAndFailBack();
     await america.call("DeleteSecret", { secretId: old, forceDeleteWithoutRecovery: true });
     await assertRefused(america.call("AdoptOrphan", { prefixes }), "orphans_changed_since");
-    await america.call("AdoptOrphan", { prefixes, force: true });
+    await america.call("AdoptOrphan", { prefixes, forced: [old] });
     assert.equal(await america.value(old), "2");
   });
 
@@ -189,7 +235,7 @@ describe("the lost changes of an environment", () => {
     await loseAndFailBack();
     await america.call("TagResource", { secretId: old, tags: [{ key: "team", value: "red" }] });
     await loseAndFailBack();
-    await assert.rejects(america.call("AdoptOrphan", { prefixes, force: true }), /two occasions/);
+    await assert.rejects(america.call("AdoptOrphan", { prefixes, forced: [old] }), /two occasions/);
   });
 
   it("move only the labels that a lost write moved", async () => {
@@ -200,7 +246,7 @@ describe("the lost changes of an environment", () => {
     await america.call("UpdateSecretVersionStage", { ...blue, removeFromVersionId: versionId });
     await loseAndFailBack();
     await save({ [old]: "newer" });
-    await america.call("AdoptOrphan", { prefixes, force: true });
+    await america.call("AdoptOrphan", { prefixes, forced: [old] });
     assert.equal(await america.value(old), "newer");
     await assertRefused(america.call("GetSecretValue", blue), "label_not_found");
   });
