@@ -46,7 +46,8 @@ export function toReadEnvironment(call: CallerInState, folder: string): readonly
   const placed = findDefinition(call, folder);
   if (placed === undefined) return [{ ...toSee, resource }];
   const arnIfAbsent = unmintedArn(call.deps.identity, folder);
-  const environment = { named: folder, arn: environmentOf(placed).arn, arnIfAbsent, placed };
+  const { arn } = environmentOf(placed);
+  const environment = { named: folder, arn, arnIfAbsent, placed, keptTags: placed.tags };
   const toRead = own({ operation: "GetSecretValue", context: { secretId: folder } }, environment);
   return [{ ...toSee, resource }, unlessDenied(toRead)];
 }

@@ -71,6 +71,25 @@ describe("access to an environment", () => {
       await expect(way === "GetEnvironment" ? "allowed" : "denied");
     });
 
+    it(`has its definition's tags in ${way}`, async () => {
+      const { app } = await application(node);
+      const [name, holder] = [`${app}/dev/`, `user/${app}`];
+      const clients = await reader(node, app);
+      const Condition = { StringNotEquals: { "aws:ResourceTag/team": "shop" } };
+      await putPolicy(holder, {
+        Effect: "Deny",
+        Action: read,
+        Resource: await arnOf(name),
+        Condition,
+      });
+      assert.equal(await isServed(readBy(...clients, name)), false);
+
+      const tags = [{ key: "team", value: "shop" }];
+      await node.client.tagResource({ secretId: `${name}.environment`, tags });
+
+      assert.equal(await isServed(readBy(...clients, name)), true);
+    });
+
     it(`lists the caller of ${way} as a reader, and suggests a policy for it`, async () => {
       const admin = await application(node);
       const [name, holder] = [`${admin.app}/dev/`, `user/${admin.app}`];

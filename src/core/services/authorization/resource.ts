@@ -24,7 +24,7 @@ export interface Resource {
   readonly keptPolicy?: string | undefined;
   /** The unique IDs of the principals that `keptPolicy` named. */
   readonly keptPrincipals?: readonly string[] | undefined;
-  /** The last tags of a deleted secret. */
+  /** The last tags of a deleted secret, or those of an environment's definition. */
   readonly keptTags?: SecretRecord["tags"];
   /** The request creates the resource, so the request's tags count as the resource's. */
   readonly isNew?: true;

@@ -112,7 +112,7 @@ export function resourceNamed(
     reference,
     secret,
     environment,
-    resource: { ...resource, arn: environment.arn, placed },
+    resource: { ...resource, arn: environment.arn, placed, keptTags: placed.tags },
   };
 }
 
