@@ -108,7 +108,13 @@ describe("holdfast login with an address", () => {
       );
       assert.equal((await list(head + line, " --profile default")).exitCode, 0);
     }
-    for (const text of [`${head}server: ${url()}\t# ours`, `${head}# server: a`, "server: a"]) {
+    const older = "# Later: version: 3, application: a/\nversion: 2\nenvironments:\n  server: a/\n";
+    for (const text of [
+      `${head}server: ${url()}\t# ours`,
+      `${head}# server: a`,
+      "server: a",
+      older,
+    ]) {
       assert.equal((await list(text)).exitCode, 0, text);
     }
   });

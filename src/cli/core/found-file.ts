@@ -63,8 +63,8 @@ export const serverRule =
 
 /** A file that matches all of these is a project file, and tries to name a server. */
 const signsOfServer = [
-  /\bversion["']?\s*:\s*["']?3\b/,
-  /\bapplication["']?\s*:/,
+  /^[^#\n]*\bversion["']?\s*:\s*["']?3\b/m,
+  /^[^#\n]*\bapplication["']?\s*:/m,
   /^[^#\n]*(?:\bserver["']?\s*:|:\/\/)/im,
 ];
 
