@@ -67,7 +67,7 @@ export function withChecklist(
     ...(open.length > 0 ? [advice] : []),
   ];
   // Only a line that can be accepted is no comment, so any part of the list is a valid file.
-  const list = listOf(checklist, ({ Lines }) => Lines.length > 0);
+  const list = listOf(checklist, () => true);
   const text = `${[...summary, ...list].map(oneLine).join("\n")}\n\n`;
   return {
     ...output,

@@ -78,7 +78,7 @@ export function ChecklistView(props: Props): ReactNode {
   const selection = selectionOf(props);
   const groups = groupsWithGaps(checklist);
   const [visible, pagination] = usePage(groups, 10, "groups");
-  const rows = groups.flatMap((group) => group.rows);
+  const rows = groups.flatMap((group) => group.rows).filter(({ Lines }) => Lines.length > 0);
   const changes = rows.filter((row) => selection.has(row) !== (row.State === "accepted")).length;
   useUnsaved(changes > 0 ? "unsaved" : "none");
   const download = (): void => {

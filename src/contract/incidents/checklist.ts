@@ -25,7 +25,7 @@ export interface KnownItem {
   readonly versionId?: string | undefined;
   /** The default is the secret's folder. */
   readonly environment?: string | undefined;
-  readonly state: Exclude<RowState, "accepted">;
+  readonly state: RowState;
   readonly why: string;
   /** Rotation set-up wrote the version, which holds nothing but these logins. */
   readonly logins?: readonly string[] | undefined;
@@ -70,11 +70,11 @@ export function rowsOf(
   for (const item of items) byName.get(item.name)?.push(item);
   const settled = (item: KnownItem): KnownItem[] => {
     const { logins = [] } = item;
-    const isClosed = (name: string): boolean =>
-      !rowOf(byName.get(name) ?? [], acceptance).some(isOpen);
     if (logins.length === 0) return [item];
+    const rows = logins.flatMap((name) => rowOf(byName.get(name) ?? [], acceptance));
+    const closed = rows.some(({ State }) => State === "accepted") ? "accepted" : "retired";
     const why = `it closes with ${logins.join(", ")}`;
-    return [{ ...item, why, state: logins.every(isClosed) ? "retired" : item.state }];
+    return [{ ...item, why, state: rows.some(isOpen) ? item.state : closed }];
   };
   const keyOf = ({ State, Environment, Name }: ChecklistRow): string =>
     `${order.indexOf(State)} ${Environment} ${Name}`;
@@ -85,12 +85,14 @@ export function rowsOf(
 
 function rowOf(items: readonly KnownItem[], acceptance: Acceptance): ChecklistRow[] {
   // A version that needs a person describes the row better than one that closes with its login.
+  const ranks = ["in-use", "replaced", "in-use with its login", "accepted", "retired", "setting"];
   const rankOf = ({ state, logins }: KnownItem): number =>
-    state === "in-use" && logins?.length ? order.indexOf("replaced") + 0.5 : order.indexOf(state);
-  const [first] = items.toSorted((one, other) => rankOf(one) - rankOf(other));
+    ranks.indexOf(state === "in-use" && logins?.length ? "in-use with its login" : state);
+  const sorted = items.toSorted((one, other) => rankOf(one) - rankOf(other));
+  const [first] = sorted;
   if (first === undefined) return [];
   const { name: Name, state, why: Why } = first;
-  const open = items.filter((each) => isOpen({ State: each.state }));
+  const open = sorted.filter((each) => isOpen({ State: each.state }));
   const Lines = [...new Set(open.map(({ versionId }) => acceptanceLine(Name, versionId)))];
   const Environment = items.find((each) => each.environment)?.environment ?? folderOf(Name);
   const row = { Name, Environment, State: state, Why, Lines };
@@ -136,16 +138,18 @@ function linesOf({ Name, Why, Lines }: ChecklistRow): readonly string[] {
   return [`${first}  # ${Why}`, ...others];
 }
 
-/** The groups as a file of acceptances, in which all rows but the `uncommented` are comments. */
+/** The groups as a file of acceptances. A row is a comment unless it has lines and is `chosen`. */
 export function listOf(
   { rows, acceptedGaps }: Checklist,
-  uncommented: (row: ChecklistRow) => boolean,
+  chosen: (row: ChecklistRow) => boolean,
 ): readonly string[] {
   return [
     ...groupsOf(rows).flatMap(({ title, rows: own }) => [
       "",
       `# ${title}`,
-      ...own.flatMap((row) => linesOf(row).map((line) => (uncommented(row) ? line : `# ${line}`))),
+      ...own.flatMap((row) =>
+        linesOf(row).map((line) => (row.Lines.length > 0 && chosen(row) ? line : `# ${line}`)),
+      ),
     ]),
     ...acceptedGaps.flatMap(({ Name, What }) => [
       "",

@@ -5,6 +5,7 @@ import type { Sighting, KnownValues, Compared, Exposure } from "./known-values.t
 import type { VersionEvidence, AuditRecord } from "../../generated/public-contract.ts";
 import { codeOf, Inquiry } from "./inquiry.ts";
 import { type KnownItem, retiredReason } from "./checklist.ts";
+import { setupVersionPrefix } from "../logins/setup-version.ts";
 import { pagesOf } from "../pages.ts";
 
 export interface LeaseState {
@@ -82,7 +83,10 @@ function ownCredential(
     : { state: "in-use", why: "a leased login that may still work" };
 }
 
-function storedCredential({ isProposed }: Sighting, versions: readonly Compared[]): Judgement {
+function storedCredential(
+  { isProposed, versionId }: Sighting,
+  versions: readonly Compared[],
+): Judgement {
   const has = (test: (evidence: VersionEvidence) => unknown): boolean =>
     versions.some(({ evidence }) => evidence && test(evidence));
   if (has(({ kind }) => kind === "setting")) return { state: "setting", why: "marked as plain" };
@@ -98,7 +102,9 @@ function storedCredential({ isProposed }: Sighting, versions: readonly Compared[
   const live = versions.filter(({ state, isDeleted }) => state !== "absent" && !isDeleted);
   const [use] = live.flatMap(useOf);
   const doubts = versions.flatMap(doubtOf).slice(0, 1);
-  if (use === exposedStates.current) return { state: "in-use", why: use };
+  if (versionId.startsWith(setupVersionPrefix) && !versions.some(({ isOpened }) => isOpened)) {
+    doubts.push("rotation set-up wrote it, and the proof needs values that you may not read");
+  } else if (use === exposedStates.current) return { state: "in-use", why: use };
   const why = [use ?? (live.length === 0 ? "deleted" : "no longer current"), ...doubts].join("; ");
   return { state: use === undefined ? "replaced" : "in-use", why };
 }

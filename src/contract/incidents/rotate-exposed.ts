@@ -23,14 +23,8 @@ export async function rotateExposed(
   if (!version.hasRotation) return "none";
   if (!rotate || dryRun) return "available";
   const region = version.primaryRegion;
-  if (
-    await hasMoved(inquiry, region, {
-      name: secretId,
-      versionId: version.versionId ?? seen.versionId,
-    })
-  ) {
-    return "failed to start";
-  }
+  const known = { name: secretId, versionId: version.versionId ?? seen.versionId };
+  if (await mayHaveMoved(inquiry, region, known)) return "failed to start";
   const isTheirs = configured.byRegion.get(region)?.get(secretId)?.losesAccess === true;
   const obstacle = isTheirs && (await obstacleTo(inquiry, region, secretId, version));
   if (obstacle) {
@@ -73,12 +67,21 @@ export async function rotateExposed(
 }
 
 /** A rotation would change the old server only, and lock the programs out of the new one. */
-async function hasMoved(inquiry: Inquiry, region: string, version: SeenVersion): Promise<boolean> {
-  const request = { versions: [version], withEvidence: true };
-  const response = await inquiry.call(region, "CompareVersions", request).catch(() => undefined);
-  const evidence = response?.versions[0]?.evidence;
-  if (evidence?.hasMoved) inquiry.problems.add(`${version.name} was not rotated. ${evidence.why}`);
-  return evidence?.hasMoved === true;
+async function mayHaveMoved(
+  inquiry: Inquiry,
+  region: string,
+  version: SeenVersion,
+): Promise<boolean> {
+  const subject = `${version.name} was not rotated`;
+  try {
+    const request = { versions: [version], withEvidence: true };
+    const { evidence } = (await inquiry.call(region, "CompareVersions", request)).versions[0] ?? {};
+    if (evidence?.hasMoved) inquiry.problems.add(`${subject}. ${evidence.why}`);
+    return evidence?.hasMoved === true;
+  } catch (error) {
+    inquiry.fail(subject, error);
+    return true;
+  }
 }
 
 /** Why a rotation that runs as the leaver would fail, and so stand in the way of its takeover. */

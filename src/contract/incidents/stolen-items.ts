@@ -15,7 +15,7 @@ import { isoTime } from "./coverage.ts";
 
 type Judgement = Omit<KnownItem, "name"> & { readonly isReplica?: boolean | undefined };
 
-const states = ["in-use", "replaced", "retired", "setting"] as const;
+const states: readonly RowState[] = ["in-use", "replaced", "retired", "setting"];
 
 /** The lowest rank decides a row. Only a primary region has the evidence of a rotation. */
 function rankOf({ state, isReplica }: Judgement): number {

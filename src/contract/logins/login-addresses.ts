@@ -47,15 +47,25 @@ function takesPasswordFrom(name: string, before: Evaluation, { password }: Login
   return before.trace({ secretId: secret.name, key }).sources.includes(name);
 }
 
-/** A stored address stays only while a variable names it: a dead one holds each rotation. */
+export interface Addresses {
+  readonly aliases: readonly Endpoint[];
+  /** The stored login is pointed at the variable's server. */
+  readonly isMoved: boolean;
+  /** The variables name only the login's other addresses, as after a replica's promotion. */
+  readonly isUnnamed: boolean;
+}
+
+/** A stored address stays only while a variable names it: rotations send it passwords. */
 export function addressesFor(
   existing: FolderSecret | undefined,
   before: Evaluation,
   found: Login,
   named: readonly Endpoint[],
-): { readonly aliases: readonly Endpoint[]; readonly isMoved: boolean } {
+): Addresses {
   const account = storedAccount(existing?.value);
-  if (existing === undefined || account === undefined) return { aliases: named, isMoved: false };
+  if (existing === undefined || account === undefined) {
+    return { aliases: named, isMoved: false, isUnnamed: false };
+  }
   const listed = [(JSON.parse(String(existing.value)) as Fields)["sameServer"]]
     .flat()
     .map((each) => splitEntry(each).address);
@@ -72,7 +82,8 @@ export function addressesFor(
       !isLoginOf(moved, each) &&
       takesPasswordFrom(existing.name, before, each),
   );
-  if (!isMoved || left === undefined) return { aliases, isMoved };
+  const isUnnamed = !isMoved && !logins.some((each) => isLoginOf(account, each));
+  if (!isMoved || left === undefined) return { aliases, isMoved, isUnnamed };
   throw new SetupRejected(
     `${found.variable} names a new server, but ${left.variable} still uses ${existing.name} at the old one`,
     "If the database has moved, change both. If the new address is a connection pooler or a replica, name its variable as one for the same server.",

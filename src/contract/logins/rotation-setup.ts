@@ -29,7 +29,14 @@ import { engineOf, stemOf, type Engine } from "../environment/engines.ts";
 import type { FolderSecret } from "../environment/variables.ts";
 import { definitionsOf } from "../environment/defined.ts";
 import { reachedAmong } from "../environment/reach.ts";
-import { addressesFor, entryOf, existingLogin, placeOf, type Fields } from "./login-addresses.ts";
+import {
+  addressesFor,
+  entryOf,
+  existingLogin,
+  placeOf,
+  type Addresses,
+  type Fields,
+} from "./login-addresses.ts";
 
 export interface RotationChoices {
   /** Default: 30, or the schedule that the login has. */
@@ -144,13 +151,12 @@ function referenceTo({ variables }: Evaluation, name: string): string {
   return `{{holdfast:${nameOf({ secretId: secret?.name ?? name, key })}}}`;
 }
 
-interface LoginSecret extends Pick<Proposal, "account" | "next" | "rotation"> {
+interface LoginSecret
+  extends Pick<Proposal, "account" | "next" | "rotation">, Omit<Addresses, "aliases"> {
   readonly prefix: string;
   readonly name: string;
   readonly text: string;
   readonly existing: FolderSecret | undefined;
-  /** The existing secret is pointed at the variable's server. */
-  readonly isMoved: boolean;
   /** Empty unless an existing secret gets other fields. */
   readonly update: readonly SecretChange[];
 }
@@ -168,7 +174,7 @@ function loginSecretFor(
   );
   const existing = existingLogin(secrets, before, found);
   const stored = existing && (JSON.parse(String(existing.value)) as Fields);
-  const { aliases, isMoved } = addressesFor(existing, before, found, named);
+  const { aliases, isMoved, isUnnamed } = addressesFor(existing, before, found, named);
   const chosen = fieldsOf(isMoved ? { ...stored, ...placeOf(found) } : stored, found, choices);
   if (existing?.isRotated === true) requireSameRotation(existing, chosen, { isMoved });
   const sameServer = [...new Set(aliases.map((each) => entryOf(each, before, chosen)))].sort();
@@ -198,6 +204,7 @@ function loginSecretFor(
     text,
     existing,
     isMoved,
+    isUnnamed,
     update,
     account: { ...account, aliases },
     rotation,
@@ -352,7 +359,8 @@ function scheduleNotes({ user, host, alternates }: Account, days: number): strin
   ];
 }
 
-function loginNotes({ name, text, account, existing, isMoved, update }: LoginSecret): string[] {
+function loginNotes(login: LoginSecret): string[] {
+  const { name, text, account, existing, isMoved, isUnnamed, update } = login;
   const { masterarn, sameServer = [] } = JSON.parse(text) as {
     masterarn?: string;
     sameServer?: string[];
@@ -360,6 +368,8 @@ function loginNotes({ name, text, account, existing, isMoved, update }: LoginSec
   const remove = quotedCommand("secret delete", name);
   return [
     isMoved && `${name} moves to the server ${addressOf(account, account.engine)}.`,
+    isUnnamed &&
+      `No variable names ${addressOf(account, account.engine)}, where rotations change the password. If a replica has replaced that server, change host and port with ${quotedCommand("secret edit", name)}.`,
     isMoved &&
       account.alternates &&
       `The superuser's secret ${masterarn} must name the new server first.`,

@@ -37,7 +37,7 @@ export function loginsOf(outline: Outline, unknown = ""): readonly FolderLogin[]
 }
 
 export interface Move {
-  /** The message names the variable and the login, and quotes no value. */
+  /** The message names the variable and the login. It quotes no value, and has no full stop. */
   readonly sentence: string;
   /** The values that lead from the variable to the login. */
   readonly quoted: readonly Link[];
@@ -55,7 +55,7 @@ export function movesIn(outline: Outline, secrets: readonly SecretRecord[]): rea
     const secret = secrets.find(({ name }) => followed.includes(name));
     if (!secret || !isElsewhere(endpoints, String(outline.storedValue(secret)))) return [];
     const setUp = quotedCommand("rotation setup", variable, { environment: outline.home });
-    const sentence = `${variable} takes its password from ${secret.name}, but connects to another address, where a rotation may lock it out. If the database has moved there, run ${setUp}; if the variable is out of date, correct it. For a pooler or a replica, repeat the set-up with --same-server ${variable}.`;
+    const sentence = `${variable} takes its password from ${secret.name}, but connects to another address, where a rotation may lock it out. If the database has moved there, run ${setUp}; if the variable is out of date, correct it. For a pooler or a replica, repeat the set-up with --same-server ${variable}`;
     return { sentence, quoted };
   });
 }

@@ -135,7 +135,10 @@ async function surroundings(
 function resultOf(findings: readonly CopyFinding[]): ResponseOf<"CheckRotation"> {
   return {
     passed: findings.every(({ verdict }) => verdict !== "fails"),
-    complete: findings.every(({ verdict }) => verdict === "works"),
+    // A login without a list of addresses may have a pooler, through which rotations work.
+    complete: findings.every(
+      ({ verdict, hasMoved }) => verdict === "works" || (verdict === "untried" && hasMoved),
+    ),
     findings,
   };
 }

@@ -39,8 +39,9 @@ async function moveIn(
 }
 
 export async function movedFindings(call: OperationCall, login: SecretRecord): Promise<Finding[]> {
-  const sentence = await movedDatabase(call, login);
-  if (sentence === undefined) return [];
+  const move = await movedDatabase(call, login);
+  if (move === undefined) return [];
+  const sentence = `${move}.`;
   return [{ verdict: listsAddresses(call, login) ? "fails" : "untried", sentence, hasMoved: true }];
 }
 
@@ -49,8 +50,8 @@ export async function objectionsTo(call: OperationCall, login: SecretRecord): Pr
   const own = await movedFindings(call, login);
   for (const folder of own.length === 0 ? await reachedBy(call, [login.name]) : []) {
     if ((await moveIn(call, folder, login)) === undefined) continue;
-    const sentence = `${folder} uses it at another address, which may still accept the old password`;
-    return [{ verdict: "untried", sentence }];
+    const sentence = `${folder} uses it at another address, which a rotation does not reach.`;
+    return [{ verdict: listsAddresses(call, login) ? "fails" : "untried", sentence }];
   }
   return own;
 }

@@ -13,7 +13,7 @@ import { rotationTables } from "./operations/tables.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
-import { objectionsTo } from "./moved-database.ts";
+import { movedProblem, objectionsTo } from "./moved-database.ts";
 import type { Finding } from "./functions/rotation-function.ts";
 
 export type Retirement = Pick<VersionEvidence, "isRetired" | "isRetirable" | "hasMoved" | "why">;
@@ -26,6 +26,8 @@ interface StoredLogin {
   readonly password: string;
   /** Every other field but the further addresses, in a canonical order. */
   readonly account: string;
+  /** The server and its further addresses. */
+  readonly addresses: readonly string[];
 }
 
 /** Judges the versions of one secret for one caller, and decrypts each at most once. */
@@ -46,35 +48,61 @@ export class RetiredLogins {
     if (secret.rotation === undefined || isReplica(secret)) return {};
     const ids = [...secret.versions.keys()];
     if (!ids.every((id) => mayRead(call, secret, id))) {
-      return { why: "the proof of a rotation needs values that you may not read" };
+      const moved = await movedProblem(call, secret);
+      return moved
+        ? { why: `${moved.message} ${moved.remedy}`, hasMoved: true }
+        : { why: "the proof of a rotation needs values that you may not read" };
     }
     const seen = this.#loginIn(versionId);
     if (seen === undefined) return { why: "only the rotation of a database login proves anything" };
     const later = ids.slice(ids.indexOf(versionId) + 1);
     const [objection] = await (this.#objections ??= objectionsTo(call, secret));
     if (objection) return { why: objection.sentence, hasMoved: objection.verdict === "fails" };
-    const why = this.#doubt(seen, later);
+    const runs = this.#runsAfter(seen, later);
+    const remnant = runs[0] && this.#remnantOf(runs[0], seen);
+    if (remnant !== undefined) return { why: remnant };
+    const why = this.#doubt(runs, seen, later);
     return why === undefined ? { isRetired: true } : { why, isRetirable: this.#isRetirable(seen) };
   }
 
-  #doubt(seen: StoredLogin, later: readonly string[]): string | undefined {
+  /** The finished rotations of the same login, the newest first. */
+  #runsAfter(seen: StoredLogin, later: readonly string[]): readonly PastRotation[] {
     const { view } = this.#call.deps.group;
     const { rotations = [] } =
       readRecord(view, rotationTables.rotationHistory, this.#secret.arn) ?? {};
-    // The newest run is first.
-    const runs = rotations.filter(
+    return rotations.filter(
       ({ builtin = "", finishedVersionId: id = "" }) =>
         databaseFunction.test(builtin) &&
         later.includes(id) &&
         this.#loginIn(id)?.account === seen.account &&
         !this.#hasPassword(id, seen),
     );
+  }
+
+  /** Where the password may still work, because the run did not reach it. */
+  #remnantOf(
+    { notes, finishedVersionId = "" }: PastRotation,
+    seen: StoredLogin,
+  ): string | undefined {
+    const { reason } = notes.find((each) => each.outcome === "done" && each.reason) ?? {};
+    if (reason !== undefined) return `the old password may have outlived its rotation. ${reason}`;
+    const { addresses: reached = [] } = this.#loginIn(finishedVersionId) ?? {};
+    const isLeft = [...this.#secret.versions.keys()]
+      .flatMap((id) => (this.#hasPassword(id, seen) ? (this.#loginIn(id)?.addresses ?? []) : []))
+      .some((address) => !reached.includes(address));
+    return isLeft
+      ? "the password was also valid at an address that its rotation did not reach"
+      : undefined;
+  }
+
+  #doubt(
+    runs: readonly PastRotation[],
+    seen: StoredLogin,
+    later: readonly string[],
+  ): string | undefined {
     const [last] = runs;
     if (last === undefined) {
       return "this region has no record of a rotation of the same login since";
-    }
-    if (last.notes.some(({ outcome, reason }) => outcome === "done" && reason !== undefined)) {
-      return "another address rejected the new password, and may still accept the old one";
     }
     const isSecond = runs.some((each) => each.finishedVersionId === last.replacedVersionId);
     if (keepingFunction.test(last.builtin ?? "") && !isSecond) {
@@ -133,13 +161,11 @@ export class RetiredLogins {
 
 function loginOf(text = ""): StoredLogin | undefined {
   if (jsonFields(text) === undefined) return undefined;
-  const {
-    password,
-    sameServer: _addresses,
-    ...others
-  } = JSON.parse(text) as Record<string, unknown>;
+  const { password, sameServer = [], ...others } = JSON.parse(text) as Record<string, unknown>;
   const fields = Object.keys(others)
     .sort()
     .map((key) => [key, others[key]]);
-  return typeof password === "string" ? { password, account: JSON.stringify(fields) } : undefined;
+  if (typeof password !== "string") return undefined;
+  const addresses = [`${String(others["host"])}:${String(others["port"])}`, sameServer].flat();
+  return { password, account: JSON.stringify(fields), addresses: addresses.map(String) };
 }

@@ -86,7 +86,7 @@ export async function runRotation(
       confirm: (change) => secrets.confirmTelling(change),
       isTargetUntouched: attempt.toldAt === undefined,
       isAccountProven: isAccountProven(host.services.group.view, target.name),
-      warn: (message) => (warning = message),
+      warn: (message) => (warning = warning === undefined ? message : `${warning} ${message}`),
       metadata: rotation.partner?.metadata,
       rotationToken: attempt.rotationToken,
     });
@@ -96,6 +96,7 @@ export async function runRotation(
       await secrets.confirm();
       await steps[step]();
       await stepDone(host, target, { attempt, step, warning });
+      warning = undefined;
     }
     await requireFinished(host, target, { attempt, secrets });
     emit(host, target, { attempt, outcome: "RotationSucceeded" });

@@ -8,6 +8,7 @@ import { leasingNode, type LeasingNode } from "../../features/leases/leasing-nod
 import { storeAll } from "../../support/defined-environment.ts";
 import { freePort, requireProgram, startServer } from "../../support/private-server.ts";
 import { redisServer } from "../../support/redis-server.ts";
+import { runHoldfast } from "../run-holdfast.ts";
 import { until } from "../../support/waiting.ts";
 import { nodeDriver } from "./rotation-oracle/drivers.ts";
 
@@ -42,6 +43,21 @@ describe("the checks of a rotation set-up", () => {
     await hasNoLogin();
     await setUp(0, `${flags} --yes --accept ${risk}`);
     await settled();
+  }
+
+  /** Returns the command that offboards a user who has read the whole environment. */
+  async function offboardingOfReader(): Promise<string> {
+    await node.says(0, `env create ${home}`);
+    const leaver = await node.user(username);
+    await node.says(0, `access grant user/${username} read ${home}`);
+    await leaver.getSecretValue({ secretId: home });
+    return `access offboard user/${username} --strict`;
+  }
+
+  async function reportAfterRotating(offboard: string): Promise<string> {
+    await node.says(1, `${offboard} --rotate`);
+    await settled();
+    return node.says(1, offboard);
   }
 
   before(async function () {
@@ -113,6 +129,9 @@ describe("the checks of a rotation set-up", () => {
     });
     await store({ DB_URL: `redis://:${password}@127.0.0.1:${port}` });
     await stopsUntilAccepted("redis-persistence");
+
+    const report = await reportAfterRotating(await offboardingOfReader());
+    assert.match(report, /DB_LOGIN@.*may have outlived its rotation.*does not persist/);
   });
 
   it("stops at a Sentinel of the same user, and saves no file of Redis in a dry run", async function () {
@@ -190,14 +209,12 @@ describe("the checks of a rotation set-up", () => {
   });
 
   it("closes a leaver's row of a variable with its login, unless the database has moved", async () => {
-    await node.says(0, `env create ${home}`);
     await store({ JOBS_URL: url.replace("127.0.0.1", "localhost") });
     await setUp(0, "--yes --same-server JOBS_URL");
     await settled();
-    const leaver = await node.user(username);
-    await node.says(0, `access grant user/${username} read ${home}`);
-    await leaver.getSecretValue({ secretId: home });
-    const offboard = `access offboard user/${username} --strict`;
+    const offboard = await offboardingOfReader();
+    const accepted = await node.says(0, `${offboard} --accept ${secretId}`);
+    assert.match(accepted, /^0 open, 0 retired by Holdfast, 3 accepted/m);
     const { secretString = "" } = await read("DB_URL");
     await store({ NEW_URL: secretString.replace("127.0.0.1", "127.0.0.2") });
     assert.match(await node.says(1, `${offboard} --rotate`), /was not rotated\. NEW_URL takes/);
@@ -209,6 +226,81 @@ describe("the checks of a rotation set-up", () => {
     await node.says(0, `env create worker/ --include ${home}`);
     await store({ DB_URL: secretString.replace("127.0.0.1", "127.0.0.2") }, "worker/");
     assert.match(await node.says(1, offboard), /worker\/ uses it at another address/);
+  });
+
+  it("does not rotate a leaver's login that an including environment takes elsewhere", async () => {
+    await setUp(0, "--yes");
+    await settled();
+    const offboard = await offboardingOfReader();
+    const { secretString = "" } = await read("DB_URL");
+    await node.says(0, `env create jobs/ --include ${home}`);
+    await store({ DB_URL: secretString.replace("127.0.0.1", "127.0.0.2") }, "jobs/");
+
+    assert.match(await node.says(1, `${offboard} --rotate`), /was not rotated\. jobs\/ uses/);
+    assert.equal((await node.login(secretId)).password, password);
+  });
+
+  it("does not rotate a moved database for an administrator who may not read values", async () => {
+    await setUp(0, "--yes");
+    await settled();
+    const offboard = await offboardingOfReader();
+    const { secretString = "" } = await read("DB_URL");
+    await store({ NEW_URL: secretString.replace("127.0.0.1", "127.0.0.2") });
+    await node.says(0, "access create user/hr --policy administer");
+    const { token = "" } = await node.client.createToken({ principal: "user/hr" });
+    const environment = { ...node.environment, HOLDFAST_TOKEN: token };
+
+    const { stdout } = await runHoldfast(`${offboard} --rotate`.split(" "), { environment });
+
+    assert.match(stdout, /was not rotated\..*connects to another address/);
+    assert.match(stdout, /DB_URL@.*the proof needs values that you may not read/);
+    assert.doesNotMatch(stdout, /NEW_URL/);
+    assert.equal((await node.login(secretId)).password, password);
+  });
+
+  it("keeps a leaver's row open if the login has lost an address since", async () => {
+    await store({ POOL_URL: url.replace("127.0.0.1", "localhost") });
+    await setUp(0, "--yes --same-server POOL_URL");
+    await settled();
+    await node.client.deleteSecret({ secretId: `${home}POOL_URL` });
+    await setUp(0, "--yes");
+
+    const report = await reportAfterRotating(await offboardingOfReader());
+
+    assert.match(report, /DB_LOGIN@.*an address that its rotation did not reach/);
+  });
+
+  it("keeps a leaver's row open if MariaDB hides the user's other accounts", async function () {
+    await using other = await mysql(this, "MariaDB");
+    await other.admin(`CREATE USER app IDENTIFIED BY '${password}'`);
+    await store({ DB_URL: `mariadb://app:${password}@127.0.0.1:${other.place.port}` });
+    await setUp(0, "--yes");
+    await settled();
+
+    const report = await reportAfterRotating(await offboardingOfReader());
+
+    assert.match(report, /DB_LOGIN@.*may have outlived its rotation.*other hosts/);
+  });
+
+  it("rotates although it cannot reach a sidecar, but then retires no leaver's row", async () => {
+    const sidecar = `127.0.0.1:${await freePort()}`;
+    await store({ POOL_URL: url.replace(/127[^/]+/, sidecar) });
+    assert.match(await setUp(0, "--yes --same-server POOL_URL"), /untried: .* was not tried/);
+    await settled();
+
+    const report = await reportAfterRotating(await offboardingOfReader());
+
+    assert.notEqual((await node.login(secretId)).password, password);
+    assert.match(report, /DB_LOGIN@.*may have outlived its rotation.*cannot be reached/);
+  });
+
+  it("says how to follow a promoted replica", async () => {
+    await store({ REPLICA_URL: url.replace(/127[^/]+/, `127.0.0.1:${await freePort()}`) });
+    assert.doesNotMatch(await setUp(0, "--yes --same-server REPLICA_URL"), /No variable names/);
+    await settled();
+    await store({ DB_URL: (await read("REPLICA_URL")).secretString ?? "" });
+
+    assert.match(await setUp(0, "--dry-run"), /No variable names 127\.0\.0\.1.*secret edit/);
   });
 
   it("tries another address under the database name that its variable has", async () => {

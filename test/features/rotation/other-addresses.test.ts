@@ -183,11 +183,12 @@ describe("a login's other addresses", () => {
       const { principal } = await addUser(node, "owner", { statements });
       await schedule({ sameServer }, variables(host), principal);
 
-      const { findings = [] } = await node.call("CheckRotation", { secretId }, principal);
+      const { findings = [], complete } = await node.call("CheckRotation", { secretId }, principal);
       await outcome();
 
       const moved = findings.find(({ sentence }) => sentence?.includes("another address"));
       assert.deepEqual([moved?.verdict, changes.length], [verdict, verdict === "fails" ? 0 : 1]);
+      if (verdict !== undefined) assert.equal(complete, verdict === "untried");
     });
   }
 });

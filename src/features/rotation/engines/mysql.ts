@@ -88,6 +88,7 @@ export function mysqlSession(client: MysqlClient, login: Login, signal: AbortSig
       if (several === undefined) await requireNoOtherAccount(client, username);
       if (several === true) await setPasswords(client, await accountsOf(client, username), change);
       else await setOwnPassword(client, change);
+      return several === undefined ? [unseenAccounts(quoted(username))] : [];
     },
     async setTwin(change) {
       await requireWritable(client, login);

@@ -59,17 +59,14 @@ function sessionOf(seed: RedisClient, signal: AbortSignal): Session {
     },
     hasSeveralLogins: async () =>
       [...((await neighborsOf(seed)) ?? []), ...(seed.login.nodes ?? [])].length > 0,
-    async setPassword(change) {
-      await onEveryNode(
+    setPassword: (change) =>
+      onEveryNode(
         change.username,
         save,
         (node) => setPassword(node, change, signal),
         (node) => updateReplicationLogin(node, change),
-      );
-    },
-    async setTwin(change) {
-      await onEveryNode(change.twin, save, (node) => setTwin(node, change, signal));
-    },
+      ),
+    setTwin: (change) => onEveryNode(change.twin, save, (node) => setTwin(node, change, signal)),
     tryPassword: (change) =>
       onEveryNode(change.username, (node) => tryChange(node, change, change.username)),
     tryTwin: (change) =>

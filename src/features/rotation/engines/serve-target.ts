@@ -75,12 +75,10 @@ async function callSession(
       return [];
     case "setPassword":
       requireInTime(order.change);
-      await session.setPassword(order.change);
-      return [];
+      return (await session.setPassword(order.change)) ?? [];
     case "setTwin":
       requireInTime(order.change);
-      await session.setTwin(order.change);
-      return [];
+      return (await session.setTwin(order.change)) ?? [];
     case "tryPassword":
       return await session.tryPassword(order.change);
     case "tryTwin":

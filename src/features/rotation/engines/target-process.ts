@@ -91,12 +91,8 @@ function sessionIn(target: TargetProcess): RemoteSession {
     async prove() {
       await target.ask({ kind: "prove" });
     },
-    async setPassword(change) {
-      await target.ask({ kind: "setPassword", change });
-    },
-    async setTwin(change) {
-      await target.ask({ kind: "setTwin", change });
-    },
+    setPassword: (change) => target.ask<string[]>({ kind: "setPassword", change }),
+    setTwin: (change) => target.ask<string[]>({ kind: "setTwin", change }),
     tryPassword: (change) => target.ask({ kind: "tryPassword", change }),
     tryTwin: (change) => target.ask({ kind: "tryTwin", change }),
     async [Symbol.asyncDispose]() {

@@ -64,7 +64,10 @@ export interface RotationCall extends CheckCall {
    * new password although no version logs in.
    */
   readonly isAccountProven?: boolean | undefined;
-  /** Called by `testSecret` with what an operator must repair although the rotation finishes. */
+  /**
+   * Notes in the history where the old password may still work, although the rotation finishes.
+   * `doctor` also reports a message of `testSecret`.
+   */
   readonly warn?: ((message: string) => void) | undefined;
   /** AWS: RotationToken. External functions pass it to PutSecretValue. */
   readonly rotationToken?: string | undefined;
@@ -97,8 +100,9 @@ export type RotationFailure = "transport" | "refused" | "misconfigured" | "kept"
  *
  * - `blocked`: the server verified the password and then denied the session (locked, at its limit).
  * - `barred`: the server did not get as far as the password (a host rule, a lockout).
+ * - `unreachable`: nothing accepted the connection.
  */
-export type LoginObstacle = "blocked" | "barred";
+export type LoginObstacle = "blocked" | "barred" | "unreachable";
 
 /** Why a step failed. The message is for operators and logs, and never contains a password. */
 export class RotationError extends Error {
@@ -121,7 +125,11 @@ export function isLasting(error: unknown): error is RotationError {
 /** Whether the server turned a login down, as opposed to being unreachable or unusable. */
 export function isLoginRejection(error: unknown): error is RotationError {
   if (!(error instanceof RotationError)) return false;
-  return error.failure === "refused" || error.obstacle !== undefined;
+  return error.failure === "refused" || isKeptOut(error);
+}
+
+export function isKeptOut({ obstacle }: RotationError): boolean {
+  return obstacle === "blocked" || obstacle === "barred";
 }
 
 /** For `catch`, where the account may lack a privilege that is not essential. */

@@ -30,6 +30,7 @@ async function connected(login: Address, limit: AbortSignal): Promise<Socket> {
         new RotationError(
           "transport",
           `${place} cannot be reached: ${reason}. Check the host, the port and any firewall.`,
+          "unreachable",
         ),
       );
     };

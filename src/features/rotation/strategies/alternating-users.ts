@@ -10,6 +10,7 @@ import {
   logIn,
   inspectLogin,
   notAccepted,
+  noteRemnants,
   openSuperuser,
   proveSession,
   tryLogin,
@@ -27,6 +28,7 @@ import {
 import { databasePassword } from "../functions/new-password.ts";
 import {
   misconfigured,
+  isKeptOut,
   RotationError,
   type RotationCall,
   type RotationFunction,
@@ -48,7 +50,8 @@ export function alternatingUsers(name: string, engine: DatabaseEngine): Rotation
       const change = async (confirm: Confirm): Promise<void> => {
         const twin = await provenTwin({ call, engine, members }, wanted, call);
         await using superuser = await openSuperuser(call, engine, members);
-        await superuser.setTwin({ ...twinChange(wanted, twin, engine), ...(await confirm()) });
+        const order = { ...twinChange(wanted, twin, engine), ...(await confirm()) };
+        noteRemnants(call, await superuser.setTwin(order));
       };
       const isSet =
         call.isTargetUntouched !== true &&
@@ -99,8 +102,8 @@ async function tryTwin(target: Target, password: string): Promise<readonly strin
     const change = twinChange(other, login.username, engine);
     return await superuser.tryTwin({ ...change, isReadOnly: call.isReadOnly });
   } catch (error) {
-    const isKeptOut = error instanceof RotationError && error.obstacle !== undefined;
-    if (!isKeptOut || (await loginProblem(target, login)) === undefined) throw error;
+    const hasObstacle = error instanceof RotationError && isKeptOut(error);
+    if (!hasObstacle || (await loginProblem(target, login)) === undefined) throw error;
     return [error.message];
   }
 }

@@ -20,6 +20,10 @@ export interface DatabaseEngine extends LoginRules, PasswordRules {
   open(login: Login, signal: AbortSignal): Promise<Session>;
 }
 
+/** An engine may return a message for each place where the old password may outlive a change. */
+type Changing = Promise<readonly string[]> | Promise<void>;
+export type Remnants = Awaited<Changing>;
+
 /** An authenticated connection. Methods throw `RotationError`, which never contains a password. */
 export interface Session extends AsyncDisposable {
   /** Runs a trivial read: a server may accept a login and still reject queries. */
@@ -38,10 +42,10 @@ export interface Session extends AsyncDisposable {
   hasSeveralLogins?(username: string): Promise<boolean>;
 
   /** Sets the password of a user that exists, on every account and node. */
-  setPassword(change: PasswordChange): Promise<void>;
+  setPassword(change: PasswordChange): Changing;
 
   /** Sets the password of a user with the privileges of `twin`, creating the user if needed. */
-  setTwin(change: TwinChange): Promise<void>;
+  setTwin(change: TwinChange): Changing;
 
   /**
    * A dry run: throws what the real change would throw, and leaves the target unchanged. Returns a

@@ -4,7 +4,7 @@
 import { inRegion, regionOf, storedSecretArn } from "../../../base/arn.ts";
 import { sharedMonotonicMs } from "../../../base/clock.ts";
 import { RefusedError, type RefusalCode } from "../../../contract/errors/errors.ts";
-import type { DatabaseEngine, Session, TimedOrder } from "./database-engine.ts";
+import type { DatabaseEngine, Remnants, Session, TimedOrder } from "./database-engine.ts";
 import type { Check } from "../functions/four-steps.ts";
 import {
   databaseOf,
@@ -260,6 +260,11 @@ export function confirmOf(call: RotationCall, how?: "again"): Confirm {
     await call.confirm?.(how);
     return { untilMs };
   };
+}
+
+/** Notes in the run's history what a change may have missed, which keeps a leaver's row open. */
+export function noteRemnants(call: RotationCall, remnants: Remnants): void {
+  if (remnants?.length) call.warn?.(remnants.join(" "));
 }
 
 /** For a target that already accepts the value: repeats a change that may have stopped halfway. */

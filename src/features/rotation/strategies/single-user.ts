@@ -11,6 +11,7 @@ import {
   hasSuperuser,
   inspectLogin,
   notAccepted,
+  noteRemnants,
   openSuperuser,
   proveSession,
   tryLogin,
@@ -96,10 +97,12 @@ async function setPassword(call: RotationCall, target: Target): Promise<void> {
       if (login !== wanted) problems.push(`${from}: ${access.problem.message}`);
       continue;
     }
-    const change = (confirm: Confirm): Promise<void> =>
-      byUserOrSuperuser(target, access, async (session) =>
+    const change = async (confirm: Confirm): Promise<void> => {
+      const remnants = await byUserOrSuperuser(target, access, async (session) =>
         session.setPassword({ username, password, former, ...(await confirm()) }),
       );
+      noteRemnants(call, remnants);
+    };
     if (login !== wanted) {
       await change(confirmOf(call));
       return;
@@ -111,12 +114,8 @@ async function setPassword(call: RotationCall, target: Target): Promise<void> {
   }
   if (call.isAccountProven === true && current !== undefined && hasSuperuser(target.members)) {
     await using superuser = await openSuperuser(call, target.engine, target.members);
-    await superuser.setPassword({
-      username,
-      password,
-      former: current,
-      ...(await confirmOf(call)()),
-    });
+    const change = { username, password, former: current, ...(await confirmOf(call)()) };
+    noteRemnants(call, await superuser.setPassword(change));
     return;
   }
   throw misconfigured(
