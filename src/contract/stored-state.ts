@@ -66,7 +66,7 @@ export const storedState = {
     title: "Deletions",
     scope: "secret",
     failover:
-      "A replicated deletion holds. An unreplicated one is repeated with a recovery window when the region returns",
+      "A replicated deletion holds. An unreplicated one is repeated with a recovery window when the region returns, or in an environment becomes an orphan",
     failback: "Scheduled deletions return with their date",
     restore:
       "A later deletion is repeated. After a permanent one, the restored values become orphans",

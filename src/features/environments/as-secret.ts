@@ -6,6 +6,7 @@ import { jsonObject } from "../../base/json-object.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
 import { decodePurged, purgedTable } from "../../core/machine/history.ts";
+import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
 import { isByNode } from "../../core/secrets/history-entry.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
@@ -120,18 +121,22 @@ function stampOf({ name, arn, labels, changedAt }: SecretRecord): string {
 }
 
 /**
- * A permanently deleted secret has no record that could show when the environment changed. A node's
- * removal of a lost creation is no change, and must not make a client give up the values it holds.
+ * A permanently deleted secret has no record that could show when the environment changed. What a
+ * failover lost is no change, and must not make a client give up the values that it holds: neither
+ * a creation that a node has removed, nor a deletion that its secret has survived.
  */
 async function lastPurge(
   call: OperationCall,
   { contains }: Snapshot,
   prefix: string,
 ): Promise<number> {
+  const { view } = call.deps.group;
   let last = 0;
-  for await (const record of recordsOf(call.deps.group.view, purgedTable, prefix)) {
-    const purged = decodePurged(record);
-    if (contains(purged.name) && !isByNode(purged)) last = Math.max(last, purged.deletedAt);
+  for await (const record of recordsOf(view, purgedTable, prefix)) {
+    const { name, arn, by, deletedAt } = decodePurged(record);
+    if (!contains(name) || isByNode({ by })) continue;
+    const secret = view.secret(name, "once");
+    if (secret?.arn !== arn || isEmptied(secret)) last = Math.max(last, deletedAt);
   }
   return last;
 }

@@ -132,6 +132,7 @@ describe("the lost changes of an environment", () => {
       (await region.call("GetSecretValue", { secretId: "shop/prod/" })).versionId;
     const before = await versionIn(europe);
     await save({ [old]: "2", [fresh]: "n" });
+    await america.call("DeleteSecret", { secretId: "shared/S", forceDeleteWithoutRecovery: true });
     await loseAndFailBack();
     await regions.settle();
     assert.deepEqual([await versionIn(europe), await versionIn(america)], [before, before]);
@@ -152,6 +153,7 @@ describe("the lost changes of an environment", () => {
     await lose();
     const { names, related } = await america.call("DiscardOrphan", { prefixes: ["shop/"] });
     assert.deepEqual([names, related, await orphaned()], [["shop/TOP"], prefixes, [old]]);
+    await assertRefused(america.call("DiscardOrphan", { prefixes: ["shop/"] }), "orphan_not_found");
   });
 
   it("name the rest of a batch of which only one secret is selected", async () => {

@@ -57,29 +57,18 @@ async function orphansIn(
   // `shop/prod` must not select `shop/production/`. In an ID, a space ends the name.
   const starts = prefixes.flatMap((each) => (each.endsWith("/") ? each : [`${each} `, `${each}/`]));
   for (const start of starts) {
-    for (const orphan of await selectedBy(call, start)) {
-      const { id } = orphan;
-      requireFew(found.set(id, orphan).size);
+    for await (const [orphan, id] of contentsOf(call.deps.group.view, table, start)) {
+      // An inner group is another decision.
+      const group = groupOfOrphan(call, orphan.name);
+      if (group !== start && group.startsWith(start)) continue;
+      found.set(id, { ...without(orphan, "sealedValue"), id });
+      if (found.size > maxOrphans) throw refuseCall("too_many_orphans", { limit: maxOrphans });
       const needs = required<typeof operation, Promise<Iterable<Requirement>>>;
       enforce(call, await needs(orphanRequirements, call, operation, { id }));
     }
   }
   if (found.size === 0) throw refuseCall("orphan_not_found", {});
   return [...found.values()];
-}
-
-/** A folder that is a group of its own selects no inner group, which is another decision. */
-async function selectedBy(call: OperationCall, start: string): Promise<readonly ListedOrphan[]> {
-  const all: ListedOrphan[] = [];
-  for await (const [orphan, id] of contentsOf(call.deps.group.view, table, start)) {
-    requireFew(all.push({ ...without(orphan, "sealedValue"), id }));
-  }
-  const own = all.filter(({ name }) => groupOfOrphan(call, name) === start);
-  return own.length > 0 ? own : all;
-}
-
-function requireFew(count: number): void {
-  if (count > maxOrphans) throw refuseCall("too_many_orphans", { limit: maxOrphans });
 }
 
 /** The rest of the lost batches: other groups, or secrets of a group that is selected in part. */

@@ -30,7 +30,6 @@ async function connected(login: Address, limit: AbortSignal): Promise<Socket> {
         new RotationError(
           "transport",
           `${place} cannot be reached: ${reason}. Check the host, the port and any firewall.`,
-          "unreachable",
         ),
       );
     };

@@ -1,7 +1,6 @@
 // The addresses in a login's field `sameServer`. A pooler there may have its own copy of the
 // password, so a rotation tries each one before and after the change. Every decision follows from
 // what the servers accept, so another leader can repeat an attempt that stopped at any point.
-// An address that the node cannot reach, such as a sidecar's, is named and holds nothing back.
 import { setTimeout as pause } from "node:timers/promises";
 import {
   currentValue,
@@ -17,7 +16,7 @@ import {
   type RotationCall,
 } from "../functions/rotation-function.ts";
 import type { DatabaseEngine } from "./database-engine.ts";
-import { noteRemnants, proveSession, tryLogin } from "./log-in.ts";
+import { proveSession, tryLogin } from "./log-in.ts";
 
 /** Begins the stored problem of a run that only an operator may resume. It must never change. */
 export const takenBack = "The rotation was taken back";
@@ -42,7 +41,7 @@ export function atEveryAddress(engine: DatabaseEngine, strategy: Strategy): Cred
 
     async test(call, pending) {
       await strategy.test(call, pending);
-      const { problem } = await tryAddresses(call, engine, read(pending), wait.pausesMs);
+      const problem = await problemAtAddresses(call, engine, read(pending), wait.pausesMs);
       if (problem === undefined) return;
       const current = await currentValue(call);
       // A test rotation has changed nothing.
@@ -58,12 +57,12 @@ export function atEveryAddress(engine: DatabaseEngine, strategy: Strategy): Cred
       const findings = (await strategy.check?.(call, current)) ?? [];
       const hasFailed = findings.some(({ verdict }) => verdict === "fails");
       if (hasFailed || !read(current).sameServer?.length) return findings;
-      const look = async (): Promise<readonly string[]> => {
-        const { problem, untried } = await tryAddresses(call, engine, read(current));
+      const look = async (): Promise<string[]> => {
+        const problem = await problemAtAddresses(call, engine, read(current));
         if (problem !== undefined) throw problem;
-        return untried;
+        return [];
       };
-      const what = "The current value logs in at each address in sameServer that Holdfast reaches.";
+      const what = "The current value logs in at each address in sameServer.";
       return [...findings, ...(await findingsOf([{ what, look }]))];
     },
   };
@@ -71,9 +70,7 @@ export function atEveryAddress(engine: DatabaseEngine, strategy: Strategy): Cred
 
 async function requireAddresses(call: RotationCall, engine: DatabaseEngine): Promise<void> {
   const current = await currentValue(call);
-  const login = loginFrom(parseMembers(current), engine);
-  const { problem, untried } = await tryAddresses(call, engine, login);
-  noteRemnants(call, untried);
+  const problem = await problemAtAddresses(call, engine, loginFrom(parseMembers(current), engine));
   if (problem === undefined) return;
   // Before a retry, an operator may have given the pooler the pending password.
   if (call.isTargetUntouched !== true && isLoginRejection(problem)) return;
@@ -109,34 +106,24 @@ async function isRestored(
   }
 }
 
-interface Tried {
-  /** The error of the first address that still fails when the pauses are used up. */
-  readonly problem?: RotationError;
-  /** A message for each address that cannot be reached. */
-  readonly untried: readonly string[];
-}
-
-function tryAddresses(
+/** Returns the error of the first address that still fails when the pauses are used up. */
+function problemAtAddresses(
   call: CheckCall,
   engine: DatabaseEngine,
   login: Login,
   pausesMs: readonly number[] = [],
-): Promise<Tried> {
+): Promise<RotationError | undefined> {
   return withinLimit(call.signal, wait.limitMs, async (signal) => {
-    const [left, untried] = [[...pausesMs], [] as string[]];
+    const left = [...pausesMs];
     for (const address of login.sameServer ?? []) {
       for (;;) {
         const problem = await problemAt(engine, { ...login, ...address }, signal);
         if (problem === undefined) break;
-        if (problem.obstacle === "unreachable") {
-          untried.push(`An address in sameServer was not tried. ${problem.message}`);
-          break;
-        }
-        if (left.length === 0 || signal.aborted) return { problem, untried };
+        if (left.length === 0 || signal.aborted) return problem;
         await pause(left.shift());
       }
     }
-    return { untried };
+    return undefined;
   });
 }
 
