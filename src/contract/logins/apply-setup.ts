@@ -36,15 +36,16 @@ export async function checkPlan(
   const sentence =
     "The server runs an earlier release, so the database is checked only after you agree.";
   return (
-    (await checkUnsaved(plan, calls, { readOnly: true })) ??
+    (await checkWithFallback(plan, calls, { readOnly: true }))?.result ??
     resultOf(plan, [{ verdict: "untried", sentence }])
   );
 }
 
 export async function setUp(plan: RotationPlan, calls: SetupCalls): Promise<SetupResult> {
-  const { login: secretId, functionName: rotationLambdaArn, ofLogin, ofVariables, days } = plan;
+  const { login: secretId, functionName: rotationLambdaArn, ofVariables, days } = plan;
+  const { result: checked, ofLogin = [] } =
+    (await checkWithFallback(plan, calls, { readOnly: false })) ?? {};
   const changes = [...ofLogin, ...ofVariables];
-  const checked = await checkUnsaved(plan, calls, { readOnly: false });
   if (checked?.outcome === "passed" && changes.length > 0) await calls.change(changes);
   const result = checked ?? (await writeAndCheck(plan, calls));
   if (result.outcome === "passed" && days !== undefined) {
@@ -56,6 +57,29 @@ export async function setUp(plan: RotationPlan, calls: SetupCalls): Promise<Setu
 
 function requestFor({ login, functionName, days }: RotationPlan): CheckRotationRequest {
   return { secretId: login, ...(days !== undefined && { rotationLambdaArn: functionName }) };
+}
+
+const addressesUntried =
+  "So rotations try no other address, and do not wait after a move. Repeat the set-up once Holdfast can log in there.";
+
+/** An address that only applications can use is a warning, and the login then gets no list. */
+async function checkWithFallback(
+  plan: RotationPlan,
+  calls: Pick<SetupCalls, "check">,
+  mode: { readonly readOnly: boolean },
+): Promise<({ readonly result: SetupResult } & Pick<RotationPlan, "ofLogin">) | undefined> {
+  const { ofLogin, withoutAddresses } = plan;
+  const result = await checkUnsaved(plan, calls, mode);
+  if (result?.outcome !== "failed" || !withoutAddresses) return result && { result, ofLogin };
+  const second = await checkUnsaved({ ...plan, ofLogin: withoutAddresses }, calls, mode);
+  if (second === undefined || second.outcome === "failed") return { result, ofLogin };
+  const warnings = result.findings
+    .filter(({ verdict, risk }) => verdict === "fails" && risk === undefined)
+    .map(({ sentence }) => ({ verdict: "untried", sentence: `${sentence} ${addressesUntried}` }));
+  return {
+    result: { ...second, findings: [...second.findings, ...warnings] },
+    ofLogin: withoutAddresses,
+  };
 }
 
 /** Returns undefined if the server ignores `setup`. `copiesOnly` keeps it off the database. */

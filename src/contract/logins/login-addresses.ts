@@ -10,6 +10,7 @@ import {
 } from "./account.ts";
 import type { Evaluation } from "./evaluation.ts";
 import { loginsIn, type Login } from "./variables.ts";
+import type { SecretChange } from "../../generated/public-contract.ts";
 import type { Endpoint } from "../login-grammar.ts";
 import { engineOf } from "../environment/engines.ts";
 import { hasVariables, type FolderSecret } from "../environment/variables.ts";
@@ -55,7 +56,7 @@ export interface Addresses {
   readonly isUnnamed: boolean;
 }
 
-/** A stored address stays only while a variable names it: rotations send it passwords. */
+/** A stored address stays only while a variable names it: a dead one holds each rotation. */
 export function addressesFor(
   existing: FolderSecret | undefined,
   before: Evaluation,
@@ -89,6 +90,24 @@ export function addressesFor(
     "If the database has moved, change both. If the new address is a connection pooler or a replica, name its variable as one for the same server.",
     "sameServer",
   );
+}
+
+/**
+ * Returns the change without the login's first list of other addresses, if it adds one. The node
+ * may be unable to use an address that applications can, such as a sidecar's.
+ */
+export function withoutAddresses(
+  [change]: readonly SecretChange[],
+  existing: FolderSecret | undefined,
+): readonly SecretChange[] | undefined {
+  const stored = JSON.parse(String(existing?.value ?? "{}")) as Fields;
+  const text = change?.versions?.[0]?.secretString ?? "{}";
+  const { sameServer = [], ...fields } = JSON.parse(text) as { sameServer?: readonly string[] };
+  if (!change || sameServer.length === 0 || "sameServer" in stored) return undefined;
+  const secretString = JSON.stringify(fields);
+  return secretString === JSON.stringify(stored)
+    ? []
+    : [{ ...change, versions: [{ secretString }] }];
 }
 
 /** A pooler may serve the database under another name. */

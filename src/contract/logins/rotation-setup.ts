@@ -34,6 +34,7 @@ import {
   entryOf,
   existingLogin,
   placeOf,
+  withoutAddresses,
   type Addresses,
   type Fields,
 } from "./login-addresses.ts";
@@ -71,6 +72,8 @@ export interface RotationPlan {
   readonly accepted: readonly string[];
   /** The login had a rotation before this set-up. */
   readonly isRotated: boolean;
+  /** Replaces `ofLogin` if the login's first list of other addresses does not pass the check. */
+  readonly withoutAddresses: readonly SecretChange[] | undefined;
   /** Takes `ofLogin` back. */
   readonly undo: SecretChange;
   /** Secrets in which the password is no copy that a rotation would leave behind. */
@@ -130,6 +133,7 @@ export async function rotationPlan(
     notes,
     ofLogin,
     ofVariables,
+    withoutAddresses: withoutAddresses(ofLogin, existing),
     hasAliases: Boolean(account.aliases?.length),
     accepted,
     isRotated,

@@ -56,6 +56,14 @@ export async function objectionsTo(call: OperationCall, login: SecretRecord): Pr
   return own;
 }
 
+/** For a caller who may not read the values: whether the rotation's owner would see a lock-out. */
+export async function hasMovedForOwner(call: OperationCall, login: SecretRecord): Promise<boolean> {
+  const { rotation } = login;
+  if (!rotation || !principalIn(rotation.principal)) return false;
+  const objections = await objectionsTo(inNameOf(call, rotation), login);
+  return objections.some(({ verdict }) => verdict === "fails");
+}
+
 /** Why the scheduled rotation must wait. The environment is read as the rotation's owner. */
 export async function movedProblem(
   call: OperationCall,

@@ -13,7 +13,7 @@ import { rotationTables } from "./operations/tables.ts";
 import { isSameSecret } from "../../base/same-secret.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
-import { movedProblem, objectionsTo } from "./moved-database.ts";
+import { hasMovedForOwner, objectionsTo } from "./moved-database.ts";
 import type { Finding } from "./functions/rotation-function.ts";
 
 export type Retirement = Pick<VersionEvidence, "isRetired" | "isRetirable" | "hasMoved" | "why">;
@@ -21,6 +21,9 @@ export type Retirement = Pick<VersionEvidence, "isRetired" | "isRetirable" | "ha
 const databaseFunction = /-(?:single-user|alternating-users)$/;
 /** This function leaves the replaced password valid beside the new one. */
 const keepingFunction = /^(?:redis|valkey)-single-user$/;
+
+const movedUnseen =
+  "A variable takes its password, but connects to another address. An administrator who may read values sees which.";
 
 interface StoredLogin {
   readonly password: string;
@@ -36,6 +39,7 @@ export class RetiredLogins {
   readonly #secret: SecretRecord;
   readonly #logins = new Map<string, StoredLogin | undefined>();
   #objections: Promise<readonly Finding[]> | undefined;
+  #hasMoved: Promise<boolean> | undefined;
 
   constructor(call: OperationCall, secret: SecretRecord) {
     this.#call = call;
@@ -48,9 +52,8 @@ export class RetiredLogins {
     if (secret.rotation === undefined || isReplica(secret)) return {};
     const ids = [...secret.versions.keys()];
     if (!ids.every((id) => mayRead(call, secret, id))) {
-      const moved = await movedProblem(call, secret);
-      return moved
-        ? { why: `${moved.message} ${moved.remedy}`, hasMoved: true }
+      return (await (this.#hasMoved ??= hasMovedForOwner(call, secret)))
+        ? { why: movedUnseen, hasMoved: true }
         : { why: "the proof of a rotation needs values that you may not read" };
     }
     const seen = this.#loginIn(versionId);

@@ -86,7 +86,7 @@ export async function runRotation(
       confirm: (change) => secrets.confirmTelling(change),
       isTargetUntouched: attempt.toldAt === undefined,
       isAccountProven: isAccountProven(host.services.group.view, target.name),
-      warn: (message) => (warning = warning === undefined ? message : `${warning} ${message}`),
+      warn: (message) => (warning = message),
       metadata: rotation.partner?.metadata,
       rotationToken: attempt.rotationToken,
     });

@@ -54,6 +54,15 @@ describe("the checks of a rotation set-up", () => {
     return `access offboard user/${username} --strict`;
   }
 
+  /** Runs a command as an administrator who may not read values. */
+  async function withoutReading(line: string): Promise<string> {
+    const principal = `user/hr${count}`;
+    await node.says(0, `access create ${principal} --policy administer`);
+    const { token: HOLDFAST_TOKEN = "" } = await node.client.createToken({ principal });
+    const environment = { ...node.environment, HOLDFAST_TOKEN };
+    return (await runHoldfast(line.split(" "), { environment })).stdout;
+  }
+
   async function reportAfterRotating(offboard: string): Promise<string> {
     await node.says(1, `${offboard} --rotate`);
     await settled();
@@ -237,6 +246,7 @@ describe("the checks of a rotation set-up", () => {
     await store({ DB_URL: secretString.replace("127.0.0.1", "127.0.0.2") }, "jobs/");
 
     assert.match(await node.says(1, `${offboard} --rotate`), /was not rotated\. jobs\/ uses/);
+    assert.match(await withoutReading(`${offboard} --rotate`), /was not rotated\. A variable/);
     assert.equal((await node.login(secretId)).password, password);
   });
 
@@ -246,11 +256,8 @@ describe("the checks of a rotation set-up", () => {
     const offboard = await offboardingOfReader();
     const { secretString = "" } = await read("DB_URL");
     await store({ NEW_URL: secretString.replace("127.0.0.1", "127.0.0.2") });
-    await node.says(0, "access create user/hr --policy administer");
-    const { token = "" } = await node.client.createToken({ principal: "user/hr" });
-    const environment = { ...node.environment, HOLDFAST_TOKEN: token };
 
-    const { stdout } = await runHoldfast(`${offboard} --rotate`.split(" "), { environment });
+    const stdout = await withoutReading(`${offboard} --rotate`);
 
     assert.match(stdout, /was not rotated\..*connects to another address/);
     assert.match(stdout, /DB_URL@.*the proof needs values that you may not read/);
@@ -285,17 +292,23 @@ describe("the checks of a rotation set-up", () => {
   it("rotates although it cannot reach a sidecar, but then retires no leaver's row", async () => {
     const sidecar = `127.0.0.1:${await freePort()}`;
     await store({ POOL_URL: url.replace(/127[^/]+/, sidecar) });
-    assert.match(await setUp(0, "--yes --same-server POOL_URL"), /untried: .* was not tried/);
+    const warning = /untried: .* cannot be reached.* rotations try no other address/;
+    assert.match(await setUp(0, "--yes --same-server POOL_URL"), warning);
     await settled();
+    const { versionId } = await read("DB_LOGIN");
+    assert.match(await setUp(0, "--yes --same-server POOL_URL"), warning);
+    assert.equal((await read("DB_LOGIN")).versionId, versionId);
 
     const report = await reportAfterRotating(await offboardingOfReader());
 
     assert.notEqual((await node.login(secretId)).password, password);
-    assert.match(report, /DB_LOGIN@.*may have outlived its rotation.*cannot be reached/);
+    assert.match(report, /DB_LOGIN@.*POOL_URL takes its password/);
   });
 
-  it("says how to follow a promoted replica", async () => {
-    await store({ REPLICA_URL: url.replace(/127[^/]+/, `127.0.0.1:${await freePort()}`) });
+  it("says how to follow a promoted replica", async function () {
+    await using replica = await postgres(this, "Debian's");
+    await replica.admin(`CREATE USER ${username} PASSWORD '${password}'`);
+    await store({ REPLICA_URL: url.replace(/127[^/]+/, `127.0.0.1:${replica.place.port}`) });
     assert.doesNotMatch(await setUp(0, "--yes --same-server REPLICA_URL"), /No variable names/);
     await settled();
     await store({ DB_URL: (await read("REPLICA_URL")).secretString ?? "" });
@@ -305,13 +318,16 @@ describe("the checks of a rotation set-up", () => {
 
   it("tries another address under the database name that its variable has", async () => {
     await store({ POOL_URL: url.replace("127.0.0.1", "localhost").replace(/postgres$/, "pooled") });
-    assert.match(await setUp(1, "--yes --same-server POOL_URL"), /"pooled" does not exist/);
+    assert.match(await setUp(0, "--dry-run --same-server POOL_URL"), /"pooled" does not exist/);
     await server.admin("CREATE DATABASE pooled");
     await setUp(0, "--yes --same-server POOL_URL");
     await settled();
     await setUp(0, "--yes");
     assert.match((await read("DB_LOGIN")).secretString ?? "", /"localhost:\d+\/pooled"/);
     await node.says(0, `rotation check ${secretId}`);
+
+    await store({ NEXT_URL: url.replace(/127[^/]+/, `127.0.0.1:${await freePort()}`) });
+    assert.match(await setUp(1, "--yes --same-server NEXT_URL"), /fails: .*cannot be reached/);
   });
 
   describe("CheckRotation of an unsaved login", () => {

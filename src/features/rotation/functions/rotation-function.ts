@@ -100,9 +100,8 @@ export type RotationFailure = "transport" | "refused" | "misconfigured" | "kept"
  *
  * - `blocked`: the server verified the password and then denied the session (locked, at its limit).
  * - `barred`: the server did not get as far as the password (a host rule, a lockout).
- * - `unreachable`: nothing accepted the connection.
  */
-export type LoginObstacle = "blocked" | "barred" | "unreachable";
+export type LoginObstacle = "blocked" | "barred";
 
 /** Why a step failed. The message is for operators and logs, and never contains a password. */
 export class RotationError extends Error {
@@ -125,11 +124,7 @@ export function isLasting(error: unknown): error is RotationError {
 /** Whether the server turned a login down, as opposed to being unreachable or unusable. */
 export function isLoginRejection(error: unknown): error is RotationError {
   if (!(error instanceof RotationError)) return false;
-  return error.failure === "refused" || isKeptOut(error);
-}
-
-export function isKeptOut({ obstacle }: RotationError): boolean {
-  return obstacle === "blocked" || obstacle === "barred";
+  return error.failure === "refused" || error.obstacle !== undefined;
 }
 
 /** For `catch`, where the account may lack a privilege that is not essential. */

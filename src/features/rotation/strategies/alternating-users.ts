@@ -28,7 +28,6 @@ import {
 import { databasePassword } from "../functions/new-password.ts";
 import {
   misconfigured,
-  isKeptOut,
   RotationError,
   type RotationCall,
   type RotationFunction,
@@ -102,8 +101,8 @@ async function tryTwin(target: Target, password: string): Promise<readonly strin
     const change = twinChange(other, login.username, engine);
     return await superuser.tryTwin({ ...change, isReadOnly: call.isReadOnly });
   } catch (error) {
-    const hasObstacle = error instanceof RotationError && isKeptOut(error);
-    if (!hasObstacle || (await loginProblem(target, login)) === undefined) throw error;
+    const isKeptOut = error instanceof RotationError && error.obstacle !== undefined;
+    if (!isKeptOut || (await loginProblem(target, login)) === undefined) throw error;
     return [error.message];
   }
 }
