@@ -1,5 +1,6 @@
-// The installed package on the two regions that release 0.6.0 left behind (see write-fixture.ts).
+// The installed package on the two regions that a release left behind (see write-fixture.ts).
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, before, beforeEach, describe, it } from "mocha";
 import { installedFromTarball } from "../support/installed-package.ts";
@@ -8,14 +9,17 @@ import { until } from "../support/waiting.ts";
 import { copyFixture } from "./copy-fixture.ts";
 import { libfaketime } from "./level-15-contents.ts";
 import { observeEnvironments, Site } from "./level-16-contents.ts";
+import { inStandby, observeReads, observeRegion } from "./level-17-contents.ts";
 import { assertIncludes, observeNodeFiles } from "./observations.ts";
 
-describe("what release 0.6.0 stored", () => {
-  let cli: string;
-  let home: TemporaryFolder;
-  let observed: Readonly<Record<string, unknown> & { writtenAt: number; pending: string }>;
-  let site: Site;
+let cli: string;
+let home: TemporaryFolder;
+let observed: Readonly<
+  Record<string, unknown> & { writtenAt: number; pending: string; token: string }
+>;
+let site: Site;
 
+function copyBeforeEach(version: string): void {
   before(async function () {
     libfaketime(this);
     cli = (await installedFromTarball()).command;
@@ -23,11 +27,20 @@ describe("what release 0.6.0 stored", () => {
 
   beforeEach(async () => {
     home = await temporaryFolder();
-    observed = copyFixture("0.6.0", home.path, (address) => address) as typeof observed;
+    observed = copyFixture(version, home.path, (address) => address) as typeof observed;
     site = new Site(cli, home.path, observed.writtenAt);
   });
 
   afterEach(() => home[Symbol.asyncDispose]());
+}
+
+function restore() {
+  const key = ["--unseal-file", join(home.path, "node/unseal.key")];
+  return site.start("node", ["restore", join(home.path, "backup.hfb"), ...key], "restored");
+}
+
+describe("what release 0.6.0 stored", () => {
+  copyBeforeEach("0.6.0");
 
   it("is read without a server: data, audit files, backup and offline copy", async () => {
     assertIncludes(await observeNodeFiles(cli, home.path), observed["files"]);
@@ -40,22 +53,57 @@ describe("what release 0.6.0 stored", () => {
   it("is served unchanged, and its pending proposal reaches its standby", async () => {
     await using _node = await site.start("node");
     await using _standby = await site.start("standby");
-    const inStandby = (line: string) => site.holdfast(line, { HOLDFAST_PROFILE: "standby" });
+    const there = (line: string) => site.holdfast(line, inStandby);
     assertIncludes(await observeEnvironments(site), observed["served"]);
     assertIncludes(await site.json("proposal list --all"), observed["proposals"]);
-    assert.equal(await inStandby("get MAPS_KEY -e prod"), "approved");
+    assert.equal(await there("get MAPS_KEY -e prod"), "approved");
 
     await site.holdfast(`proposal approve ${observed.pending}`);
 
-    await until("it is there", async () => (await inStandby("get MAPS_KEY -e prod")) === "pending");
-    await assert.rejects(inStandby("secret create new"), /us-east-1/);
+    await until("it is there", async () => (await there("get MAPS_KEY -e prod")) === "pending");
+    await assert.rejects(there("secret create new"), /us-east-1/);
   });
 
   it("is restored from its backup", async () => {
-    const key = ["--unseal-file", join(home.path, "node/unseal.key")];
-    const restore = ["restore", join(home.path, "backup.hfb"), ...key];
-    await using _node = await site.start("node", restore, "restored");
+    await using _node = await restore();
     assertIncludes(await observeEnvironments(site), observed["served"]);
     assert.match(await site.holdfast(`proposal show ${observed.pending}`), /cancelled/);
+  });
+});
+
+describe("what release 0.7.0 stored", () => {
+  copyBeforeEach("0.7.0");
+
+  it("is read without a server, with both forms of audit record", async () => {
+    const log = readFileSync(join(home.path, "node/audit/audit-us-east-1-n1-00000001.jsonl"));
+    assert.match(log.toString(), /"sources":\{"arnPrefix"/);
+    assertIncludes(await observeNodeFiles(cli, home.path), observed["files"]);
+    assertIncludes(await observeReads(site), observed["reads"]);
+  });
+
+  it("is served unchanged, and its takeover ends with an adoption of the lost batch", async () => {
+    await using _standby = await site.start("standby");
+    assertIncludes(await observeRegion(site, observed.token, inStandby), observed["standby"]);
+
+    await using _node = await site.start("node");
+    await site.holdfast("region failback --yes", inStandby);
+    const { sites } = observed["primary"] as { sites: unknown };
+    const returned = { ...(observed["standby"] as object), sites };
+    assertIncludes(await observeRegion(site, observed.token), returned);
+
+    await site.holdfast("region orphans adopt --prefix cafe/prod/ --yes");
+    assert.deepEqual(JSON.parse((await observeRegion(site, observed.token)).shared), {
+      BANNER: "on",
+      DOMAIN: "example.com",
+      KEY: "second-key",
+      KEY_ID: "second-id",
+      NEW_NAME: "renamed",
+    });
+  });
+
+  it("is restored from its backup", async () => {
+    await using _node = await restore();
+    const { sites: _sites, ...stored } = observed["primary"] as { sites: unknown };
+    assertIncludes(await observeRegion(site, observed.token), stored);
   });
 });

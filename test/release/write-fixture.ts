@@ -6,6 +6,7 @@
 // - 0.4.0: all of that after a failover and a theft, with a leased secret; its command lines.
 // - 0.5.0: a node with variables; a project of version 2; a backup; a profile; its command lines.
 // - 0.6.0: all of that with definitions, proposals, a standby and an offline copy.
+// - 0.7.0: two regions with sites, shares, both forms of audit record and an open takeover.
 //
 // A version whose commit is not yet listed is written by this checkout's build.
 //
@@ -35,6 +36,7 @@ import {
   writeLevel15,
 } from "./level-15-contents.ts";
 import { Site, writeLevel16 } from "./level-16-contents.ts";
+import { writeLevel17 } from "./level-17-contents.ts";
 import {
   observeFiles,
   observeNode,
@@ -73,7 +75,8 @@ const writers = {
   "0.3.0": writeNodeWithTeam,
   "0.4.0": writeNodeAfterDisasters,
   "0.5.0": writeNodeWithProject,
-  "0.6.0": writeNodeWithStandby,
+  "0.6.0": () => writeNodeWithStandby(writeLevel16),
+  "0.7.0": () => writeNodeWithStandby(writeLevel17),
 };
 keep("observed.json", JSON.stringify(await writers[version]()));
 
@@ -242,11 +245,11 @@ async function writeNodeWithProject(): Promise<object> {
   return { served, files: await observeNodeFiles(released.cli, home) };
 }
 
-async function writeNodeWithStandby(): Promise<object> {
+async function writeNodeWithStandby(write: (site: Site) => Promise<object>): Promise<object> {
   await writeCommandLines();
   // So long ago that the tests do not change as the fixture ages.
   const ageMs = 400 * 86_400_000;
-  const observed = await writeLevel16(new Site(released.cli, home, Date.now() - ageMs));
+  const observed = await write(new Site(released.cli, home, Date.now() - ageMs));
   copyToTarget();
   const files = await observeNodeFiles(released.cli, home);
   return { ...observed, files, writtenAt: Date.now() - ageMs };
