@@ -5,7 +5,7 @@ import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { sdkFor } from "../system/sdk-client.ts";
 import { eventually } from "../support/waiting.ts";
-import type { Company, Region, Variables } from "./company.ts";
+import { publicUrl, us, type Company, type Region, type Shell, type Variables } from "./company.ts";
 
 export const services = ["shop", "billing", "mail"] as const;
 export type Service = (typeof services)[number];
@@ -24,6 +24,67 @@ export const defined = new Set<Service>();
 
 export function fields(json: unknown): Variables {
   return JSON.parse(String(json)) as Variables;
+}
+
+export async function importProduction(company: Company, admin: Shell): Promise<void> {
+  for (const [name, variables] of Object.entries(production)) {
+    company.write(
+      "prod.env",
+      Object.entries(variables)
+        .map((each) => `${each.join("=")}\n`)
+        .join(""),
+    );
+    await admin(`holdfast import prod.env -e ${name}/prod/ --yes`);
+  }
+}
+
+export async function addService(company: Company, admin: Shell, service: Service): Promise<void> {
+  const stages = service === "shop" ? ["dev", "prod"] : ["prod"];
+  const lines = stages.map((stage) => `  ${stage}: [shared/${stage}/, ${service}/${stage}/]\n`);
+  company.write(
+    `${service}/holdfast.yaml`,
+    `version: 2\ndefault: ${stages[0]}\nenvironments:\n${lines.join("")}`,
+  );
+  await admin(`holdfast access create user/${service}`);
+  await admin(`holdfast access grant user/${service} read ${service}/prod/`);
+  await admin(`holdfast access grant user/${service} read shared/prod/`);
+  const create = async (kind: string) =>
+    fields(await admin(`holdfast access ${kind} create user/${service} -o json 2>/dev/null`));
+  const { Token = "" } = await create("token");
+  const { AccessKeyId = "", SecretAccessKey = "" } = await create("key");
+  credentials.set(service, {
+    HOLDFAST_TOKEN: Token,
+    AWS_REGION: us,
+    AWS_ACCESS_KEY_ID: AccessKeyId,
+    AWS_SECRET_ACCESS_KEY: SecretAccessKey,
+  });
+}
+
+export async function openPreview(ci: Shell, number: number): Promise<void> {
+  await ci(`cd shop; holdfast env create shop/previews/${number}/ --include dev`);
+  await ci(`cd shop; holdfast set -e shop/previews/${number}/ HOST=pr-${number}.localhost`);
+  await checkPreview(ci, number);
+}
+
+export async function checkPreview(ci: Shell, number: number): Promise<void> {
+  await ci(
+    `cd shop; holdfast run -e shop/previews/${number}/ --no-mask -- printenv URL LOG_LEVEL`,
+    new RegExp(`^https://pr-${number}.localhost/\ndebug\n$`),
+  );
+}
+
+/** Starts 50 instances of each service together, each with its own AWS SDK and connection. */
+export async function restartFleet(company: Company): Promise<void> {
+  const starts = services.flatMap((service) =>
+    Array.from({ length: 50 }, async () => {
+      const environment = { ...credentials.get(service), ...company.addressOf("public") };
+      const sdk = sdkFor({ environment, ca: company.read("cas.pem") }, publicUrl);
+      const { SecretString } = await sdk.call("GetSecretValue", { SecretId: `${service}/prod/` });
+      sdk.destroy();
+      assert.deepEqual(fields(SecretString), { ...production.shared, ...production[service] });
+    }),
+  );
+  await Promise.all(starts);
 }
 
 /** By gRPC, the AWS SDK and `holdfast run`, with the credentials that the service got on 0.5.0. */

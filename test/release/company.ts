@@ -13,23 +13,32 @@ import { ownHost } from "./initialized-node.ts";
 
 export const [us, eu] = ["us-east-1", "eu-west-1"] as const;
 export type Region = typeof us | typeof eu;
+/** The primary region's further sites. Its first node has the region's name. */
+export type Site = "ohio" | "oregon";
 export type Variables = Record<string, string>;
 
-const hosts = { [us]: ownHost(31), [eu]: ownHost(32), public: ownHost(33) };
+const hosts = {
+  [us]: ownHost(31),
+  [eu]: ownHost(32),
+  public: ownHost(33),
+  ohio: ownHost(34),
+  oregon: ownHost(35),
+};
 export const publicUrl = `https://${hosts.public}:7401`;
 
 export class Company implements AsyncDisposable {
   /** The `holdfast` that everyone has installed. */
   command: string;
-  readonly nodes = new Map<Region, Background>();
+  readonly nodes = new Map<Region | Site, Background>();
   readonly #home: string;
   readonly #sockets = new Set<Socket>();
+  readonly #sites = new Set<Site>();
   #target: Region = us;
   /** Stands for the DNS name that people and applications use. */
   readonly #forwarders = [7400, 7401].map((port) =>
     createServer((socket) => {
       this.#sockets.add(socket);
-      pipeline(socket, connect(port, hosts[this.#target]), socket, () => {
+      pipeline(socket, connect(port, this.#balanced(this.#target)), socket, () => {
         this.#sockets.delete(socket);
       });
     }).listen(port, hosts.public),
@@ -53,26 +62,53 @@ export class Company implements AsyncDisposable {
     const created = [us, eu].map(async (region) => {
       await this.start(region);
       await this.stop(region, "SIGTERM");
-      const stored = JSON.parse(this.read(`${region}/config.json`)) as object;
       // The providers serve plain HTTP on loopback.
-      const settings = { console: { url: publicUrl }, rotation: { plainOnLoopback: true } };
-      this.write(`${region}/config.json`, JSON.stringify({ ...stored, ...settings }));
+      this.configure(region, { console: { url: publicUrl }, rotation: { plainOnLoopback: true } });
       await this.start(region);
       return this.read(`${region}/tls/ca.pem`);
     });
     this.write("cas.pem", (await Promise.all(created)).join(""));
   }
 
-  async start(region: Region): Promise<void> {
-    const names = `--advertise ${hosts[region]} --host-name ${hosts.public}`;
-    const words = `server init --region ${region} ${names} --data-dir ${region}`.split(" ");
+  configure(region: Region | Site, settings: object): void {
+    const stored = JSON.parse(this.read(`${region}/config.json`)) as object;
+    this.write(`${region}/config.json`, JSON.stringify({ ...stored, ...settings }));
+  }
+
+  start(region: Region): Promise<void> {
+    return this.#serve(region, `init --region ${region} --host-name ${hosts.public}`);
+  }
+
+  async addSite(site: Site, token: string): Promise<void> {
+    this.#sites.add(site);
+    await this.#serve(site, `join ${token} --site ${site}`);
+    await this.stop(site, "SIGTERM");
+    this.configure(site, { console: { url: publicUrl } });
+    await this.#serve(site, `join ${token}`);
+  }
+
+  async #serve(name: Region | Site, command: string): Promise<void> {
+    const words = `server ${command} --advertise ${hosts[name]} --data-dir ${name}`.split(" ");
     const node = new Background([process.execPath, this.command, ...words], {}, this.#home);
-    this.nodes.set(region, node);
+    this.nodes.set(name, node);
     await node.prints(/Holdfast is ready/);
   }
 
+  runningRegions(): readonly Region[] {
+    return [us, eu].filter((region) => this.#nodesOf(region).some((each) => this.nodes.has(each)));
+  }
+
+  #nodesOf(region: Region): readonly (Region | Site)[] {
+    return region === us ? [us, ...this.#sites] : [region];
+  }
+
+  /** The node that a load balancer would choose. */
+  #balanced(region: Region): string {
+    return hosts[this.#nodesOf(region).find((each) => this.nodes.has(each)) ?? region];
+  }
+
   /** SIGKILL goes to the process group, because the node is a child of `holdfast server`. */
-  async stop(region: Region, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+  async stop(region: Region | Site, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     const node = this.nodes.get(region) ?? assert.fail(`${region} is not running`);
     this.nodes.delete(region);
     const pid = Number(node.process.pid);
@@ -86,10 +122,12 @@ export class Company implements AsyncDisposable {
   }
 
   addressOf(place: Region | "public") {
+    const nodes = place === "public" ? [place] : this.#nodesOf(place);
+    const host = place === "public" ? hosts.public : this.#balanced(place);
     return {
-      HOLDFAST_ENDPOINT: `${hosts[place]}:7400`,
+      HOLDFAST_ENDPOINT: nodes.map((each) => `${hosts[each]}:7400`).join(),
       HOLDFAST_CA_FILE: join(this.#home, "cas.pem"),
-      AWS_ENDPOINT_URL_SECRETS_MANAGER: `https://${hosts[place]}:7401`,
+      AWS_ENDPOINT_URL_SECRETS_MANAGER: `https://${host}:7401`,
     };
   }
 
@@ -121,6 +159,21 @@ export class Company implements AsyncDisposable {
       assert.match(typed.stdout, expected, transcript);
       return typed.stdout;
     };
+  }
+
+  withToken(person: string, HOLDFAST_TOKEN: string, place: Region | "public"): Shell {
+    return this.shell(person, { ...this.addressOf(place), HOLDFAST_TOKEN });
+  }
+
+  adminIn(region: Region): Shell {
+    return this.withToken("admin", this.adminToken(us), region);
+  }
+
+  /** Restarts the region's first node with the installed command and its present configuration. */
+  async upgrade(region: Region): Promise<void> {
+    await this.stop(region, "SIGTERM");
+    await this.start(region);
+    await this.adminIn(region)("holdfast cluster wait");
   }
 
   /** Types a `holdfast login`, and does the browser's part. */

@@ -1,24 +1,28 @@
-// A month in the life of a team of 30, from release 0.5.0 to the installed package of this build.
+// A month in the life of a team of 30, from release 0.5.0 through 0.6.0 to the installed package.
 // Most faults lie where two features meet, so each chapter builds on all before it. After each,
 // every service must get its variables in every running region, and the database login must work.
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "mocha";
-import { Client } from "pg";
 import type { Background } from "../cli/background.ts";
 import { installedFromTarball } from "../support/installed-package.ts";
-import { postgresServer, type PostgresServer } from "../support/postgres-server.ts";
+import { postgresServer } from "../support/postgres-server.ts";
 import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
 import { temporaryFolder } from "../support/temporary-folder.ts";
 import { eventually, until } from "../support/waiting.ts";
-import { Company, eu, publicUrl, us, type Region, type Shell } from "./company.ts";
+import { Company, eu, publicUrl, us, type Shell } from "./company.ts";
+import { Database, login } from "./company-database.ts";
 import {
+  addService,
+  checkPreview,
   checkService,
   credentials,
   defined,
   fields,
+  importProduction,
+  openPreview,
   production,
+  restartFleet,
   services,
-  type Service,
 } from "./company-services.ts";
 import { hasReleasedCommit, releasedBuild } from "./released-build.ts";
 
@@ -32,12 +36,12 @@ const groups = {
   ada: ["auditors"],
 };
 
-const login = "shop/prod/DATABASE_LOGIN";
+const offboard = "holdfast access offboard company:person/pat@example.com";
 const resources: AsyncDisposable[] = [];
 let company: Company;
 let sso: ScriptedProvider;
 let github: ScriptedProvider;
-let postgres: PostgresServer;
+let database: Database;
 let admin: Shell, dana: Shell, lee: Shell, pat: Shell, otto: Shell, ada: Shell, ci: Shell;
 let shopServer: Background;
 let pendingProposal: string;
@@ -46,17 +50,17 @@ describe("a month in a team's life", function () {
   this.bail(true);
 
   before(async function () {
-    if (!hasReleasedCommit("0.5.0")) {
-      console.warn("      not run: the commit of 0.5.0 is missing: git fetch --unshallow");
+    if (!hasReleasedCommit("0.5.0") || !hasReleasedCommit("0.6.0")) {
+      console.warn("      not run: a release's commit is missing: git fetch --unshallow");
       this.skip();
     }
-    postgres = kept(await postgresServer(this));
+    database = new Database(kept(await postgresServer(this)));
     sso = kept(await ScriptedProvider.start());
     github = kept(await ScriptedProvider.start());
     const { cli } = await releasedBuild("0.5.0");
     company = kept(new Company(kept(await temporaryFolder()).path, cli));
     await company.createRegions();
-    admin = withToken("admin", company.adminToken(us), "public");
+    admin = company.withToken("admin", company.adminToken(us), "public");
     dana = company.shell("dana");
     lee = company.shell("lee");
     pat = company.shell("pat");
@@ -69,17 +73,9 @@ describe("a month in a team's life", function () {
   });
 
   chapter("the team runs three services on 0.5.0, with single sign-on and a standby", async () => {
-    await (await sql("CREATE ROLE shop LOGIN PASSWORD 'first-8d1e5b72'")).end();
-    production.shop["DATABASE_URL"] = databaseUrl("shop", "first-8d1e5b72");
-    for (const [name, variables] of Object.entries(production)) {
-      company.write(
-        "prod.env",
-        Object.entries(variables)
-          .map((each) => `${each.join("=")}\n`)
-          .join(""),
-      );
-      await admin(`holdfast import prod.env -e ${name}/prod/ --yes`);
-    }
+    await (await database.sql("CREATE ROLE shop LOGIN PASSWORD 'first-8d1e5b72'")).end();
+    production.shop["DATABASE_URL"] = database.url("shop", "first-8d1e5b72");
+    await importProduction(company, admin);
     await admin("holdfast set -e shared/dev/ LOG_LEVEL=debug");
     await admin("holdfast set -e shop/dev/ HOST=localhost 'URL=https://{{holdfast:./HOST}}/'");
     await admin(
@@ -99,15 +95,15 @@ describe("a month in a team's life", function () {
       await admin(`holdfast access create role/${role} --policy ${role}`);
       await admin(`holdfast access provider bind company role/${role} --claim groups=${group}`);
     }
-    await Promise.all(services.map(addService));
+    await Promise.all(services.map((each) => addService(company, admin, each)));
 
-    const standbyAdmin = withToken("admin", company.adminToken(eu), eu);
+    const standbyAdmin = company.withToken("admin", company.adminToken(eu), eu);
     const { Ticket } = fields(await admin("holdfast region invite -o json 2>/dev/null"));
     await standbyAdmin(`holdfast region join ${Ticket}`);
     await admin(`holdfast region identities share ${eu}`);
     await standbyAdmin(`holdfast region identities follow ${us} --yes`);
     await admin(`holdfast region protect --to ${eu}`);
-    await adminIn(eu)(`holdfast region stand-in enable ${us}`);
+    await company.adminIn(eu)(`holdfast region stand-in enable ${us}`);
 
     for (const [person, own] of Object.entries(groups)) {
       await company.signIn(sso, person, own, `holdfast login ${publicUrl} --ca-file cas.pem`);
@@ -124,32 +120,34 @@ describe("a month in a team's life", function () {
     await dana("cd shop; holdfast get URL", /^https:\/\/localhost\/$/);
   });
 
-  chapter("they upgrade the primary region, while the standby stays on 0.5.0", async () => {
-    await otto("holdfast backup create before-upgrade.hfb");
-    company.command = (await installedFromTarball()).command;
-    await upgrade(us);
+  chapter(
+    "they upgrade the primary region to 0.6.0, while the standby stays on 0.5.0",
+    async () => {
+      await otto("holdfast backup create before-upgrade.hfb");
+      company.command = (await releasedBuild("0.6.0")).cli;
+      await company.upgrade(us);
 
-    await dana("cd shop; holdfast get URL", /^https:\/\/localhost\/$/);
-    await otto("holdfast region readiness");
-    const proposal = await propose("set -e prod PORT=3001");
-    await lee(`holdfast proposal approve ${proposal}`);
-    production.shop["PORT"] = "3001";
-    await admin("cd mail; holdfast setup mail --dry-run", /Until eu-west-1 is upgraded/);
-    await admin("holdfast env create tools/prod/ --dry-run", /Until eu-west-1 is upgraded/);
-  });
+      await dana("cd shop; holdfast get URL", /^https:\/\/localhost\/$/);
+      await otto("holdfast region readiness");
+      const proposal = await propose("set -e prod PORT=3001");
+      await lee(`holdfast proposal approve ${proposal}`);
+      production.shop["PORT"] = "3001";
+      await admin("cd mail; holdfast setup mail --dry-run", /Until eu-west-1 is upgraded/);
+      await admin("holdfast env create tools/prod/ --dry-run", /Until eu-west-1 is upgraded/);
+    },
+  );
 
-  chapter("they upgrade the standby, and move the environments into the server", async () => {
+  chapter("they upgrade the standby, and move two environments into the server", async () => {
     await admin("cd mail; holdfast setup mail --yes", /Converted/);
     await otto("holdfast region readiness", /mail\/prod/, 1);
-    await upgrade(eu);
+    await company.upgrade(eu);
     await until("the standby has received the definition", () =>
       otto("holdfast region readiness").then(Boolean, () => false),
     );
     const invitation = await admin("holdfast region invite --standby 2>/dev/null");
-    await adminIn(eu)(`holdfast region join ${invitation.trim()} --yes`);
-    await admin("cd billing; holdfast setup billing --yes", /every machine.\nConverted/);
+    await company.adminIn(eu)(`holdfast region join ${invitation.trim()} --yes`);
     await admin("cd shop; holdfast setup shop --yes", /Converted/);
-    for (const service of services) defined.add(service);
+    defined.add("mail").add("shop");
 
     await dana("cd shop; holdfast run --no-mask -- printenv URL LOG_LEVEL", /localhost\/\ndebug\n/);
     await dana("cd shop; holdfast run -e prod -- true", /shop\/prod\//, 1);
@@ -177,25 +175,60 @@ describe("a month in a team's life", function () {
       "holdfast access grant role/previews read shop/dev/ --with-sources",
       /shared\/dev\//,
     );
-    ci = withToken("ci", await github.jwt({ sub }), "public");
+    ci = company.withToken("ci", await github.jwt({ sub }), "public");
 
-    await openPreview(1);
-    await openPreview(2);
+    await openPreview(ci, 1);
+    await openPreview(ci, 2);
     await ci("cd shop; holdfast env update shop/previews/1/ --include prod --yes", /prod/, 1);
     await ci("cd shop; holdfast env delete shop/previews/1/ --yes");
     // The pull request is reopened.
-    await openPreview(1);
+    await openPreview(ci, 1);
+  });
+
+  chapter("they upgrade both regions from 0.6.0, and convert the last project", async () => {
+    company.command = (await installedFromTarball()).command;
+    await company.upgrade(us);
+    await checkProduction();
+    await admin("cd shop; holdfast env update prod --share --yes", /eu-west-1/, 1);
+    await company.upgrade(eu);
+
+    for (const region of [us, eu]) {
+      company.configure(region, { compactAudit: true });
+      await company.upgrade(region);
+    }
+    await admin("cd billing; holdfast setup billing --yes", /every machine.\nConverted/);
+    defined.add("billing");
+  });
+
+  chapter("they replace the grants on sources with shares", async () => {
+    for (const service of services) {
+      await admin(`cd ${service}; holdfast env update prod --share --yes`, /shared\/prod\//);
+      await admin(`holdfast access revoke user/${service} shared/prod/`);
+    }
+    await admin("cd shop; holdfast env update dev --share --yes", /shared\/dev\//);
+    await admin("holdfast access revoke company:group/developers shared/dev/");
+    await admin("holdfast access grant readers/shop/previews/ read shop/dev/ shared/dev/");
+    await admin("holdfast access revoke role/previews shop/dev/ shared/dev/");
+
+    await checkPreview(ci, 1);
+    await dana("cd shop; holdfast run --no-mask -- printenv URL LOG_LEVEL", /localhost\/\ndebug\n/);
+    await dana("cd shop; holdfast list -e prod", /SENTRY_KEY/);
+    await dana("holdfast secret get shared/prod/SENTRY_KEY", /Access denied/, 1);
+    await ada("holdfast access who-can shared/prod/SENTRY_KEY", /user\/billing/);
   });
 
   chapter("Pat has the database's password rotated", async () => {
-    company.write("postgres.pem", postgres.place.sslrootcert);
-    company.write("root.json", JSON.stringify({ ...postgres.place, ...postgres.superuser }));
+    company.write("postgres.pem", database.server.place.sslrootcert);
+    company.write(
+      "root.json",
+      JSON.stringify({ ...database.server.place, ...database.server.superuser }),
+    );
     await pat("holdfast secret create admin/postgres --value-stdin < root.json");
     await pat(
       "cd shop; holdfast rotation setup DATABASE_URL -e prod --superuser admin/postgres --trust ../postgres.pem --yes",
     );
     await pat(`holdfast secret rotate ${login}`);
-    await untilRotated();
+    await database.untilRotated(admin);
   });
 
   chapter("Dana proposes changes of production, and Lee reviews them", async () => {
@@ -216,7 +249,7 @@ describe("a month in a team's life", function () {
   });
 
   chapter("the primary region dies in the middle of a rotation, and Otto fails over", async () => {
-    const lock = await sql("BEGIN; LOCK pg_authid IN SHARE MODE");
+    const lock = await database.sql("BEGIN; LOCK pg_authid IN SHARE MODE");
     await pat(`holdfast secret rotate ${login}`);
     await until(
       "the rotation waits for the database",
@@ -232,7 +265,7 @@ describe("a month in a team's life", function () {
     await signInAgain("otto");
     await otto("holdfast region failover --dry-run");
     await otto("holdfast region failover --yes");
-    await untilRotated();
+    await database.untilRotated(admin);
     await otto("holdfast doctor", /us-east-1 is unreachable/, 1);
   });
 
@@ -242,26 +275,25 @@ describe("a month in a team's life", function () {
     await lee(`holdfast proposal approve ${await propose("set -e prod PORT=3002 BANNER=on")}`);
     Object.assign(production.shop, { PORT: "3002", BANNER: "on" });
 
-    await checkPreview(2);
+    await checkPreview(ci, 2);
     await ci("cd shop; holdfast env delete shop/previews/2/ --yes");
-    await openPreview(3);
+    await openPreview(ci, 3);
 
     await pat(`holdfast secret rotate ${login}`);
-    await untilRotated();
+    await database.untilRotated(admin);
   });
 
   chapter("Pat leaves", async () => {
     const known = await pat("cd shop; holdfast get DATABASE_URL -e prod");
     const proposal = await propose("set -e prod PORT=9999", pat);
-    const offboard = "holdfast access offboard company:person/pat@example.com";
     const preview = await admin(`${offboard} --dry-run`, /us-east-1 is unreachable/, 1);
     await admin("holdfast access grant company:person/lee@example.com manage shop/prod/");
     await admin("holdfast access grant company:person/lee@example.com read admin/");
     const advice = /take it over: (.*)/.exec(preview)?.[1] ?? assert.fail(preview);
     for (const command of advice.split(" && ")) await lee(command);
-    await untilRotated();
+    await database.untilRotated(admin);
     await admin(`${offboard} --rotate`, /Offboard them again when it is back/, 1);
-    await untilRotated();
+    await database.untilRotated(admin);
 
     await pat("cd shop; holdfast run -- true", /token .* is invalid/, 1);
     await lee(`holdfast proposal approve ${proposal}`, /cancelled/, 1);
@@ -269,7 +301,7 @@ describe("a month in a team's life", function () {
     production.shop["MAPS_KEY"] = "maps-b6a1f48d03";
     await lee("holdfast set -e shared/prod/ SENTRY_KEY=sentry-20e8b5d6c3");
     production.shared["SENTRY_KEY"] = "sentry-20e8b5d6c3";
-    await assert.rejects(logInToDatabase(known), /password authentication failed/);
+    await assert.rejects(database.logIn(known), /password authentication failed/);
   });
 
   chapter("Lee imports the wrong file, and undoes that after the next rotation", async () => {
@@ -278,7 +310,7 @@ describe("a month in a team's life", function () {
     await lee("cd shop; holdfast import .env -e prod --existing overwrite --yes");
     await lee("cd shop; holdfast env update prod --remove-include shared/prod/ --yes");
     await admin(`holdfast secret rotate ${login}`);
-    await untilRotated();
+    await database.untilRotated(admin);
 
     await lee(`${restore} --dry-run`, /DATABASE_LOGIN[^]*rotat/);
     await lee(`${restore} --skip-rotated --yes`);
@@ -296,22 +328,77 @@ describe("a month in a team's life", function () {
     await lee(`holdfast proposal approve ${await propose("set -e prod BANNER=off")}`);
     production.shop["BANNER"] = "off";
     await assert.rejects(signInAgain("pat"), /not a code/);
-    await checkPreview(3);
+    await checkPreview(ci, 3);
     await ci("cd shop; holdfast run -e shop/previews/2/ -- true", /no variable/, 1);
     await ci("cd shop; holdfast env delete shop/previews/3/ --yes");
     await admin(`holdfast secret rotate ${login}`);
-    await untilRotated();
+    await database.untilRotated(admin);
+    const left = await admin(
+      `${offboard} --dry-run -o text`,
+      /revoked: none[^]*admin\/postgres#password/,
+    );
+    assert.doesNotMatch(left, /rotation cancel/);
+  });
+
+  chapter("they spread the primary region over three sites, and lose the leader's", async () => {
+    company.configure(us, { site: "virginia" });
+    await company.upgrade(us);
+    for (const site of ["ohio", "oregon"] as const) {
+      const { Token = "" } = fields(await admin("holdfast cluster add -o json 2>/dev/null"));
+      await company.addSite(site, Token);
+      await admin("holdfast cluster wait");
+    }
+    await until("each site has a voter", async () =>
+      /voter.*virginia[^]*voter.*ohio[^]*voter.*oregon/.test(
+        await otto("holdfast cluster members"),
+      ),
+    );
+
+    await company.stop(us, "SIGKILL");
+    await signInAgain("dana");
+    await lee(`holdfast proposal approve ${await propose("set -e prod PORT=3003")}`);
+    production.shop["PORT"] = "3003";
+    await admin(`holdfast secret rotate ${login}`);
+    await database.untilRotated(admin);
+  });
+
+  chapter("the whole fleet restarts, and the lost site returns", async () => {
+    await restartFleet(company);
+    await admin(`${offboard} --dry-run --strict`, /The list is incomplete/, 1);
+
+    await company.start(us);
+    await admin("holdfast cluster wait");
+    await ada("holdfast secret readers shared/prod/SENTRY_KEY", /user\/billing/);
+  });
+
+  chapter("an administrator works through Pat's checklist", async () => {
+    const checklist = `${offboard} --dry-run --strict`;
+    const report = await admin(checklist, /has ended in[^]*^admin\/postgres@/m, 1);
+    assert.match(report, /Replaced here.*shop\/prod\/\n(?:.+\n)*shop\/prod\/MAPS_KEY@/);
+    assert.match(report, /Retired by Holdfast.*\n(?:.+\n)*# shop\/prod\/DATABASE_LOGIN/);
+
+    await admin(`${checklist} --accept shop/prod/ --accept shared/prod/`, /Still in use: admin/, 1);
+    const password = "second-4c7e19ab";
+    await (
+      await database.sql(`ALTER ROLE ${database.server.superuser.username} PASSWORD '${password}'`)
+    ).end();
+    company.write(
+      "root.json",
+      JSON.stringify({ ...database.server.place, ...database.server.superuser, password }),
+    );
+    await admin("holdfast secret put admin/postgres --value-stdin < root.json");
+    await admin(checklist, /Replaced here.*admin\//, 1);
+
+    company.write("accepted.txt", report.match(/^[\w/]+@.*\n/gm)?.join("") ?? "");
+    await admin(`${checklist} --accept-file accepted.txt`, /^0 open, .* accepted by /m);
+    await admin(`holdfast secret rotate ${login}`);
+    await database.untilRotated(admin);
   });
 
   chapter("at the end of the month, the reports tell what happened", async () => {
     await otto("holdfast region readiness");
     await otto("holdfast doctor", /^ok +orphans/m);
-    await adminIn(eu)("holdfast doctor");
-    const left = await admin(
-      "holdfast access offboard company:person/pat@example.com --dry-run -o text",
-      /revoked: none[^]*admin\/postgres#password/,
-    );
-    assert.doesNotMatch(left, /rotation cancel/);
+    await company.adminIn(eu)("holdfast doctor");
     assert.doesNotMatch(
       await ada("holdfast access who-can shop/prod/MAPS_KEY", /lee@/),
       /pat@|dana@/,
@@ -334,46 +421,10 @@ function kept<Resource extends AsyncDisposable>(resource: Resource): Resource {
   return resource;
 }
 
-function withToken(name: string, HOLDFAST_TOKEN: string, place: Region | "public"): Shell {
-  return company.shell(name, { ...company.addressOf(place), HOLDFAST_TOKEN });
-}
-
-function adminIn(region: Region): Shell {
-  return withToken("admin", company.adminToken(us), region);
-}
-
 async function signInAgain(...people: readonly (keyof typeof groups)[]): Promise<void> {
   for (const person of people) {
     await company.signIn(sso, person, groups[person], "holdfast login --sso");
   }
-}
-
-async function addService(service: Service): Promise<void> {
-  const stages = service === "shop" ? ["dev", "prod"] : ["prod"];
-  const lines = stages.map((stage) => `  ${stage}: [shared/${stage}/, ${service}/${stage}/]\n`);
-  company.write(
-    `${service}/holdfast.yaml`,
-    `version: 2\ndefault: ${stages[0]}\nenvironments:\n${lines.join("")}`,
-  );
-  await admin(`holdfast access create user/${service}`);
-  await admin(`holdfast access grant user/${service} read ${service}/prod/`);
-  await admin(`holdfast access grant user/${service} read shared/prod/`);
-  const create = async (kind: string) =>
-    fields(await admin(`holdfast access ${kind} create user/${service} -o json 2>/dev/null`));
-  const { Token = "" } = await create("token");
-  const { AccessKeyId = "", SecretAccessKey = "" } = await create("key");
-  credentials.set(service, {
-    HOLDFAST_TOKEN: Token,
-    AWS_REGION: us,
-    AWS_ACCESS_KEY_ID: AccessKeyId,
-    AWS_SECRET_ACCESS_KEY: SecretAccessKey,
-  });
-}
-
-async function upgrade(region: Region): Promise<void> {
-  await company.stop(region, "SIGTERM");
-  await company.start(region);
-  await adminIn(region)("holdfast cluster wait");
 }
 
 async function propose(change: string, person = dana): Promise<string> {
@@ -381,63 +432,12 @@ async function propose(change: string, person = dana): Promise<string> {
   return /proposal approve (\S+)/.exec(printed)?.[1] ?? assert.fail(printed);
 }
 
-async function openPreview(number: number): Promise<void> {
-  await ci(`cd shop; holdfast env create shop/previews/${number}/ --include dev`);
-  await ci(`cd shop; holdfast set -e shop/previews/${number}/ HOST=pr-${number}.localhost`);
-  await checkPreview(number);
-}
-
-async function checkPreview(number: number): Promise<void> {
-  await ci(
-    `cd shop; holdfast run -e shop/previews/${number}/ --no-mask -- printenv URL LOG_LEVEL`,
-    new RegExp(`^https://pr-${number}.localhost/\ndebug\n$`),
-  );
-}
-
-function databaseUrl(user: string, password: string): string {
-  return `postgres://${user}:${password}@${postgres.place.host}:${postgres.place.port}/postgres`;
-}
-
-async function connectTo(connectionString: string): Promise<Client> {
-  const client = new Client({ connectionString, ssl: { ca: postgres.place.sslrootcert } });
-  client.on("error", () => undefined);
-  await client.connect();
-  return client;
-}
-
-async function logInToDatabase(url: string): Promise<void> {
-  await (await connectTo(url)).end();
-}
-
-/** Runs a statement as the superuser, and leaves the connection open. */
-async function sql(statement: string): Promise<Client> {
-  const client = await connectTo(
-    databaseUrl(postgres.superuser.username, postgres.superuser.password),
-  );
-  await client.query(statement);
-  return client;
-}
-
-async function untilRotated(): Promise<void> {
-  let shown = "";
-  await eventually(
-    async () =>
-      /State: +(succeeded|failed)/.test((shown = await admin(`holdfast rotation show ${login}`))),
-    () => shown,
-  );
-  assert.match(shown, /every 30 days\nState: +succeeded/);
-  production.shop["DATABASE_LOGIN"] = await admin(`holdfast secret get ${login} --value-only`);
-  const { username = "", password = "" } = fields(production.shop["DATABASE_LOGIN"]);
-  assert.notEqual(databaseUrl(username, password), production.shop["DATABASE_URL"]);
-  production.shop["DATABASE_URL"] = databaseUrl(username, password);
-}
-
 async function checkProduction(): Promise<void> {
-  const regions = [...company.nodes.keys()];
+  const regions = company.runningRegions();
   await Promise.all(
     regions.flatMap((region) => services.map((each) => checkService(company, each, region))),
   );
-  await logInToDatabase(production.shop["DATABASE_URL"] ?? "");
+  await database.logIn(production.shop["DATABASE_URL"] ?? "");
   if (!defined.has("shop")) return;
   const serving = `Serving with ${production.shop["DATABASE_URL"]} ${production.shop["PORT"]}.`;
   await eventually(
