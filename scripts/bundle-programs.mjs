@@ -24,7 +24,11 @@ const { nodeOptionsFor } = await import(
 
 /** Large libraries and generated code, which would otherwise not be minified. */
 const separateChunks = {
-  cli: [{ name: "aws-sdk", test: /node_modules.@(aws-sdk|smithy)/ }],
+  cli: [
+    { name: "aws-sdk", test: /node_modules.@(aws-sdk|smithy)/ },
+    { name: "yaml", test: /node_modules.yaml\b/ },
+    { name: "pino", test: /node_modules.pino\b/ },
+  ],
   node: [
     { name: "x509", test: /node_modules.(@peculiar|reflect-metadata)/ },
     // Drivers need these two without the generated code.
@@ -99,7 +103,7 @@ async function bundleGroup(group, programs) {
  */
 function eagerChunks(chunks) {
   const isRare = (/** @type {string} */ id) =>
-    /node_modules.(@aws-sdk|@smithy|bowser|pino|zod)\b/.test(id) ||
+    /node_modules.(@aws-sdk|@smithy|bowser|pino|smol-toml|zod)\b/.test(id) ||
     /cli.commands.(access|audit|backup|cluster|doctor|key|region|server|webhook)/.test(id) ||
     /contract.(logins|incidents).|cli.transfer./.test(id);
   return chunks.filter(({ moduleIds }) => !moduleIds.some(isRare)).map(({ fileName }) => fileName);
