@@ -26,7 +26,9 @@ describe("an environment", () => {
       await grpc.getSecretValue({ secretId: `${space.app}/dev/.environment` });
       const report = await space.ok(`access offboard user/${way} --dry-run -o json`);
       const lists = JSON.parse(report) as Record<string, { Name: string }[]>;
-      const namesIn = (list: string) => lists[list]?.map(({ Name }) => Name).sort();
+      // The other tests' applications have copies of these values.
+      const namesIn = (list: string) =>
+        lists[list]?.flatMap(({ Name }) => (Name.startsWith("APP/") ? Name : [])).sort();
       const stored = ["APP/base/TOKEN", "APP/dev/OWN", "APP/keys/KEY"];
       assert.deepEqual(namesIn("Secrets"), stored);
       assert.deepEqual(namesIn("Checklist"), ["APP/base/KEY", ...stored]);
@@ -46,12 +48,12 @@ describe("an environment", () => {
     await space.ok("scan main.tf --prefix APP/");
   });
 
-  it("is copied and compared with its definition", async () => {
+  it("is copied with its definition, and compared without it", async () => {
     const space = await application(node);
     await space.ok("copy APP/dev/ APP/copy/ --yes");
     await assertWorks(node.client, `${space.app}/copy/`);
     await space.store({ "copy/.environment": "{}" });
-    assert.match(await space.ok("diff APP/dev/ APP/copy/"), /\.environment/);
+    assert.equal(await space.ok("diff APP/dev/ APP/copy/"), "No differences.\n");
     const { stdout, stderr } = await space.type("copy APP/ other/ --dry-run");
     assert.match(stdout + stderr, /other\/dev\/.environment refers to APP\/base\//);
   });
