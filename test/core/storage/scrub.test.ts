@@ -1,6 +1,15 @@
 // Damage that comes while a node runs, and work on the files that is no damage.
 import { strict as assert } from "node:assert";
-import { closeSync, cpSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  cpSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
 import { epochMs, logIndex } from "../../../src/base/ids.ts";
@@ -271,7 +280,13 @@ async function scrubDamaged(
   const name = readdirSync(files).find((each) => pattern.test(each));
   assert.ok(name !== undefined);
   const path = join(files, name);
-  flip(path, at);
+  try {
+    flip(path, at);
+  } catch (error) {
+    // A compaction can delete the table after the folder was listed.
+    if (name.endsWith(".ldb") && !existsSync(path)) return "replaced";
+    throw error;
+  }
 
   const error = await scrubFiles(files, unhurried()).catch((thrown: unknown) => thrown);
   if (error !== undefined || !name.endsWith(".ldb")) return { path, error };
