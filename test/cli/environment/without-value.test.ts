@@ -31,6 +31,7 @@ describe("the command line, for a variable without a value,", () => {
 
     await space.ok("set API_KEY=Mq7Zr2Kx9Lp4Tt05Hs3e");
 
-    assert.match(await space.ok("access offboard user/lee-APP"), /^0 open/m);
+    const report = await space.ok("access offboard user/lee-APP --accept APP/dev/API_KEY --strict");
+    assert.match(report, /^0 open, 0 retired by Holdfast, 1 accepted/m);
   });
 });
