@@ -196,7 +196,7 @@ describe("the logins of a holder whose access ends", () => {
     const denial = await dana.says(1, "lease update app/db");
     const [explain = ""] = /access explain [\w/-]+/.exec(denial) ?? [];
 
-    assert.match(denial, /GetSecretValue on <superuser>/);
+    assert.match(denial, /no grant on <superuser>, and this needs read/);
     assert.doesNotMatch(denial + (await dana.says(0, explain)), /root/);
   });
 
