@@ -4,7 +4,7 @@ import { Acceptance } from "./acceptance.ts";
 import { folderOf } from "../references.ts";
 import { acceptanceLine } from "./acceptance-file.ts";
 
-/** In the order in which they are shown. */
+/** A checklist shows its rows in the order of these states. */
 export const rowStates = {
   "in-use": "Still in use",
   replaced: "Replaced here; revoke the old one at its issuer",
@@ -18,7 +18,7 @@ export const retiredReason = "rotated at the addresses in its secret, or an expi
 
 export type RowState = keyof typeof rowStates;
 
-/** One thing that somebody else knows. */
+/** A value or credential that a leaver or a thief knows. */
 export interface KnownItem {
   readonly name: string;
   /** It is absent for what is no version of a secret. */
@@ -106,7 +106,7 @@ export interface RowGroup {
   readonly rows: readonly ChecklistRow[];
 }
 
-/** By state and environment. */
+/** Groups the rows by state and environment. */
 export function groupsOf(rows: readonly ChecklistRow[]): readonly RowGroup[] {
   const groups = new Map<string, ChecklistRow[]>();
   for (const row of rows) {

@@ -1,4 +1,4 @@
-// What this region knows about a version that somebody else has, for its row of a checklist.
+// What this region knows about a version that a leaver or a thief has, for its row of a checklist.
 import { outcomeOf } from "../proposals/records.ts";
 import { mayRead, valueOf, type OpenedValue } from "../../core/services/exposure/stored-parts.ts";
 import { type SecretRecord, currentLabel } from "../../core/secrets/secret.ts";
