@@ -62,7 +62,7 @@ export const commands = [
     .addOptions([environmentOption, breakOption, ...proposeOptions, ...planOptions])
     .hook("preAction", requireReason)
     .details(
-      "A value may refer to another variable as {{holdfast:./NAME}}.\nA value from a pipe loses its one final newline.",
+      "A value may refer to another variable as {{holdfast:./NAME}}.\nA value from a pipe loses its one final newline, unless it is an OpenSSH key.",
     )
     .hook("preAction", () => {
       // Overwrites the arguments in the process list.

@@ -4,6 +4,7 @@ import { constants } from "node:fs";
 import { open } from "node:fs/promises";
 import { posix } from "node:path";
 import type { Command } from "commander";
+import { shellWord } from "../../base/env-file.ts";
 import { readFailure } from "../../base/text-file.ts";
 import { agrees, mayPrompt } from "../core/input.ts";
 import { printWarning } from "../core/output.ts";
@@ -15,6 +16,10 @@ export async function offerToIgnoreOverrides(self: Command): Promise<void> {
   if (project?.version !== 2 && project?.version !== 3) return;
   if (project.overrides === undefined) return;
   const path = posix.normalize(project.overrides);
+  if (spawnSync("git", ["ls-files", "--error-unmatch", "--", path]).status === 0) {
+    const remedy = `git rm --cached ${shellWord(path)}`;
+    printWarning(`Git tracks ${path}, so it would commit your overrides. Run: ${remedy}`, self);
+  }
   // Git exits with 0 for an ignored file, and with 128 outside a repository.
   if (spawnSync("git", ["check-ignore", "-q", "--no-index", "--", path]).status !== 1) return;
   const advice = `Add ${path} to .gitignore`;

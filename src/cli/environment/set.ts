@@ -49,7 +49,7 @@ export async function set(
   if (prompted.length > 0) await rehearse(session, values, options, self);
   const typed = await promptForValues(prompted);
   for (const [at, name] of prompted.entries()) {
-    values.set(name, typed[at]?.replace(/\r?\n$/, "") ?? "");
+    values.set(name, withoutFinalNewline(typed[at] ?? ""));
   }
   return await change(
     prompted.length > 0 ? await session.reopened() : session,
@@ -57,6 +57,11 @@ export async function set(
     options,
     self,
   );
+}
+
+/** OpenSSH rejects a key that lacks its final newline, so such a key keeps it. */
+function withoutFinalNewline(text: string): string {
+  return text.endsWith("-----END OPENSSH PRIVATE KEY-----\n") ? text : text.replace(/\r?\n$/, "");
 }
 
 /** What is typed at the prompt must not be lost to an error that was known before. */
@@ -117,8 +122,9 @@ function planOf(session: Session, values: Values, options: SetOptions): Promise<
   const { note, expires } = options;
   const tags = expires === undefined ? [] : [{ key: expiryTag, value: expires }];
   const details = (note ?? expires) === undefined ? undefined : { description: note, tags };
+  const notes = expires === undefined ? [] : [`expires at ${expires}`];
   const wanted = new Map(
-    Array.from(values, ([name, value]) => [name, { value, isSetting, details }]),
+    Array.from(values, ([name, value]) => [name, { value, isSetting, details, notes }]),
   );
   return planFor(session, wanted, { ...options, isTyped: () => true });
 }

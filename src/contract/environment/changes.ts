@@ -195,9 +195,14 @@ class Planner {
       return cannot(name, "a name has up to 256 letters, digits and characters of _.-");
     }
     const isSettled = current?.rivals.length === 0;
+    const isHere = isSettled && current.prefix === this.#prefix;
+    if (isHere && wanted.details && sourcesIn(this.#prefix, current.secret).length > 1) {
+      const remedy = quotedCommand("secret update", current.secret.name);
+      const reason = `it is one key of ${current.secret.name}, whose keys share a note and an expiry`;
+      return cannot(name, `${reason}. Change those with ${remedy}`);
+    }
     const mayStay = isSettled && (wanted.mayInherit === true || !this.#isInherited(current));
     if (mayStay && isSameContent(current.value, value)) return this.#keep(current, wanted);
-    const isHere = isSettled && current.prefix === this.#prefix;
     if (isHere && current.secret.isRotated === true) return rotated(current);
     const write =
       this.#inPlace(name, value, isHere ? current : wanted.like) ?? this.#named(name, value);

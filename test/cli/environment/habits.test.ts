@@ -70,13 +70,31 @@ describe("daily habits", () => {
       assert.equal(await details(), "first,2030-12-31,true");
       await dev.ok("set KEY=hunter2 --note second");
       assert.equal(await details(), "second,2030-12-31,true");
-      await dev.ok("set KEY --generate --expires 90d");
+      assert.match(await dev.ok("set KEY --generate --expires 90d"), /expires at \d{4}-/);
       assert.match(await details(), /^second,[\d-]+T[\d:]+Z$/);
       await dev.fails("set KEY=hunter2 --expires 2030-02-30", /Expected a date/);
       await dev.fails("set KEY --note third", /No value was entered/);
       for (const flag of ["--note", "--expires"]) {
         await dev.fails(`set KEY=hunter2 ${flag} 1d --propose --reason r`, /cannot be used with/);
       }
+    });
+
+    it("leave the note and expiry of a secret with several keys alone", async () => {
+      await space.store({ "dev/pay": '{"AA":"1","BB":"2"}' });
+
+      await space.fails("set AA=1 --note mine", /key of .*\/dev\/pay.*secret update/);
+      await space.fails("set AA=3 --expires 90d", /key of .*\/dev\/pay.*secret update/);
+
+      assert.deepEqual(await space.variables(), { AA: "1", BB: "2" });
+    });
+
+    it("keep the final newline of a piped key, without which OpenSSH rejects it", async () => {
+      const key = "-----BEGIN OPENSSH PRIVATE KEY-----\nAAAA\n-----END OPENSSH PRIVATE KEY-----\n";
+
+      await space.ok("set KEY", { stdin: key });
+      await space.ok("set TEXT", { stdin: "one\ntwo\n" });
+
+      assert.deepEqual(await space.variables(), { KEY: key, TEXT: "one\ntwo" });
     });
 
     it("show whole values as a program gets them, to a reader who asks", async () => {
@@ -196,6 +214,15 @@ describe("daily habits", () => {
       assert.equal(await setUp("n"), "dist");
       assert.equal(await setUp("y"), "dist\n.env.local\n");
       assert.equal((await space.type("setup APP")).stderr, "");
+    });
+
+    it("is reported if Git tracks it, because .gitignore then has no effect", async () => {
+      space.write(".env.local", "");
+      space.write(".gitignore", ".env.local\n");
+      execFileSync("git", ["init", "-q", space.root]);
+      execFileSync("git", ["-C", space.root, "add", "-f", ".env.local"]);
+
+      assert.match((await space.type("setup APP")).stderr, /git rm --cached \.env\.local/);
     });
 
     it("is named by get if it supplied the value, or a part of it", async () => {
