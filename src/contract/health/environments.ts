@@ -43,8 +43,11 @@ function resultsOf(listed: readonly EnvironmentFolder[]): Problem[] {
   const results = listed.flatMap(({ prefix = "", check }) => {
     if (!check?.problems.length) return [];
     const more = check.omittedProblems ? `; and ${check.omittedProblems} more` : "";
-    return errorOf(
-      `${prefix} cannot be read in this region: ${check.problems.join("; ")}${more}.`,
+    const [problemOf, where] = check.isServerOnly
+      ? [warningOf, `through the APIs, although ${quotedCommand("run")} may deliver it`]
+      : [errorOf, "in this region"];
+    return problemOf(
+      `${prefix} cannot be read ${where}: ${check.problems.join("; ")}${more}.`,
       `For the cause, run ${quotedCommand("secret get", prefix)} as one of its readers.`,
     );
   });

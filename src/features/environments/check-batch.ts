@@ -63,7 +63,8 @@ export async function checkEnvironment(
   const state = new State(call, cache);
   const problems = [...new Set((await problemsOf(state, folder, "health")).values())];
   if (problems.length > 0 || !state.has(folder)) {
-    return { omittedProblems: problems.splice(maxNamed).length, problems };
+    const isServerOnly = problems.length > 0 && (await problemsOf(state, folder, "run")).size === 0;
+    return { omittedProblems: problems.splice(maxNamed).length, problems, isServerOnly };
   }
   const [{ folders, used }, sources] = [await state.snapshot(folder), new Sources(call, cache)];
   const secrets = [...folders.flatMap(({ members }) => members), ...used.values()];
@@ -88,22 +89,23 @@ async function isReadable(state: State, target: Target): Promise<boolean> {
 async function problemsOf(
   state: State,
   target: Target,
-  purpose: "plan" | "health" = "plan",
+  purpose: "plan" | "health" | "run" = "plan",
 ): Promise<ReadonlyMap<string, string>> {
   const { call, cache } = state;
   const problems = new Map<string, string>();
   const isDefined = typeof target === "string";
+  // Only the command line reads a list of folders, and it can deliver more than the server.
+  const isServed = isDefined && purpose !== "run";
   if (!state.has(target)) return problems;
   try {
     const snapshot = await state.snapshot(target);
     for (const each of missingFolders(snapshot)) problems.set(each, each);
-    const rules = { unreadable: "peek", outside: isDefined ? "reject" : "skip", cache } as const;
+    const rules = { unreadable: "peek", outside: isServed ? "reject" : "skip", cache } as const;
     // An environment that refers to a leased secret is healthy, because `run` can deliver it.
     const leased = purpose === "health" ? "skip" : rules.outside;
     const resolution = new Resolution(call, snapshot, { ...rules, leased });
     for (const variable of (await resolution.variables()).values()) {
-      // Only the command line reads a list of folders, and it can deliver more than the server.
-      const trying = isDefined
+      const trying = isServed
         ? resolution.deliver(variable)
         : resolution.render(variable).then(() => referenceTo(variable));
       await trying.catch((error: unknown) => {

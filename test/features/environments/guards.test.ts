@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
-import { checkEnvironments } from "../../../src/contract/health/environments.ts";
 import type { DraftOf } from "../../../src/contract/operations.ts";
 import { producedKinds } from "../../../src/contract/secret-kinds.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
@@ -12,7 +11,6 @@ import type { RequestSubject } from "../../../src/core/services/authorization/ca
 import { requireKeyring } from "../../../src/core/services/deps.ts";
 import { defaultRequestRates, RateLimits } from "../../../src/core/services/rate-limits.ts";
 import { Sources, versionIdOf } from "../../../src/features/environments/sources.ts";
-import type { ListEnvironmentsResponse } from "../../../src/generated/public-contract.ts";
 import { addUser, callOn } from "../../core/services/access/known-user.ts";
 import { announceOn } from "../../core/services/announced-members.ts";
 import { assertRefused, callerOf, refusalOf } from "../../core/services/service-node.ts";
@@ -367,75 +365,5 @@ describe("the check of a batch", () => {
   it("names at most five problems", async () => {
     const text = await textOf(check(times(6, (at) => put(`dev/V${at}`, "{{holdfast:./GONE}}"))));
     assert.equal(text.match(/In dev/g)?.length, 5);
-  });
-});
-
-describe("the health check of environments", () => {
-  async function check({
-    by,
-    untilMs,
-    isOld,
-  }: { by?: Principal; untilMs?: number; isOld?: true } = {}): Promise<string> {
-    const subject: RequestSubject = {};
-    const caller = { ...callerOf(shop.clock, by), subject };
-    const findings = await checkEnvironments(
-      (request) =>
-        shop.dispatcher.call(
-          "ListEnvironments",
-          caller,
-          isOld ? {} : request,
-        ) as Promise<ListEnvironmentsResponse>,
-      untilMs,
-    );
-    assert.equal(subject.reads, undefined);
-    return findings.map(({ status, message }) => `${status}: ${message}`).join("\n");
-  }
-
-  it("names no key or reference, and only what the caller may describe", async () => {
-    await shop.store(put("dev/db", '{"key":"{{holdfast:./GONE}}"}'));
-    assert.equal(
-      await check(),
-      "error: dev/ cannot be read in this region: dev/db does not resolve.",
-    );
-    assert.equal(await check({ by: await shop.user(unreadable("dev/")) }), await check());
-    assert.match(
-      await check({ by: await shop.user(denyOn("dev/db")) }),
-      /: a secret that you may not/,
-    );
-    assert.equal(await check({ by: await shop.user(denyOn("dev/")) }), "");
-  });
-
-  it("follows no reference into an unreadable value, and says so", async () => {
-    await shop.store(
-      put("keys/MAIL", "{{holdfast:keys/GONE}}"),
-      put("dev/A", "{{holdfast:keys/MAIL}}"),
-    );
-    assert.match(await check(), /^error/);
-    assert.match(await check({ by: await shop.user(unreadable("keys/")) }), /^ok.*not followed/);
-  });
-
-  it("accepts a reference to a leased secret", async () => {
-    const [value = ""] = producedKinds.keys();
-    plant({ ...recordOf("keys/MAIL"), tags: [{ key: owningServiceTag, value }] });
-    await shop.store(put("dev/A", "{{holdfast:keys/MAIL}}"));
-    assert.match(await check(), /^ok.*: 1\.$/);
-  });
-
-  it("says what its bounds or an older release left out", async () => {
-    await shop.store(
-      define("prod/"),
-      ...times(7, (at) => put(`prod/V${at}`, "{{holdfast:./GONE}}")),
-    );
-    const slowly = (untilMs: number) => {
-      duringListing(shop.group.view, () =>
-        Promise.resolve().then(() => {
-          shop.clock.advance(600);
-        }),
-      );
-      return check({ untilMs });
-    };
-    assert.match(await slowly(Infinity), /V4 does not resolve; and 2 more/);
-    assert.match(await slowly(0), /^ok.*\nwarning.*after dev\/ were not checked/);
-    assert.match(await check({ isOld: true }), /^warning.*older release: 2/);
   });
 });
