@@ -1,9 +1,7 @@
 // The program of `npm run bench`. benchmark/flags.ts describes its options.
 import { writeFileSync } from "node:fs";
-import { measureFirstReads, measureRush } from "./benchmark/after-outage.ts";
 import { measureAgainst } from "./benchmark/against.ts";
 import { BenchRegion } from "./benchmark/bench-region.ts";
-import { measureCatchUps } from "./benchmark/catch-up.ts";
 import { chartOf } from "./benchmark/chart.ts";
 import { measureCommands } from "./benchmark/commands.ts";
 import { conditionsOf } from "./benchmark/conditions.ts";
@@ -13,16 +11,12 @@ import { measureEnvironments } from "./benchmark/environments.ts";
 import { measureFailover } from "./benchmark/failover.ts";
 import { parseFlags, usage, type Flags } from "./benchmark/flags.ts";
 import { measureLargeStore } from "./benchmark/large-store.ts";
-import { measureListing } from "./benchmark/listing.ts";
 import { quantile, Workers } from "./benchmark/load.ts";
 import { measureAll, type Means } from "./benchmark/measure-all.ts";
-import { measureNewKeys } from "./benchmark/new-keys.ts";
 import { fallenBehind } from "./benchmark/ratios.ts";
 import {
-  describeCatchUps,
   describeConditions,
   describeGoals,
-  describeListing,
   describeResult,
   describeSoak,
   type BenchmarkResult,
@@ -32,25 +26,18 @@ import { measureQuestions } from "./benchmark/questions.ts";
 import { measureScan } from "./benchmark/scan.ts";
 import { measureSites } from "./benchmark/sites.ts";
 import { growthOf, measureSoak } from "./benchmark/soak.ts";
-import { measureFill } from "./benchmark/sustained-fill.ts";
 import { measureShares, measureTeam } from "./benchmark/team.ts";
 
-const withGoals = {
-  large: measureLargeStore,
-  fill: measureFill,
-  "first-reads": measureFirstReads,
-  rush: measureRush,
-};
-
-const withExitCode = {
+/** Each prints its figures and returns the exit code. */
+const alternatives = {
+  large: measureLarge,
+  failover: measureKills,
   commands: measureCommands,
-  console: async (count: number) => (await import("./benchmark/console.ts")).measureConsole(count),
   leases: async (count: number) => (await import("./benchmark/leases.ts")).measureLeases(count),
   environments: measureEnvironments,
   questions: measureQuestions,
   copies: measureCopies,
   scan: measureScan,
-  "new-keys": measureNewKeys,
   sites: measureSites,
   soak: soakFor,
   team: measureTeam,
@@ -113,30 +100,12 @@ async function measureInstead(
   means: Means,
 ): Promise<number> {
   console.log(`${describeConditions(conditionsOf(process.cwd()))}\n`);
-  if (isIn(withExitCode, what)) return await withExitCode[what](count, means);
-  switch (what) {
-    case "catch-up":
-      console.log(`\n${describeCatchUps(await measureCatchUps({ ...means, secrets: count }))}`);
-      return 0;
-    case "listing":
-      console.log(`\n${describeListing(await measureListing(count))}`);
-      return 0;
-
-    case "failover":
-      await measureKills(count, means);
-      return 0;
-
-    case "large":
-    case "fill":
-    case "first-reads":
-    case "rush":
-      console.log(`\n${describeGoals(await withGoals[what](count, means))}`);
-      return 0;
-  }
+  return await alternatives[what](count, means);
 }
 
-function isIn<Table extends object>(table: Table, key: PropertyKey): key is keyof Table {
-  return key in table;
+async function measureLarge(secrets: number): Promise<number> {
+  console.log(`\n${describeGoals(await measureLargeStore(secrets))}`);
+  return 0;
 }
 
 async function soakFor(minutes: number, means: Means): Promise<number> {
@@ -145,7 +114,7 @@ async function soakFor(minutes: number, means: Means): Promise<number> {
   return soak.failed > 0 || growthOf(soak).some(({ isGrowing }) => isGrowing) ? 1 : 0;
 }
 
-async function measureKills(trials: number, { frontEnd, workers }: Means): Promise<void> {
+async function measureKills(trials: number, { frontEnd, workers }: Means): Promise<number> {
   await using region = await BenchRegion.open({ frontEnd });
   const secrets = 1_000;
   await new Contest(region, [], { workers, secrets }).fill();
@@ -157,4 +126,5 @@ async function measureKills(trials: number, { frontEnd, workers }: Means): Promi
     `${trials} kills of the leader, to the next acknowledged write: median, p90, p99, most: ` +
       shown.join(", "),
   );
+  return 0;
 }

@@ -41,8 +41,6 @@ export interface RegionOptions {
   readonly frontEnd?: GrpcServer;
   readonly settings?: NodeSettings;
   readonly nodesPerRegion?: number;
-  /** The first is the one that is measured. */
-  readonly regions?: readonly string[];
 }
 
 export class BenchRegion implements Subject, AsyncDisposable {
@@ -73,10 +71,9 @@ export class BenchRegion implements Subject, AsyncDisposable {
     frontEnd = defaultGrpcServer,
     settings,
     nodesPerRegion = 3,
-    regions = [regionName],
   }: RegionOptions = {}): Promise<BenchRegion> {
     const home = mkdtempSync(join(folderOnDisk(), "holdfast-bench-"));
-    const shape = { regions, nodesPerRegion };
+    const shape = { regions: [regionName], nodesPerRegion };
     const quotas = { versionsPerSecret, secretsPerRegion: 10_000_000 };
     const limits = { ...build.limits, quotas };
     giveAmpleLimits(home, { ...settings, limits, grpcServer: frontEnd });
@@ -135,11 +132,10 @@ export class BenchRegion implements Subject, AsyncDisposable {
     for (const { id } of this.nodes()) await this.fleet.stop({ kind: "node", nodeId: id });
   }
 
-  /** Starts every node other than `except`, and resolves when they are ready. */
-  async resumeFleet(withinMs: number, except?: string): Promise<void> {
-    const wanted = this.nodes().filter(({ id }) => id !== except);
-    for (const { id } of wanted) await this.fleet.start({ kind: "node", nodeId: id });
-    for (const { id } of wanted) {
+  /** Starts every node, and resolves when they are ready. */
+  async resumeFleet(withinMs: number): Promise<void> {
+    for (const { id } of this.nodes()) await this.fleet.start({ kind: "node", nodeId: id });
+    for (const { id } of this.nodes()) {
       await this.fleet.waitReady({ part: { kind: "node", nodeId: id }, withinMs });
     }
   }

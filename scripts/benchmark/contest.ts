@@ -69,11 +69,10 @@ export class Contest {
 
   /** Creates the secrets in empty subjects. Throws unless all of them were created. */
   async fill(subjects: readonly Subject[] = this.#subjects): Promise<void> {
-    for (const subject of subjects) await this.fillOne(subject);
+    for (const subject of subjects) await this.#fillOne(subject);
   }
 
-  /** Like `fill` for one subject, and returns the measurements. */
-  async fillOne(subject: Subject): Promise<LoadResult> {
+  async #fillOne(subject: Subject): Promise<void> {
     const endpoints = [(await subject.leader()).endpoint];
     const firstOf = (worker: number): number => Math.floor((worker * this.#secrets) / workerCount);
     const orders = Array.from({ length: workerCount }, (_, worker) => {
@@ -88,7 +87,7 @@ export class Contest {
       });
     });
     const filled = await this.#workers.run(orders);
-    if (filled.measured.count === this.#secrets) return filled;
+    if (filled.measured.count === this.#secrets) return;
     throw new Error(`Not all secrets could be made: ${JSON.stringify(filled.measured.errors)}`);
   }
 

@@ -86,20 +86,9 @@ export class EtcdRegion implements Subject, AsyncDisposable {
     return node;
   }
 
-  /** The index of the last entry that the node has applied. */
-  async applied(id: string): Promise<number> {
-    const node = this.#nodes.find((each) => each.id === id);
-    return (node && (await stateOf(node)))?.applied ?? 0;
-  }
-
   async recover(): Promise<void> {
     for (const node of this.#nodes) if (hasEnded(node.process)) node.process = begin(node.words);
     await until("etcd answers", () => this.#isWhole());
-  }
-
-  async restart(): Promise<void> {
-    await this[Symbol.asyncDispose]();
-    await this.recover();
   }
 
   /** Creates keys in batched transactions, for benchmarks that do not measure the fill. */
@@ -146,7 +135,6 @@ function begin(words: readonly string[]): ChildProcess {
 interface EtcdState {
   readonly isLeader: boolean;
   readonly hasLeader: boolean;
-  readonly applied: number;
 }
 
 /** Reads the node's state from its metrics. Undefined if the node does not respond. */
@@ -158,7 +146,6 @@ async function stateOf({ metrics }: EtcdNode): Promise<EtcdState | undefined> {
     return {
       isLeader: figure("is_leader") === 1,
       hasLeader: figure("has_leader") === 1,
-      applied: figure("proposals_applied_total"),
     };
   } catch {
     return undefined;

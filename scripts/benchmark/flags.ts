@@ -16,7 +16,7 @@ export const usage = `Usage: npm run bench -- [options]
 Starts a region of three nodes, measures it, and prints a table and its conditions.
 Where Vault and etcd are installed, three nodes of each take turns with ours.
 
-  --quick         about a minute, instead of about thirty
+  --quick         about a minute, instead of the full run
   --vault         only the runs against Vault, in about ten minutes
     --only REGEX  only the environment loads whose names match, such as env or env-cpu
   --front-end F   serves gRPC with F: grpc-js, or lean
@@ -30,17 +30,10 @@ Where Vault and etcd are installed, three nodes of each take turns with ours.
   --environments N  the server's CPU time for environments instead, alone and among N secrets
   --soak N        N minutes of reads and writes instead, ten at least: fails when memory grows
   --large N       one node with N secrets instead: its restart, its memory, its backup
-  --new-keys N    a backup of N secrets instead: the time and memory of a restore with new keys
-  --fill N        N secrets created by clients instead: the rate, and the longest stall
-  --catch-up N    a follower that is N entries behind instead, and a region, while others read
-  --first-reads N N secrets instead, each read once on nodes that have just started
-  --rush N        N clients instead, which connect concurrently to nodes that have just started
-  --listing N     one node with N secrets instead: its pages of ListSecrets
   --leases N      N database logins instead: issued and revoked beside Vault, reads, a backlog
   --questions N   one node with N audit records instead: secret readers, and access offboard
   --copies N      one node with N secrets instead: the search for copies of a credential
   --scan N        one node with N secrets instead: holdfast scan of 1 GB, beside grep
-  --console N     one node with N secrets instead: the console's first list, and its search
   --team N        one node with N secrets instead: a limited user's list, and many grants
   --shares N      one node with many grants instead: the cost of a read with N shares, and with none
   --sites N       three sites instead, beside Vault: latency, and N silent losses of the leader's
@@ -51,22 +44,15 @@ const others = [
   "commands",
   "environments",
   "large",
-  "new-keys",
-  "fill",
-  "catch-up",
-  "listing",
   "leases",
   "questions",
   "copies",
   "scan",
-  "console",
   "team",
   "shares",
   "sites",
   "failover",
   "soak",
-  "first-reads",
-  "rush",
 ] as const;
 
 export interface Flags {
@@ -98,23 +84,16 @@ export function parseFlags(words: readonly string[]): Flags {
       minutes: { type: "string", default: "5" },
       commands: { type: "string" },
       environments: { type: "string" },
-      fill: { type: "string" },
-      "new-keys": { type: "string" },
       large: { type: "string" },
-      "catch-up": { type: "string" },
       leases: { type: "string" },
-      listing: { type: "string" },
       questions: { type: "string" },
       copies: { type: "string" },
       scan: { type: "string" },
-      console: { type: "string" },
       team: { type: "string" },
       shares: { type: "string" },
       sites: { type: "string" },
       failover: { type: "string" },
       soak: { type: "string" },
-      "first-reads": { type: "string" },
-      rush: { type: "string" },
     },
     strict: true,
   });

@@ -18,7 +18,6 @@ export const goals = {
   signedWrites: more("writes, 64 in flight : Vault", 3.5),
   oneWrite: more("writes, one at a time : Vault", 1),
   memory: less("memory of leader and supervisor after those loads : Vault", 1.2),
-  rush: more("reads of clients that start at once : Vault", 1),
   environment30: more("reads of 30 variables : Vault", 2),
   environment100: more("reads of 100 variables : Vault", 2),
   amidChanges: more("reads of 100 variables amid other changes : without them", 0.8),
@@ -33,12 +32,9 @@ export const goals = {
   readsOnAll: more("gRPC reads on all nodes : etcd", 1),
   certifiedReads: more("gRPC reads : etcd with client certificates", 1),
   writes: more("gRPC writes : etcd", 0.26),
-  firstReads: more("first reads after a start : etcd", 0.7),
   killed: less("time without writes after the leader is killed : etcd", 0.3),
   paused: less("time without writes after the leader is paused : etcd", 1),
-  catchUp: less("time for a follower to catch up : etcd", 3),
   backup: { ...less("time for a backup : etcd's snapshot", 2), flag: "--large 1000000" },
-  fill: { ...more("secrets created without a break : etcd", 0.24), flag: "--fill 1000000" },
 } as const satisfies Record<string, Goal>;
 
 export type GoalName = keyof typeof goals;

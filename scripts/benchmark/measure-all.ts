@@ -1,9 +1,7 @@
-// The full or quick benchmark: the runs and the failover trials. The full one adds the measurements
-// that need regions of their own.
+// The full or quick benchmark: the runs and the failover trials. All but the quick one add the
+// reads of environments.
 import { grpcServers, type GrpcServer } from "../../src/core/transport/grpc/server.ts";
-import { measureFirstReads, measureRush } from "./after-outage.ts";
 import { BenchRegion } from "./bench-region.ts";
-import { measureCatchUps } from "./catch-up.ts";
 import { conditionsOf } from "./conditions.ts";
 import { Contest, type Pace, type RunResult, type WarmUp } from "./contest.ts";
 import { EchoFloor } from "./echo-floor.ts";
@@ -11,7 +9,6 @@ import { environmentLoads, measureEnvironmentLoads } from "./environment-loads.t
 import { EtcdRegion } from "./etcd-region.ts";
 import { measureFailover, type Failure } from "./failover.ts";
 import type { Flags } from "./flags.ts";
-import { measureListing } from "./listing.ts";
 import type { Workers } from "./load.ts";
 import { ownMemory } from "./processor-time.ts";
 import { halfOfBest } from "./ratios.ts";
@@ -57,23 +54,10 @@ const scales: Readonly<Record<Flags["length"], Scale>> = {
   },
 };
 
-const besides = { listed: 100_000, behind: 100_000, unread: 100_000, clients: 2_000 } as const;
-
 export async function measureAll(length: Flags["length"], means: Means): Promise<BenchmarkResult> {
   const ofRuns = await measureRuns(length, means);
   if (length === "quick") return ofRuns;
-  const measured = {
-    ...ofRuns,
-    environments: await measureEnvironmentLoads(environmentLoads, means),
-  };
-  if (length !== "full") return measured;
-  const afterOutage = {
-    ...(await measureFirstReads(besides.unread, means)),
-    ...(await measureRush(besides.clients, means)),
-  };
-  const catchUps = await measureCatchUps({ ...means, secrets: besides.behind });
-  console.log("Listing …");
-  return { ...measured, afterOutage, catchUps, listing: await measureListing(besides.listed) };
+  return { ...ofRuns, environments: await measureEnvironmentLoads(environmentLoads, means) };
 }
 
 async function measureRuns(

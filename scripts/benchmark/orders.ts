@@ -36,8 +36,6 @@ export interface LoadOrder {
   readonly secrets: { readonly first: number; readonly count: number };
   /** HTTPS calls read this environment instead. In Vault, it is one secret. */
   readonly folder?: string;
-  /** Each secret is read once, in order. */
-  readonly isEachOnce?: boolean;
   /** Each call opens a new TLS connection. */
   readonly isFresh?: boolean | undefined;
   /** All writes go to one secret until it has this many versions, then to the next. */

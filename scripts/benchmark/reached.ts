@@ -12,7 +12,7 @@ export function echoName(server: GrpcServer, ofNodes: GrpcServer): string {
 }
 
 export function reachedIn(result: BenchmarkResult): Reached {
-  const { runs, silences, catchUps, loadedMemory, supervisorMemory = 0, afterOutage } = result;
+  const { runs, silences, loadedMemory, supervisorMemory = 0 } = result;
   const against = (name: string, other: string): number | undefined => {
     const found = runs.find(({ run }) => run.name === name);
     return found && rateRatio(found, other);
@@ -22,9 +22,7 @@ export function reachedIn(result: BenchmarkResult): Reached {
     const { holdfast, etcd } = silences[way] ?? {};
     return holdfast && etcd && median(holdfast) / median(etcd);
   };
-  const caughtUp = (name: string): number | undefined => catchUps?.followers[name]?.tookMs;
   return {
-    ...afterOutage,
     ...result.environments,
     signedReads: against(signedRuns.reads.name, "vault"),
     oneRead: against(signedRuns.oneRead.name, "vault"),
@@ -41,7 +39,6 @@ export function reachedIn(result: BenchmarkResult): Reached {
     writes: against(runName({ ...reads, operation: "put" }), "etcd"),
     killed: silence("killed"),
     paused: silence("paused"),
-    catchUp: quotient(caughtUp("holdfast"), caughtUp("etcd")),
   };
 }
 

@@ -1,16 +1,13 @@
 // The benchmark's printed report, and the type of its JSON output.
 import Table from "cli-table3";
 import type { GrpcServer } from "../../src/core/transport/grpc/server.ts";
-import type { CatchUps } from "./catch-up.ts";
 import type { Conditions } from "./conditions.ts";
 import type { RunResult } from "./contest.ts";
 import type { Failure } from "./failover.ts";
 import { goals, type Goal, type GoalName, type Reached } from "./goals.ts";
-import type { Listing } from "./listing.ts";
 import { valueBytes } from "./orders.ts";
 import { median, rateRatio, standingOf } from "./ratios.ts";
 import { reachedIn } from "./reached.ts";
-import type { Meanwhile } from "./reads-meanwhile.ts";
 import { growthOf, type Soak } from "./soak.ts";
 
 type BySubject<Value> = Readonly<Record<string, Value>>;
@@ -31,10 +28,7 @@ export interface BenchmarkResult {
   readonly loadedMemory: BySubject<readonly number[]>;
   /** Of the process that `holdfast server` keeps beside a node. Measured only beside Vault. */
   readonly supervisorMemory?: number | undefined;
-  readonly afterOutage?: Reached;
   readonly environments?: Reached;
-  readonly catchUps?: CatchUps;
-  readonly listing?: Listing;
 }
 
 /** A call to a healthy region that takes longer than this causes a warning. */
@@ -42,7 +36,6 @@ const timeoutMs = 1_000;
 
 export function describeResult(result: BenchmarkResult): string {
   const { conditions, frontEnd, secrets, rounds, runs, silences } = result;
-  const { catchUps, listing } = result;
   const reached = reachedIn(result);
   return [
     `Three nodes on one machine, TLS on, every write synced; values of ${valueBytes} bytes in ${secrets} secrets.\n` +
@@ -56,8 +49,6 @@ export function describeResult(result: BenchmarkResult): string {
     describeUnmeasured(reached),
     ...Object.entries(silences).map(([failure, gaps]) => describeSilences(failure, gaps)),
     describeMemory(result),
-    ...(catchUps === undefined ? [] : [describeCatchUps(catchUps)]),
-    ...(listing === undefined ? [] : [describeListing(listing)]),
     ...warningsFor(runs),
   ].join("\n\n");
 }
@@ -170,29 +161,6 @@ function describeSilences(failure: string, gaps: BySubject<readonly number[]>): 
   return [`leader ${failure}: longest gap between acknowledged writes`, ...lines].join("\n");
 }
 
-export function describeCatchUps({ followers, link }: CatchUps): string {
-  return [
-    ...Object.entries(followers).map(([name, each]) =>
-      describeMeanwhile(`a follower of ${name} that lacks very much catches up`, each),
-    ),
-    describeMeanwhile("another region catches up", link),
-  ].join("\n\n");
-}
-
-function describeMeanwhile(what: string, { before, during, tookMs }: Meanwhile): string {
-  const lines = Object.entries({ before, meanwhile: during }).map(([when, parts]) => {
-    const { rate, p50, p99, max, failed } = standingOf(
-      parts.map((measured) => ({ measured, usage: undefined })),
-    );
-    const times = [p50, p99, max].map((ms) => ms.toFixed(1)).join(", ");
-    return `  ${when}: ${formatted(rate)} a second; p50, p99, most ${times} ms; ${failed} errors`;
-  });
-  return [
-    `${what}, for ${formatted(tookMs / 1_000, 1)} s: reads on the leader, 64 at once`,
-    ...lines,
-  ].join("\n");
-}
-
 export function describeSoak(soak: Soak): string {
   const nodes = growthOf(soak).map(
     ({ early, late, isGrowing }) =>
@@ -202,21 +170,6 @@ export function describeSoak(soak: Soak): string {
   return [
     `${calls} calls in ${minutes} minutes, ${failed} failed; memory of each node:`,
     ...nodes,
-  ].join("\n");
-}
-
-export function describeListing({ secrets, pageSize, results }: Listing): string {
-  const table = plainTable(
-    [`ListSecrets, ${secrets} secrets`, "secrets", "CPU ms", "p50 ms", "p99 ms", "max ms"],
-    1,
-  );
-  for (const { name, found, processorMs, p50, p99, max } of results) {
-    table.push([name, found, ...[processorMs, p50, p99, max].map((ms) => formatted(ms, 1))]);
-  }
-  return [
-    table.toString(),
-    `One node, pages of up to ${pageSize}, one call at a time as a client beside the node sees it. CPU is`,
-    "what a call takes of the node's processor, whatever else the machine does.",
   ].join("\n");
 }
 

@@ -92,11 +92,6 @@ export class VaultRegion implements Subject, AsyncDisposable {
     await this.#call(await this.leader(), path, body);
   }
 
-  async restart(): Promise<void> {
-    await this[Symbol.asyncDispose]();
-    await this.recover();
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#nodes.map(({ process }) => kill(process)));
   }

@@ -27,8 +27,7 @@ async function carryOut(order: LoadOrder): Promise<LoadReport> {
   const nextCall = schedule(order, begun);
   const nextSecret = choice(order);
   const keepCalling = async (first: number): Promise<void> => {
-    // With `isEachOnce`, each simulated client stays on one endpoint.
-    for (let at = first; ; at += order.isEachOnce === true ? 0 : 1) {
+    for (let at = first; ; at += 1) {
       const due = nextCall();
       const caller = callers[at % callers.length];
       if (due === undefined || caller === undefined) return;
@@ -73,14 +72,13 @@ function schedule(order: LoadOrder, begun: number): () => number | undefined {
   };
 }
 
-function choice({ operation, secrets, writesEach, isEachOnce }: LoadOrder): () => number {
+function choice({ operation, secrets, writesEach }: LoadOrder): () => number {
   const { first, count } = secrets;
   if (writesEach !== undefined) {
     return () => first + (Math.floor(concentratedWrites++ / writesEach) % count);
   }
   let next = first;
-  const isInOrder = operation === "create" || isEachOnce === true;
-  return isInOrder ? () => next++ : () => first + randomInt(count);
+  return operation === "create" ? () => next++ : () => first + randomInt(count);
 }
 
 function concreteOperation(operation: Operation): CallOperation {

@@ -28,7 +28,7 @@ import type { SdkAnswer } from "./sdk-program.ts";
 /** Each machine is the last number of its address in the manual. */
 const [balancer, us, eu] = [5, 11, 21];
 const america = [us, 12, 13];
-/** The number must be a multiple of 50. */
+/** Set the variable to a multiple of 50 to measure the pause of a larger move. */
 const movedSecrets = Number(process.env["MOVED_SECRETS"] ?? 200);
 const writeIntervalMs = 100;
 const doubt = /has had no contact with its standby/;
