@@ -100,10 +100,15 @@ async function problemsOf(
   try {
     const snapshot = await state.snapshot(target);
     for (const each of missingFolders(snapshot)) problems.set(each, each);
-    const rules = { unreadable: "peek", outside: isServed ? "reject" : "skip", cache } as const;
+    const outside = isServed ? "reject" : purpose === "run" ? "readable" : "skip";
     // An environment that refers to a leased secret is healthy, because `run` can deliver it.
-    const leased = purpose === "health" ? "skip" : rules.outside;
-    const resolution = new Resolution(call, snapshot, { ...rules, leased });
+    const leased = isServed && purpose === "plan" ? "reject" : "skip";
+    const resolution = new Resolution(call, snapshot, {
+      unreadable: "peek",
+      outside,
+      leased,
+      cache,
+    });
     for (const variable of (await resolution.variables()).values()) {
       const trying = isServed
         ? resolution.deliver(variable)

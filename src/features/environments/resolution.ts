@@ -30,7 +30,7 @@ import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import type { Resource } from "../../core/services/authorization/resource.ts";
 import { planUntilApplied } from "../../core/services/change-records.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { enforce, own } from "../../core/services/requirements.ts";
+import { enforce, isMet, own } from "../../core/services/requirements.ts";
 import { secretResource } from "../../core/services/secrets/requirements.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { maySeeDefinition } from "./definitions.ts";
@@ -47,8 +47,11 @@ export interface Rules {
    * `inspect` reads it in any case.
    */
   readonly unreadable: "deny" | "skip" | "peek" | "inspect";
-  /** `skip` leaves references to outside and leased secrets to the client. `follow` reads them. */
-  readonly outside: "reject" | "skip" | "follow";
+  /**
+   * `skip` leaves references to outside and leased secrets to the client. `follow` reads them.
+   * `readable` skips those that the caller may not read, so as not to reveal whether they exist.
+   */
+  readonly outside: "reject" | "skip" | "follow" | "readable";
   /** Overrides `outside` for leased secrets. */
   readonly leased?: "reject" | "skip";
   readonly cache?: SourceCache;
@@ -179,7 +182,7 @@ export class Resolution {
     const find = (name: string): SecretRecord | undefined =>
       this.#members.get(name) ??
       used.get(name) ??
-      (this.#rules.outside === "follow"
+      (this.#rules.outside === "follow" || this.#rules.outside === "readable"
         ? this.#call.deps.group.view.secret(name, "once")
         : undefined);
     // An ARN of any region names the local secret, so that a standby gives the same result.
@@ -210,7 +213,12 @@ export class Resolution {
   ): Stored {
     const { folders, contains } = this.#snapshot;
     const isOutside = from !== undefined && !contains(name) && !isUsable(folders, name, from);
-    if (isOutside && this.#rules.outside !== "follow") {
+    if (isOutside && this.#rules.outside === "readable") {
+      const mayRead = secret
+        ? this.sources.mayRead(secret, reference)
+        : isMet(this.#call, [this.#toReadAbsent(name)]);
+      if (!mayRead) return { name };
+    } else if (isOutside && this.#rules.outside !== "follow") {
       if (this.#rules.outside === "skip") return { name };
       const remedy = quotedCommand("env update", folders.at(-1)?.prefix ?? "", {
         use: secretNameIn(reference.secretId),
@@ -221,13 +229,15 @@ export class Resolution {
       );
     }
     if (secret !== undefined) return this.#read(secret, reference, chain);
-    if (this.#rules.unreadable === "deny") {
-      const context = { secretId: name };
-      const absent = secretResource(this.#call, context);
-      const resource = absent && { ...absent, readFor: this.#readFor(name) };
-      enforce(this.#call, [own({ operation: "GetSecretValue", context }, resource)]);
-    }
+    if (this.#rules.unreadable === "deny") enforce(this.#call, [this.#toReadAbsent(name)]);
     throw missingError(chain, "there is no such secret in this region");
+  }
+
+  #toReadAbsent(name: string): ReturnType<typeof own> {
+    const context = { secretId: name };
+    const absent = secretResource(this.#call, context);
+    const resource = absent && { ...absent, readFor: this.#readFor(name) };
+    return own({ operation: "GetSecretValue", context }, resource);
   }
 
   /** The source is named only if it is in a definition that the caller may see. */

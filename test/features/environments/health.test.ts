@@ -61,7 +61,7 @@ describe("the health check of environments", () => {
 
   it("follows no reference into an unreadable value, and says so", async () => {
     await shop.store(
-      put("keys/MAIL", "{{holdfast:dev/GONE}}"),
+      put("keys/MAIL", "{{holdfast:keys/GONE}}"),
       put("dev/A", "{{holdfast:keys/MAIL}}"),
     );
     assert.match(await check(), /^error/);
@@ -79,11 +79,28 @@ describe("the health check of environments", () => {
   });
 
   it("only warns of an environment that the command line can still deliver", async () => {
+    await shop.store(put("outside/KEY"));
     await shop.store(put("dev/NODE_OPTIONS"), put("dev/A", "{{holdfast:outside/KEY}}"));
     assert.match(await check(), /^warning: dev\/ cannot be read through the APIs.*NODE_OPTIONS/);
 
     await shop.store(put("dev/B", "{{holdfast:./GONE}}"));
     assert.match(await check(), /^error: dev\/ cannot be read in this region/);
+  });
+
+  it("tells only a reader whether an undeclared reference has a target", async () => {
+    const by = await shop.user(unreadable("outside/"));
+    await shop.store(put("dev/A", "{{holdfast:outside/KEY}}"));
+    const withheld = await check({ by });
+    assert.match(withheld, /^warning/);
+    assert.match(await check(), /^error/);
+
+    await shop.store(put("outside/KEY"));
+    assert.equal(await check({ by }), withheld);
+    assert.match(await check(), /^warning/);
+
+    await shop.call("DeleteSecret", { secretId: "outside/KEY" });
+    assert.equal(await check({ by }), withheld);
+    assert.match(await check(), /^error/);
   });
 
   it("says what its bounds or an older release left out", async () => {
