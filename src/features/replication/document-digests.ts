@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { arnSuffix } from "../../base/arn.ts";
 import { hasSameBytes, utf8 } from "../../base/bytes.ts";
 import type { EndSignal } from "../../base/call-end.ts";
+import { digestOf } from "../../core/crypto/digest.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { homeRegionOf, markOf } from "../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
@@ -72,7 +73,8 @@ async function listBuckets(
   let bytes = 0;
   const isNamed = (name: string): boolean => listed.has(bucketOf(name));
   for await (const secret of sharedSecrets(view, isTheirs, { isNamed, signal })) {
-    const offered = { ...offerOf(secret), versions: [] };
+    const familyDigest = digestOf(secret.placement?.family ?? "");
+    const offered = { ...offerOf(secret), versions: [], familyDigest };
     const weight = offerBytes(offered);
     const bucket = listed.get(bucketOf(secret.name));
     bucket?.secrets.push(offered);

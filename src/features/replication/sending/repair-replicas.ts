@@ -3,6 +3,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { KnownRegion } from "../../../generated/record-types.ts";
 import { arnSuffix, regionOf } from "../../../base/arn.ts";
+import { digestOf } from "../../../core/crypto/digest.ts";
 import type { QueryView } from "../../../core/machine/state-view.ts";
 import {
   compareMarks,
@@ -187,14 +188,19 @@ async function removeDeleted(
   return stranded;
 }
 
-/** Also true for a replica of an earlier secret of that name, which blocks the current one. */
+/**
+ * Also true for a replica of an earlier secret of that name, which blocks the current one. A secret
+ * that became standalone keeps its ARN, so only its family tells the two apart.
+ */
 function isStranded(
   region: string,
   secret: SecretRecord | undefined,
-  { suffix }: Fields<"OfferedSecret">,
+  { suffix, familyDigest }: Fields<"OfferedSecret">,
 ): boolean {
   if (secret === undefined || !isHolder(secret, region)) return true;
-  return suffix !== arnSuffix(secret.arn) && (isReplica(secret) || hasFailed(secret, region));
+  if (!isReplica(secret) && !hasFailed(secret, region)) return false;
+  const isOfOtherFamily = familyDigest && familyDigest !== digestOf(secret.placement?.family ?? "");
+  return suffix !== arnSuffix(secret.arn) || Boolean(isOfOtherFamily);
 }
 
 function isSameDocument(
