@@ -125,6 +125,30 @@ describe("a scheduled rotation of a replicated secret", () => {
     await adopt("AWSCURRENT");
     await account.check(europe, { isSettled: true });
   });
+
+  it("waits in a region whose restore undid a switchover, and a requested one is found", async () => {
+    const { fleet, europe } = regions;
+    const backup = regions.america.keep();
+    await regions.america.call("SwitchOver", { to });
+    await regions.settle();
+    const america = await fleet.restore(regions.america, backup);
+
+    await account.work(america);
+    assert.equal(await america.value(secretId), "password-0");
+    assert.match(await problemsIn(america), /has not caught up with eu-west-1/);
+
+    fleet.clock.advance(1_000);
+    await rotateNow(america);
+    assert.equal(await america.value(secretId), "password-1");
+    await regions.relink();
+    await regions.compare();
+    await account.work(america);
+    assert.match(await problemsIn(america), /holds a password that its database rejects.*Adopt/);
+
+    const { id } = (await orphansIn(america)).find(({ labels }) => labels.includes("AWSCURRENT"));
+    await america.call("AdoptOrphan", { id });
+    await account.check(europe, { isSettled: true });
+  });
 });
 
 describe("a standby", () => {

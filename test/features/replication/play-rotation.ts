@@ -57,7 +57,9 @@ export class PlayRotation {
   }
 
   async rotate(region: RegionInProcess): Promise<void> {
-    await orRefused(region.call("RotateSecret", this.#request()));
+    const begun = await orRefused(region.call("RotateSecret", this.#request()));
+    // Unlike a scheduled rotation, a request does not ask whether the secret has moved.
+    if (begun !== undefined && this.#isReplaced(region)) this.#mayHaveForked = true;
     await this.work(region);
   }
 
@@ -208,6 +210,13 @@ export class PlayRotation {
     return this.#fleet.regions
       .flatMap((other) => [...(other.group.view.secret(secretId)?.labels.values() ?? [])])
       .some((versionId) => own?.has(versionId) !== true);
+  }
+
+  /** Whether the secret has a later primary, which a restore has made this region forget. */
+  #isReplaced(region: RegionInProcess): boolean {
+    const epochIn = ({ group }: RegionInProcess) =>
+      group.view.secret(secretId)?.placement?.epoch ?? 0;
+    return this.#fleet.regions.some((other) => epochIn(other) > epochIn(region));
   }
 
   async #replicate(region: RegionInProcess): Promise<void> {
