@@ -92,6 +92,11 @@ export const commands = [
           ? [`They are being repaired. ${quotedCommand("region status")} shows whether that fails.`]
           : []),
         ...message.stranded.map((each) => `Replica that receives no updates: ${each}`),
+        ...(message.stranded.length > 0
+          ? [
+              `To keep such a replica, run ${quotedCommand("secret stop-replication", "NAME")} in ${region}. See docs/operate/troubleshooting.md.`,
+            ]
+          : []),
         ...message.undecided.map((each) => `No region can change it (see --decide): ${each}`),
       ];
       const open = message.stranded.length + message.undecided.length;

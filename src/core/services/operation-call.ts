@@ -66,7 +66,7 @@ export async function propose<C extends Command>(
 }
 
 /** Throws `timed_out` if the deadline has passed or the caller has cancelled. */
-function requireWaiting({ deps, caller }: Pick<OperationCall, "deps" | "caller">): void {
+export function requireWaiting({ deps, caller }: Pick<OperationCall, "deps" | "caller">): void {
   const isLate = caller.deadlineMs <= deps.clock.monotonicMs();
   if (isLate || caller.signal?.aborted === true) throw refuseCall("timed_out", {});
 }

@@ -184,7 +184,7 @@ interface Move {
 }
 
 /** When a call must return what it has done so far, on the monotonic clock. */
-export function workEnd({ deps, caller }: OperationCall): number {
+export function workEnd({ deps, caller }: Pick<OperationCall, "deps" | "caller">): number {
   return Math.min(deps.clock.monotonicMs() + workMs, caller.deadlineMs - 1_000);
 }
 

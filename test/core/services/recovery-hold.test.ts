@@ -118,6 +118,7 @@ describe("a cluster on hold", () => {
     let calls = 0;
     const links = new RegionLinks({
       service: america.service,
+      fetchLatest: america.fetchLatest,
       wire: {
         ask: (to, call, request) => {
           calls += 1;

@@ -145,8 +145,8 @@ describe("a scheduled rotation of a replicated secret", () => {
     await account.work(america);
     assert.match(await problemsIn(america), /holds a password that its database rejects.*Adopt/);
 
-    const { id } = (await orphansIn(america)).find(({ labels }) => labels.includes("AWSCURRENT"));
-    await america.call("AdoptOrphan", { id });
+    const orphan = (await orphansIn(america)).find(({ labels }) => labels.includes("AWSCURRENT"));
+    await america.call("AdoptOrphan", { id: orphan?.id });
     await account.check(europe, { isSettled: true });
   });
 });

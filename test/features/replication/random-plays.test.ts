@@ -10,8 +10,11 @@ const { SEED, SEEDS = "8" } = process.env;
  * two: a restore loses the retry of a failed rotation; a rotation cannot go on after a failover.
  * With three again: a third region does not learn that a replica was forgotten; a restored former
  * primary rotates on request. With two: a restored replica of a secret that became standalone.
+ * With three: only the third region has the latest state when an operator decides.
  */
-const pastFailures = [65, 145, 714_598_326, 382_167_794, 961_367_497, 537_407_923, 537_407_924];
+const pastFailures = [
+  65, 145, 714_598_326, 382_167_794, 961_367_497, 537_407_923, 537_407_924, 537_407_219,
+];
 const seeds =
   SEED === undefined
     ? [...Array.from({ length: Number(SEEDS) }, (_, seed) => seed + 1), ...pastFailures]

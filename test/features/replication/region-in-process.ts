@@ -22,6 +22,7 @@ import {
   listRegions,
   regionHandlers,
 } from "../../../src/features/replication/operations/region-handlers.ts";
+import { latestFetcher } from "../../../src/features/replication/operations/consult-regions.ts";
 import { RegionLinks } from "../../../src/features/replication/sending/region-links.ts";
 import type { RegionServiceDeps } from "../../../src/features/replication/known-regions.ts";
 import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
@@ -84,6 +85,7 @@ export class RegionInProcess {
   readonly parts: ServedParts;
   readonly service: RegionServiceDeps;
   readonly links: RegionLinks;
+  readonly fetchLatest: ReturnType<typeof latestFetcher>;
   readonly time: RegionTime;
   readonly protection: RegionProtection;
   readonly machine: RegionMachine;
@@ -138,7 +140,13 @@ export class RegionInProcess {
       throw error;
     };
     const job = { later, onFatal };
-    this.links = new QuietLinks({ service, wire: this.#wire, ...job });
+    this.fetchLatest = latestFetcher({ service, wire: this.#wire });
+    this.links = new QuietLinks({
+      service,
+      wire: this.#wire,
+      fetchLatest: this.fetchLatest,
+      ...job,
+    });
     const troubleWith = () => undefined;
     this.protection = new RegionProtection({
       service,

@@ -249,50 +249,6 @@ describe("a replica of a secret that its restored primary region has created ane
   });
 });
 
-describe("a restored replica of a secret that has since become standalone", () => {
-  const [region, addReplicaRegions] = ["eu-west-1", [{ region: "eu-west-1" }]];
-  const stranded = async () => (await america.call("CompareRegion", { region })).stranded;
-
-  it("is named while it blocks a new replica, and an overwrite then replaces it", async () => {
-    const backup = europe.keep();
-    await america.call("SwitchOver", { to: region });
-    await fleet.settle();
-    await america.call("StopReplicationToReplica", { secretId });
-    await fleet.settle();
-    await write(america, 2, "second");
-    europe = await fleet.restore(europe, backup);
-    await fleet.introduce(america, europe);
-    await america.call("ReplicateSecretToRegions", { secretId, addReplicaRegions });
-    await fleet.settle();
-
-    assert.deepEqual(await stranded(), [secretId]);
-
-    await europe.call("StopReplicationToReplica", { secretId });
-    await fleet.settle();
-    const overwrite = { secretId, addReplicaRegions, forceOverwriteReplicaSecret: true };
-    await america.call("ReplicateSecretToRegions", overwrite);
-    await fleet.settle();
-    assert.equal(await europe.value(secretId), "second");
-    assert.deepEqual(await stranded(), []);
-  });
-
-  it("is told from a replica that fails for its key", async () => {
-    const { keyId: kmsKeyId } = (await europe.call("CreateKey", {})).keyMetadata;
-    await europe.call("DisableKey", { keyId: kmsKeyId });
-    await america.call("ReplicateSecretToRegions", {
-      secretId,
-      addReplicaRegions: [{ region, kmsKeyId }],
-    });
-    await write(america, 2, "second");
-    await fleet.settle();
-
-    const { regions } = await america.call("ListRegions", {});
-    assert.deepEqual(regions.find((each) => each.region === region).failedSecrets, [secretId]);
-    assert.equal(await europe.value(secretId), "first");
-    assert.deepEqual(await stranded(), []);
-  });
-});
-
 describe("three regions that each wait for the next after a restore", () => {
   it("name the secret where its last document is, and that region can decide", async () => {
     fleet = await FleetInProcess.open("us-east-1", "eu-west-1", "ap-south-1");

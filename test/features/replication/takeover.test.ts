@@ -213,7 +213,8 @@ describe("copies that differ from what they are copies of", () => {
     const known = america.known("eu-west-1");
     assert.ok(known !== undefined);
 
-    const found = await repairReplicas(await america.pushParts(), known, { undecided: "name" });
+    const deps = { ...(await america.pushParts()), fetchLatest: america.fetchLatest };
+    const found = await repairReplicas(deps, known, { undecided: "name" });
     await fleet.settle();
 
     assert.deepEqual(found, { repaired: 1, stranded: [], undecided: [] });

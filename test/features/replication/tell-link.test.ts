@@ -82,6 +82,7 @@ describe("the trails of two regions", () => {
     let isCut = true;
     const links = new RegionLinks({
       service: america.service,
+      fetchLatest: america.fetchLatest,
       wire: {
         ask: (to, call, request) =>
           isCut

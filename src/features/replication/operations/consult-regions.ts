@@ -1,4 +1,4 @@
-// Before a failover, takes from every other region what it has of the lost one that is newer.
+// Before a takeover, takes from every other region what it has of the lost one that is newer.
 // Otherwise a region that lags would roll back one that is current. The progress is in the leader's
 // memory: a new leader starts again, and finds less to do.
 import { setTimeout as pause } from "node:timers/promises";
@@ -8,7 +8,7 @@ import type { ConsultedRegion } from "../../../generated/public-contract.ts";
 import type { IdentityHome, KnownRegion } from "../../../generated/record-types.ts";
 import { compareMarks, homeRegionOf } from "../../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
-import type { OperationCall } from "../../../core/services/operation-call.ts";
+import { requireWaiting, type ProposingCall } from "../../../core/services/operation-call.ts";
 import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
 import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { textOr } from "../../../core/storage/codecs/message-fields.ts";
@@ -39,6 +39,7 @@ import {
   type Deletion,
 } from "../passed-deletions.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
+import type { FetchLatest } from "../sending/repair-replicas.ts";
 import { maxFetched } from "../sending/serve-survey.ts";
 import { historyCursor } from "../shared-history.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
@@ -47,6 +48,11 @@ import { featureLevel } from "../../../core/machine/feature-level.ts";
 export interface ConsultDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
   readonly wire: RegionWire;
+}
+
+interface Scope extends MoveOptions {
+  /** Limits it to these secrets, whichever region is their primary. */
+  readonly only?: ReadonlySet<string>;
 }
 
 /** A region that is silent for this long is not waited for. */
@@ -71,11 +77,11 @@ export class Consultation {
   readonly failures = new Map<string, { readonly region: string; readonly cause: string }>();
   readonly #deps: ConsultDeps;
   readonly #lost: string;
-  readonly #options: MoveOptions;
+  readonly #options: Scope;
   #peers: readonly Peer[] | undefined;
   #relay: { readonly peer: Peer; readonly untilMs: number } | undefined;
 
-  constructor(deps: ConsultDeps, lost: string, options: MoveOptions) {
+  constructor(deps: ConsultDeps, lost: string, options: Scope) {
     [this.#deps, this.#lost, this.#options] = [deps, lost, options];
   }
 
@@ -84,7 +90,7 @@ export class Consultation {
   }
 
   /** Works for a few seconds. Returns whether every region was asked, or cannot be. */
-  async advance(call: OperationCall): Promise<boolean> {
+  async advance(call: ProposingCall): Promise<boolean> {
     const end = workEnd(call);
     const peers = this.#peers ?? (await this.#begin(call));
     // Identities come first, because secrets refer to them.
@@ -105,7 +111,7 @@ export class Consultation {
     return true;
   }
 
-  async #begin(call: OperationCall): Promise<readonly Peer[]> {
+  async #begin(call: ProposingCall): Promise<readonly Peer[]> {
     const { view } = call.deps.group;
     const peers = (await knownRegions(view))
       .filter(({ region }) => region !== this.#lost && !isRebuilt(view, region))
@@ -127,7 +133,7 @@ export class Consultation {
     return peers;
   }
 
-  async #takeDeletions(call: OperationCall, deletions: readonly Deletion[]): Promise<void> {
+  async #takeDeletions(call: ProposingCall, deletions: readonly Deletion[]): Promise<void> {
     const { view } = call.deps.group;
     const known = new Set((await knownDeletions(view)).map(({ digest }) => digest));
     const unknown = new Map(
@@ -136,7 +142,7 @@ export class Consultation {
     if (unknown.size === 0 || this.#options.mode === "dry_run") return;
     const isMeant = (secret: SecretRecord): boolean => homeRegionOf(secret) === this.#lost;
     for await (const secret of sharedSecrets(view, isMeant, {
-      isNamed: (name) => isInScope(this.#options, name),
+      isNamed: (name) => this.#includes(name),
     })) {
       const deletion = unknown.get(deletionDigest(secret));
       if (isDeletedBy(secret, deletion)) await applyDeletion(call, secret, deletion);
@@ -165,18 +171,18 @@ export class Consultation {
     return response;
   }
 
-  #question({ deps }: OperationCall): LinkRequest<"survey"> {
+  #question({ deps }: ProposingCall): LinkRequest<"survey"> {
     const rules = readRecord(deps.group.view, recordTables.protectionCopy, this.#lost)?.rules ?? [];
     const { name, prefix } = this.#options;
     const encoded = recordTables.protectionRules.encode({ rules });
     return { lost: this.#lost, prefix: name ?? prefix, rules: encoded };
   }
 
-  #survey(call: OperationCall, peer: Peer): Promise<LinkResponse<"survey">> {
+  #survey(call: ProposingCall, peer: Peer): Promise<LinkResponse<"survey">> {
     return this.#ask(peer, "survey", { ...this.#question(call), after: peer.next });
   }
 
-  #compare(call: OperationCall, peer: Peer, page: LinkResponse<"survey">): void {
+  #compare(call: ProposingCall, peer: Peer, page: LinkResponse<"survey">): void {
     peer.next =
       page.next === null || page.next === undefined
         ? undefined
@@ -191,17 +197,20 @@ export class Consultation {
     }
   }
 
-  #isNewer({ deps }: OperationCall, offered: Fields<"OfferedSecret">): boolean {
-    const [name, mark] = [textOr(offered.name), markFrom(offered.mark)];
-    if (!isInScope(this.#options, name)) return false;
-    const own = deps.group.view.secret(name, "once");
-    if (own?.placement === undefined) return mark.home === this.#lost;
-    return (
-      [mark.home, homeRegionOf(own)].includes(this.#lost) && compareMarks(mark, own.placement) > 0
-    );
+  #includes(name: string): boolean {
+    return this.#options.only?.has(name) ?? isInScope(this.#options, name);
   }
 
-  async #fetch(call: OperationCall, peer: Peer): Promise<void> {
+  #isNewer({ deps }: ProposingCall, offered: Fields<"OfferedSecret">): boolean {
+    const [name, mark] = [textOr(offered.name), markFrom(offered.mark)];
+    if (!this.#includes(name)) return false;
+    const own = deps.group.view.secret(name, "once");
+    if (own?.placement === undefined) return mark.home === this.#lost;
+    const isOfLost = [mark.home, homeRegionOf(own)].includes(this.#lost);
+    return (isOfLost || this.#options.only !== undefined) && compareMarks(mark, own.placement) > 0;
+  }
+
+  async #fetch(call: ProposingCall, peer: Peer): Promise<void> {
     const { service } = this.#deps;
     const { view } = call.deps.group;
     const { region } = peer.known;
@@ -255,11 +264,11 @@ export class Consultation {
   }
 
   /** The region with the latest identities takes them over, and hands them to this one. */
-  async #requestIdentities(call: OperationCall, peers: readonly Peer[]): Promise<void> {
-    const { prefix, name, mode } = this.#options;
+  async #requestIdentities(call: ProposingCall, peers: readonly Peer[]): Promise<void> {
+    const { prefix, name, only, mode } = this.#options;
     let latest = identityHome(call.deps.group.view);
     let from: Peer | undefined;
-    for (const peer of prefix === "" && name === undefined ? peers : []) {
+    for (const peer of prefix === "" && name === undefined && only === undefined ? peers : []) {
       if (latest && peer.home && isAhead(peer.home, latest)) [latest, from] = [peer.home, peer];
     }
     if (latest === undefined || from === undefined) return;
@@ -273,7 +282,7 @@ export class Consultation {
     this.#relay = { peer, untilMs: call.deps.clock.monotonicMs() + identitiesMs };
   }
 
-  async #awaitsIdentities(call: OperationCall): Promise<boolean> {
+  async #awaitsIdentities(call: ProposingCall): Promise<boolean> {
     if (this.#relay === undefined) return false;
     const { peer, untilMs } = this.#relay;
     const { group, identity, clock } = call.deps;
@@ -287,6 +296,22 @@ export class Consultation {
     this.#relay = undefined;
     return false;
   }
+}
+
+/** The consultation before a comparison takes secrets over. */
+export function latestFetcher(deps: ConsultDeps): FetchLatest {
+  return async (call, lost, names) => {
+    if (names.length === 0) return new Set();
+    const primaryOf = (name: string): string | undefined => {
+      const secret = call.deps.group.view.secret(name, "once");
+      return secret && homeRegionOf(secret);
+    };
+    const before = names.map(primaryOf);
+    const scope = { only: new Set(names), prefix: "", name: undefined, mode: "carry_out" } as const;
+    const consultation = new Consultation(deps, lost, scope);
+    while (!(await consultation.advance(call))) requireWaiting(call);
+    return new Set(names.filter((name, at) => (primaryOf(name) ?? before[at]) !== before[at]));
+  };
 }
 
 function isAhead(one: IdentityHome, other: IdentityHome): boolean {

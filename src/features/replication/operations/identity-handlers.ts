@@ -9,7 +9,12 @@ import {
 } from "../../../core/services/regions/identity-home.ts";
 import { sessionKeyId } from "../../../core/services/authorization/session-key.ts";
 import { changeRecords, type PlannedRecords } from "../../../core/services/change-records.ts";
-import type { Handler, OperationCall, HandlersFor } from "../../../core/services/operation-call.ts";
+import type {
+  Handler,
+  OperationCall,
+  HandlersFor,
+  ProposingCall,
+} from "../../../core/services/operation-call.ts";
 import {
   identityHome,
   takenOver,
@@ -109,7 +114,7 @@ export function identityHandlers(
  * over and has not, so this region's epoch must be later than any that `relay` may have begun.
  */
 export function takeOverIdentities(
-  call: OperationCall,
+  call: ProposingCall,
   from: string,
   relay?: string,
 ): Promise<void> {

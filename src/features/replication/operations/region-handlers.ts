@@ -32,6 +32,7 @@ import { type LinkResponse, type LinkRequest, reached } from "../region-wire.ts"
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
 import type { LinkState, RegionLinks } from "../sending/region-links.ts";
+import { latestFetcher } from "./consult-regions.ts";
 import { repairReplicas } from "../sending/repair-replicas.ts";
 import { changeRecords, PlannedRecords } from "../../../core/services/change-records.ts";
 import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
@@ -258,17 +259,16 @@ function joinRegion({ service, join, links, wire }: RegionHandlerDeps): Handler<
   };
 }
 
-function compareRegion({
-  links,
-  wire,
-  service: { clusterId },
-}: RegionHandlerDeps): Handler<"CompareRegion"> {
+function compareRegion({ links, wire, service }: RegionHandlerDeps): Handler<"CompareRegion"> {
+  const deps = {
+    wire,
+    clusterId: service.clusterId,
+    fetchLatest: latestFetcher({ service, wire }),
+  };
   return async (call, { region, decide = false }) => {
     const known = requireKnown(call, region);
     const undecided = decide ? "decide" : "name";
-    const found = await reached(() =>
-      repairReplicas({ call, wire, clusterId }, known, { undecided }),
-    );
+    const found = await reached(() => repairReplicas({ ...deps, call }, known, { undecided }));
     links.noteComparison(region, found);
     const isVisible = nameVisibleTo(call);
     const shown = (name: string): string =>

@@ -14,7 +14,7 @@ import { BackgroundJob, jobCall, type JobDeps } from "../../../core/services/bac
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 
 export interface RegionProtectionDeps
-  extends Omit<RegionLinksDeps, "onRound">, Pick<JobDeps, "jobs"> {
+  extends Omit<RegionLinksDeps, "onRound" | "fetchLatest">, Pick<JobDeps, "jobs"> {
   /** The last error of the link to a region. */
   readonly troubleWith: (region: string) => string | undefined;
   /** The replicas there that receive no updates, by the last comparison. */

@@ -294,7 +294,8 @@ function responseTo(judged: Judgement, { region }: ReceiveContext, name: string)
     case "overwrite_denied":
       return failed(
         `Replication failed: Secret name ${name} already exists in region ${region}, and ` +
-          "overwriting it needs secretsmanager:DeleteSecret and secretsmanager:CreateSecret there.",
+          "overwriting it needs secretsmanager:DeleteSecret and secretsmanager:CreateSecret there. " +
+          "The regions must share their identities for that.",
       );
     case "superseded":
       return { outcome: outcomes.ITEM_OUTCOME_SUPERSEDED, mark: markTo(judged.mark) };

@@ -9,7 +9,7 @@ import { lagOf, retryFailedReplicas } from "./failed-replicas.ts";
 import { LagHistory, type LagSample } from "./lag-history.ts";
 import { ownLinkKeys } from "./own-link-keys.ts";
 import { pushRound, type PushDeps, type PushRound } from "./push-documents.ts";
-import type { Comparison } from "./repair-replicas.ts";
+import type { Comparison, FetchLatest } from "./repair-replicas.ts";
 import { changeRecords } from "../../../core/services/change-records.ts";
 import { requireKeyring } from "../../../core/services/deps.ts";
 import { readRecord } from "../../../core/storage/codecs/record-table.ts";
@@ -22,6 +22,7 @@ import { quotedCommand } from "../../../contract/commands/remedy.ts";
 export interface RegionLinksDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
   readonly wire: RegionWire;
+  readonly fetchLatest: FetchLatest;
   /** Runs `callback` after `ms` milliseconds. Returns a function that cancels the timer. */
   readonly later: (ms: number, callback: () => void) => () => void;
   /** Called for a fault of this node, not of a region or the connection to it. */

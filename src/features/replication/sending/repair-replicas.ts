@@ -57,7 +57,19 @@ export interface RepairOptions {
   readonly undecided: "name" | "decide";
 }
 
-export type RepairDeps = Omit<PushDeps, "keys">;
+/**
+ * Takes later documents of the named secrets from the regions other than `lost` that respond.
+ * Returns the names whose later document names another primary, which may well be running.
+ */
+export type FetchLatest = (
+  call: PushDeps["call"],
+  lost: string,
+  names: readonly string[],
+) => Promise<ReadonlySet<string>>;
+
+export interface RepairDeps extends Omit<PushDeps, "keys"> {
+  readonly fetchLatest: FetchLatest;
+}
 
 /** Reads every secret, and stops when the caller disconnects. */
 export async function repairReplicas(
@@ -77,7 +89,10 @@ export async function repairReplicas(
   const lost = await findLostHandovers(deps.call, deps.wire, to);
   const undecided = [...still.undecided, ...lost.filter((name) => !listed.has(name))];
   const isDeciding = options.undecided === "decide";
-  const taken = await takeOver(deps, to, [...withoutPrimary, ...(isDeciding ? undecided : [])]);
+  const toTake = [...withoutPrimary, ...(isDeciding ? undecided : [])];
+  const moved = await deps.fetchLatest(deps.call, to.region, toTake);
+  const unmoved = toTake.filter((name) => !moved.has(name));
+  const taken = await takeOver(deps, to, unmoved);
   const isDifferent = (secret: SecretRecord): boolean => {
     if (hasFailed(secret, to.region)) return true;
     return isCurrent(secret) && compared.has(bucketOf(secret.name)) && !same.has(secret.order);
@@ -93,7 +108,7 @@ export async function repairReplicas(
   await noteContact(deps.call, to.region, "compared");
   if (remote.tellsReads) await fetchReads(deps.call, deps.wire, to);
   const repaired = different.length + taken + remote.stranded.length - stranded.length;
-  return { repaired, stranded, undecided: isDeciding ? [] : undecided };
+  return { repaired, stranded, undecided: [...moved, ...(isDeciding ? [] : undecided)] };
 }
 
 interface RemoteReplicas {
@@ -198,9 +213,8 @@ function isStranded(
   { suffix, familyDigest }: Fields<"OfferedSecret">,
 ): boolean {
   if (secret === undefined || !isHolder(secret, region)) return true;
-  if (!isReplica(secret) && !hasFailed(secret, region)) return false;
-  const isOfOtherFamily = familyDigest && familyDigest !== digestOf(secret.placement?.family ?? "");
-  return suffix !== arnSuffix(secret.arn) || Boolean(isOfOtherFamily);
+  if (suffix !== arnSuffix(secret.arn)) return isReplica(secret) || hasFailed(secret, region);
+  return Boolean(familyDigest) && familyDigest !== digestOf(secret.placement?.family ?? "");
 }
 
 function isSameDocument(

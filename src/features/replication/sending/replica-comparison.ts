@@ -2,7 +2,7 @@
 // to the secrets, so it runs alongside replication.
 import type { RegionServiceDeps } from "../known-regions.ts";
 import { type RegionWire, isLinkError } from "../region-wire.ts";
-import { type Comparison, repairReplicas } from "./repair-replicas.ts";
+import { type Comparison, type FetchLatest, repairReplicas } from "./repair-replicas.ts";
 import type { KnownRegion } from "../../../generated/record-types.ts";
 import { backoffMs } from "../../../base/backoff.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
@@ -10,6 +10,7 @@ import { quotedCommand } from "../../../contract/commands/remedy.ts";
 interface Deps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
   readonly wire: RegionWire;
+  readonly fetchLatest: FetchLatest;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -90,7 +91,7 @@ export class ReplicaComparison {
   }
 
   async #compare(known: KnownRegion): Promise<void> {
-    const { service, wire, onFatal } = this.#deps;
+    const { service, wire, fetchLatest, onFatal } = this.#deps;
     const { clock, entropy } = service.services;
     const { signal } = this.#ending;
     const hadFailed = this.#hasFailed;
@@ -103,9 +104,8 @@ export class ReplicaComparison {
       },
     };
     try {
-      const found = await repairReplicas({ call, wire, clusterId: service.clusterId }, known, {
-        undecided: "name",
-      });
+      const deps = { call, wire, fetchLatest, clusterId: service.clusterId };
+      const found = await repairReplicas(deps, known, { undecided: "name" });
       this.#comparedAt = clock.monotonicMs();
       this.#comparedWith = known.clusterId;
       this.note(found, known.region);

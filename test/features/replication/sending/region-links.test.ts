@@ -24,6 +24,7 @@ describe("the links of a region", () => {
     fatal = [];
     links = new RegionLinks({
       service: america.service,
+      fetchLatest: america.fetchLatest,
       wire: { ask: (to, call, request) => fleet.ask(here, to.region, { call, request }) },
       later: timers.later,
       onFatal: (error) => fatal.push(error),
