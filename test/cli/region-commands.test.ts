@@ -11,7 +11,8 @@ describe("holdfast region", () => {
   let folder: string;
   const requests: [operation: string, request: object][] = [];
   let findings: readonly object[];
-  const answers: Readonly<Record<string, (request: { readonly dryRun?: boolean }) => object>> = {
+  type Request = { readonly dryRun?: boolean; readonly decide?: boolean };
+  const answers: Readonly<Record<string, (request: Request) => object>> = {
     ListRegions: () => ({
       region: "eu-west-1",
       regions: [{ region: "us-east-1", owed: 2 }],
@@ -34,7 +35,8 @@ describe("holdfast region", () => {
       complete: false,
     }),
     FailBack: () => ({ to: ["us-east-1"], secrets: 1, complete: true }),
-    CompareRegion: () => ({ repaired: 1, undecided: ["db"] }),
+    CompareRegion: ({ decide }) =>
+      decide === true ? { repaired: 1, undecided: ["db"] } : { stranded: ["old"] },
     ListPrincipals: () => ({ principals: [{ principal: "user/alice" }] }),
     JoinRegion: () => ({ region: "us-east-1" }),
   };
@@ -156,6 +158,16 @@ describe("holdfast region", () => {
     assert.equal(
       identities.stdout,
       "us-east-1 manages identities.\nShared with: us-east-1, eu-west-1\n",
+    );
+  });
+
+  it("says how to keep a replica that receives no updates, and in which region", async () => {
+    const { exitCode, stdout } = await run(["compare", "us-east-1"]);
+
+    assert.equal(exitCode, 1);
+    assert.match(
+      stdout,
+      /no updates: old\n.*"holdfast secret stop-replication NAME" in us-east-1\./,
     );
   });
 

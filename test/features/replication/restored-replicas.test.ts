@@ -1,6 +1,7 @@
 // What a comparison does about the replicas that a restore brings back.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
+import type { RefusedError } from "../../../src/contract/errors/errors.ts";
 import { identityHome } from "../../../src/features/replication/identity-source.ts";
 import {
   decodeLinkResponse,
@@ -144,6 +145,20 @@ describe("a secret whose primary is restored to before its takeover, beside a th
     assert.deepEqual((await asia.call("ListOrphans", {})).orphans, []);
   });
 
+  it("is fetched alone, without the third region's other later secrets", async () => {
+    const addReplicaRegions = [{ region: america.name }];
+    const first = { clientRequestToken: versionToken(4), secretString: "first" };
+    const second = { clientRequestToken: versionToken(5), secretString: "second" };
+    await asia.call("CreateSecret", { name: "other", ...first, addReplicaRegions });
+    await asia.push(america.name);
+    await asia.call("PutSecretValue", { secretId: "other", ...second });
+
+    await compare();
+
+    assert.equal(await america.value(secretId), "only in the third region");
+    assert.equal(await america.value("other"), "first");
+  });
+
   it("gets the latest state from an operator's decision, after both were restored", async () => {
     america = await restore(america, backup);
     await america.call("CompareRegion", { region: asia.name });
@@ -172,6 +187,23 @@ describe("a secret whose primary is restored to before its takeover, beside a th
     await compare(true);
 
     await assertEverywhere("after the failover", america);
+  });
+
+  it("is not taken over if the caller's deadline passes during the fetch", async () => {
+    const calm = fleet.network;
+    let fetches = 0;
+    fleet.network = (sent, deliver) => {
+      if (sent.call !== "fetch") return calm(sent, deliver);
+      assert.ok(++fetches < 10, "it goes on after the deadline");
+      fleet.clock.advance(30_000);
+      return Promise.resolve(encodeLinkResponse("fetch", { left: [secretId] }));
+    };
+
+    await assert.rejects(compare(), (error: RefusedError) => error.refusal.code === "timed_out");
+
+    fleet.network = calm;
+    await compare();
+    await assertEverywhere("only in the third region", america);
   });
 
   it("is taken over while the third region is silent, which keeps an orphan", async () => {
