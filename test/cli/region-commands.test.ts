@@ -11,7 +11,10 @@ describe("holdfast region", () => {
   let folder: string;
   const requests: [operation: string, request: object][] = [];
   let findings: readonly object[];
-  type Request = { readonly dryRun?: boolean; readonly decide?: boolean };
+  interface Request {
+    readonly dryRun?: boolean;
+    readonly decide?: boolean;
+  }
   const answers: Readonly<Record<string, (request: Request) => object>> = {
     ListRegions: () => ({
       region: "eu-west-1",
