@@ -6,13 +6,14 @@ import { isDeepStrictEqual } from "node:util";
 import { after, before, describe, it } from "mocha";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { optionsFromEnvironment } from "../../src/client/environment.ts";
+import { since } from "../../src/contract/feature-levels.ts";
 import { holdfastProgram } from "../cli/run-holdfast.ts";
 import { define, put as putting } from "../features/environments/shop.ts";
 import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 import { ownHost, startNodeForProvider, type InitializedNode } from "./initialized-node.ts";
 import { primaryRegion, replicaRegion, runCli } from "./observations.ts";
-import { hasReleasedCommit, releasedBuild, type Version } from "./released-build.ts";
+import { hasReleasedCommit, releasedBuild, releases, type Version } from "./released-build.ts";
 import { until } from "../support/waiting.ts";
 
 type Region = typeof primaryRegion | typeof replicaRegion;
@@ -214,7 +215,7 @@ function describeRegions(version: Version, older: string): void {
       await untilHas(replicaRegion, "third");
     });
 
-    if (version === "0.6.0") {
+    if (releases[version].featureLevel >= since.environments) {
       it("end equal after a failover that loses a batch in an environment", async () => {
         const clientOf = (region: Region) =>
           new HoldfastClient(optionsFromEnvironment(environmentOf(region)));

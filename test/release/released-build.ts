@@ -23,6 +23,7 @@ export const releases = {
   "0.4.0": { commit: "2b16bfa4", featureLevel: 15 },
   "0.5.0": { commit: "ecc66450", featureLevel: 15 },
   "0.6.0": { commit: "7b727148", featureLevel: 16 },
+  "0.7.0": { commit: "6021b6e1", featureLevel: 17 },
 } as const;
 
 export type Version = keyof typeof releases;

@@ -1,0 +1,5 @@
+import { describeMixedRegions } from "./mixed-regions.ts";
+import { describeRollingUpgrade } from "./rolling-upgrade.ts";
+
+describeRollingUpgrade("0.7.0");
+describeMixedRegions("0.7.0");
