@@ -1,25 +1,15 @@
 // The test commands. Mocha schedules the test files; this file starts it, and adds up the counts.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  watch,
-} from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, watch } from "node:fs";
 import { availableParallelism } from "node:os";
 import { createInterface } from "node:readline";
-import { install, runNode, setUp } from "./setup.mjs";
+import { runNode, setUp } from "./setup.mjs";
 import { belongingTo, budgetSeconds, secondsOf, select } from "./slow-selection.mjs";
 import { runStaticChecks } from "./static-checks.mjs";
 import { checkBudget, preparation } from "./test-budget.mjs";
 import {
   headCommit,
-  isUnit,
   landingFiles,
   recordTimes,
   slowFiles,
@@ -152,6 +142,7 @@ export function testFast(args) {
 
 /**
  * `npm run test:file PATH… [-- --watch | --record] [mocha's flags]`, by source path. No type check.
+ * It always runs the whole build, because a test in any folder may start a bundled program.
  *
  * @param {string[]} args
  */
@@ -166,31 +157,12 @@ export async function testFiles(args) {
   }
   const mochaArgs = args.filter((arg) => arg !== "--watch").map(compiled);
   if (args.includes("--watch")) return watchFiles(mochaArgs);
-  return buildFor(mochaArgs) || runNode([mocha, "--enable-source-maps", ...mochaArgs]);
+  return setUp() || runNode([mocha, "--enable-source-maps", ...mochaArgs]);
 }
 
 /** `npm run lint`. It builds first, because the source imports generated types. */
 export async function lint() {
   return setUp() || conclude([...(await runStaticChecks(jobs)), budget()]);
-}
-
-/**
- * Unit tests import the compiled sources. Other tests may start the bundled programs too.
- *
- * @param {string[]} mochaArgs
- */
-function buildFor(mochaArgs) {
-  const areUnits = mochaArgs.every(
-    (arg) => !arg.endsWith(".js") || isUnit(arg.replace("dist/", "")),
-  );
-  const changedAt = (/** @type {string} */ path) =>
-    statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
-  const generatedAt = changedAt("src/generated/public-contract.ts");
-  const hasNewProto = readdirSync("proto", { recursive: true, encoding: "utf8" }).some(
-    (name) => name.endsWith(".proto") && changedAt(`proto/${name}`) > generatedAt,
-  );
-  if (!areUnits || hasNewProto || !existsSync("dist/bundled")) return setUp();
-  return install() || runNode(["scripts/compile.mjs"]);
 }
 
 /**

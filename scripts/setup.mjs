@@ -18,7 +18,7 @@ export function isBuildInUse() {
   return process.env["BUILT_PROJECT"] === process.cwd();
 }
 
-export function install() {
+function install() {
   if (isInstalled()) return 0;
   console.log("Installing the packages of package-lock.json");
   // No dependency needs its install script.

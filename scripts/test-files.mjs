@@ -19,8 +19,8 @@ const isOfEveryLanding = (/** @type {string} */ path) => isIn(suites.everyLandin
 const isSlow = (/** @type {string} */ path) =>
   isOfEveryLanding(path) || isIn(Object.keys(suites.slow), path);
 
-/** Whether it is in a folder of unit tests, which start none of the bundled programs. */
-export const isUnit = (/** @type {string} */ path) => isIn(suites.fast, path);
+/** Whether it is in a folder that `npm run test:fast` runs. */
+const isUnit = (/** @type {string} */ path) => isIn(suites.fast, path);
 
 /** Each test file once. The longest come first, so that no core idles at the end. */
 export function tiers() {

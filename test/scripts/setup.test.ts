@@ -88,6 +88,27 @@ describe("the build", () => {
     });
   }
 
+  it("is brought up to date before a single test file runs, also one of a unit folder", () => {
+    cpSync(join(packageFolder(), "scripts"), join(project, "scripts"), {
+      recursive: true,
+      force: false,
+      filter: (path) => !/\.ts$/.test(path),
+    });
+    write("test/suites.json", JSON.stringify({ fast: ["base/"] }));
+    write("test/times.json", "{}");
+    write("node_modules/mocha/bin/mocha.js", step("mocha", "dist/results"));
+    write("src/generated/public-contract.ts", "");
+    build();
+    write("src/two.ts", "export const changed = 2;");
+    write("steps", "");
+
+    spawnSync(process.execPath, ["scripts/run.mjs", "file", "test/base/one.test.ts"], {
+      cwd: project,
+    });
+
+    assert.equal(readFileSync(join(project, "steps"), "utf8"), "bundle mocha ");
+  });
+
   it("sees missing output", () => {
     for (const path of ["dist", "src/generated"]) rmSync(join(project, path), { recursive: true });
 
