@@ -26,6 +26,7 @@ import { nodeHealth } from "./node-health.ts";
 import { consoleSettingsOf } from "./console-settings.ts";
 import { encodeSettings } from "./config/region-settings.ts";
 import { requireLiveJoinToken } from "../core/services/cluster/join-tokens.ts";
+import { makeRoomToStart } from "./audit-retention.ts";
 
 export interface RunningNode {
   readonly services: ServiceDeps;
@@ -55,9 +56,11 @@ export async function startNode(
   const metrics = new NodeMetrics();
   const context: NodeContext = { ...host, configuration, certificates, metrics, jobs: [] };
   const progress = new Progress();
+  const removal = await makeRoomToStart(context);
   const { raft, attach } = await startRaft(context, progress.notify);
   // Opened after Raft, because the lock on the data directory also protects the audit trail.
   const audit = await openNodeAudit({ ...context, raft, entropy: systemEntropy });
+  if (removal !== undefined) await audit.files?.trail.recordRemoval(removal);
   const { keys, close: closeKeys } = await openKeyringService({
     ...context,
     group: raft,

@@ -13,6 +13,7 @@ import { nodeHandlers } from "../core/services/jobs/node-handlers.ts";
 import { coreChecks } from "../core/health/leader-checks.ts";
 import type { ReceivedRequest } from "../core/consensus/raft-group.ts";
 import { isSealProposal, serveSealProposal } from "../core/services/unsealing/seal-change.ts";
+import { startRetentionJob } from "./audit-retention.ts";
 
 const feature = defineFeature({
   name: "core",
@@ -33,6 +34,7 @@ const feature = defineFeature({
       firstStart:
         firstStartFile === undefined ? undefined : () => loadBootstrapFile(firstStartFile),
     });
+    const retention = audit.files && startRetentionJob(node, audit.files);
     return {
       handlers: { ...coreHandlers, ...nodeHandlers, ...health.handlers },
       checks: coreChecks,
@@ -42,7 +44,7 @@ const feature = defineFeature({
           : (queries.serve(request) ??
             health.serve(request) ??
             serveDecision(services.access.decisions, request)),
-      close: () => jobs.close(),
+      close: () => Promise.all([jobs.close(), retention?.close()]),
     };
   },
 });

@@ -8,6 +8,7 @@ import { CorruptionError } from "../core/storage/codecs/corruption.ts";
 import { DiskError } from "../core/storage/leveldb/database.ts";
 import { StorageWriteError } from "../core/storage/node-store.ts";
 import { IdentityMismatchError } from "../core/storage/recovery.ts";
+import { withoutPeriod } from "../contract/health/finding.ts";
 
 /** The node cannot start now, but may later without a change to its configuration. */
 export class TemporaryFailure extends Error {
@@ -50,4 +51,21 @@ function isOfDisk(error: unknown): boolean {
   if (error instanceof StorageWriteError || error instanceof DiskError) return true;
   if (!(error instanceof Error)) return false;
   return ("code" in error && diskTroubles.has(error.code)) || isOfDisk(error.cause);
+}
+
+/** LevelDB reports a full disk only in the message that it takes from the C library. */
+export function isOfFullDisk(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  const isFull = "code" in error && (error.code === "ENOSPC" || error.code === "EDQUOT");
+  return isFull || error.message.includes("No space left on device") || isOfFullDisk(error.cause);
+}
+
+/** What the node says last before it exits. */
+export function describeFailure(error: unknown): string {
+  if (!(error instanceof Error)) return "The node failed";
+  if (!isOfFullDisk(error)) return error.message;
+  return (
+    `The node's disk is full (${withoutPeriod(error.message)}). Enlarge the volume, or move other ` +
+    "programs' files off it, and start the node again. Delete nothing in its data directory"
+  );
 }

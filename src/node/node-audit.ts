@@ -6,7 +6,7 @@ import { AuditTrail, type TrailHealth } from "../core/audit/audit-trail.ts";
 import type { ChainHead } from "../core/audit/chain.ts";
 import { serviceEvent, type ServiceEventDeps } from "../core/audit/audit-event.ts";
 import { streamSink } from "../core/audit/audit-sinks.ts";
-import { openTrailFolder } from "../core/audit/trail-writer.ts";
+import { trailFolderAt } from "../core/audit/trail-writer.ts";
 import type { TrailSigner } from "../core/audit/trail-signature.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Entropy } from "../base/entropy.ts";
@@ -21,6 +21,9 @@ import { AuditGate } from "../core/api/audit-gate.ts";
 import type { NodeId } from "../base/ids.ts";
 import { members, type Configuration as Membership } from "../core/raft/configuration.ts";
 import type { JobDeps } from "../core/services/background-job.ts";
+import type { TrailRetention } from "../core/audit/trail-retention.ts";
+import { auditDirectory, createRetention } from "./audit-retention.ts";
+import { isOfFullDisk } from "./exit.ts";
 
 export interface NodeAudit extends NodeTrail {
   readonly gate: AuditGate;
@@ -33,15 +36,20 @@ export interface NodeAudit extends NodeTrail {
   /** Undefined if auditing is off. */
   readonly health: () => TrailHealth | undefined;
   /** Undefined if auditing is off. */
-  readonly files:
-    | { readonly trail: AuditTrail; readonly home: ServiceEventDeps; readonly directory: string }
-    | undefined;
+  readonly files: AuditFiles | undefined;
   /** Records the chain head that the region had committed. Rejects with `audit_unavailable`. */
   readonly recall: (committed: ChainHead) => Promise<void>;
   /** Signs all records on disk. Does nothing if auditing is off. */
   readonly sign: (signer: TrailSigner, appliedIndex: number) => Promise<void>;
   /** Flushes pending records. Nothing is recorded afterwards. */
   close(): Promise<void>;
+}
+
+interface AuditFiles {
+  readonly trail: AuditTrail;
+  readonly retention: TrailRetention;
+  readonly home: ServiceEventDeps;
+  readonly directory: string;
 }
 
 interface AuditedNode {
@@ -64,6 +72,7 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
   const { region, account, nodeId } = configuration;
   const home = { region, account, nodeId, clock, uuid: () => entropy.uuid() };
   const trail = configuration.audit.enabled ? await openTrail(deps, home) : undefined;
+  const retention = createRetention(deps);
   const report: NodeTrail["record"] = (...event) => {
     trail?.record(serviceEvent(home, ...event));
   };
@@ -97,7 +106,7 @@ export async function openNodeAudit(deps: NodeAuditDeps): Promise<NodeAudit> {
     },
     head: () => trail?.head,
     health: () => trail?.health,
-    files: trail && { trail, home, directory: directoryOf(configuration) },
+    files: trail && { trail, retention, home, directory: auditDirectory(configuration) },
     recall: async (committed) => trail?.recall(committed),
     sign: async (signer, appliedIndex) => trail?.sign(signer, appliedIndex),
     close: async () => {
@@ -126,24 +135,19 @@ const nowhere = {
   miss: () => undefined,
 };
 
-function directoryOf({ audit, dataDir }: Configuration): string {
-  return audit.directory ?? `${dataDir}-audit`;
-}
-
 async function openTrail(
   deps: NodeAuditDeps,
   home: ServiceEventDeps & Pick<NodeAuditDeps, "clock">,
 ): Promise<AuditTrail> {
   const { configuration, log } = deps;
   const { audit } = configuration;
-  const directory = directoryOf(configuration);
+  const directory = auditDirectory(configuration);
   const mebibyte = 1_048_576;
   try {
     return await AuditTrail.open({
       ...home,
-      folder: await openTrailFolder(directory),
+      folder: trailFolderAt(directory),
       fileBytes: audit.fileMiB * mebibyte,
-      keptBytes: audit.keptMiB * mebibyte,
       sinks: audit.stdout ? [warnOfDrops(streamSink(process.stdout), "stdout", deps)] : [],
       later: deps.later,
       onFileChanged: (error) => {
@@ -160,7 +164,7 @@ async function openTrail(
       },
     });
   } catch (error) {
-    if (!(error instanceof Error && "code" in error)) throw error;
+    if (!(error instanceof Error && "code" in error) || isOfFullDisk(error)) throw error;
     throw new ConfigurationError(
       `Cannot write the audit trail to ${directory} (${String(error.code)}): set audit.directory ` +
         "to a writable directory",

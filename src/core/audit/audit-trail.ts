@@ -17,17 +17,15 @@ import {
 import type { AuditSink } from "./audit-sinks.ts";
 import { ChainedLines, eventText, type ChainHead } from "./chain.ts";
 import { type RecalledHead, signatureOn, type TrailSigner } from "./trail-signature.ts";
-import { surplusFiles, takeUpTrail, type TrailEnd } from "./trail-files.ts";
+import { takeUpTrail, type TrailEnd } from "./trail-files.ts";
 import { TrailWriter, type TrailFolder, type TrailPosition } from "./trail-writer.ts";
 import type { ServiceEventName } from "../../contract/service-events.ts";
 
 export interface AuditTrailDeps extends ServiceEventDeps {
   readonly clock: Pick<Clock, "now" | "monotonicMs">;
   readonly folder: TrailFolder;
-  /** The size at which the log rolls over to a new file. */
+  /** The size at which the log rolls over to a new file, until `limitFileBytes` is called. */
   readonly fileBytes: number;
-  /** The total size above which the oldest files are removed. */
-  readonly keptBytes: number;
   /** Each is offered every record once it is durable. */
   readonly sinks: readonly AuditSink[];
   /** Calls `callback` after `ms` milliseconds. Returns a function that cancels the timer. */
@@ -36,6 +34,14 @@ export interface AuditTrailDeps extends ServiceEventDeps {
   readonly onDisk: (state: DiskState, error?: unknown) => void;
   /** Notified when another process changed the open file. The trail continues in a new one. */
   readonly onFileChanged?: (error: Error) => void;
+}
+
+/** The content of a `RemoveAuditFiles` record, which tells `audit verify` where the log begins. */
+export interface Removal {
+  /** The oldest first. */
+  readonly files: readonly string[];
+  /** Absent only if no retained file begins with an intact record. */
+  readonly firstKept?: { readonly chainId: string; readonly seq: number; readonly prev: string };
 }
 
 type DiskState = "whole" | "broken";
@@ -73,8 +79,7 @@ export class AuditTrail {
   #disk: DiskState = "whole";
   #underWay: Promise<void> | undefined;
   #stopTimer: (() => void) | undefined;
-  /** Files to remove once their `RemoveAuditFiles` record is durable. */
-  #surplus: readonly string[] = [];
+  #onNewFile: (() => void) | undefined;
   #isClosed = false;
   #lostFileAt: number | undefined;
 
@@ -194,6 +199,31 @@ export class AuditTrail {
     });
   }
 
+  /**
+   * Resolves once the removal of files is recorded, so that they can be deleted. On a full disk it
+   * resolves earlier, and the record follows when the deletion has made room for it.
+   */
+  async recordRemoval(removal: Removal): Promise<void> {
+    const event = this.#own("RemoveAuditFiles", { ...removal });
+    if (!this.isWritable) {
+      this.#waiting.add(event);
+      return;
+    }
+    await new Promise<Fate>((settle) => {
+      this.#waiting.add({ ...event, settle });
+      this.#begin();
+    });
+  }
+
+  limitFileBytes(bytes: number): void {
+    this.#writer.maxFileBytes = bytes;
+  }
+
+  /** Calls `listener` whenever a file is full, and the log has moved on to the next. */
+  onNewFile(listener: () => void): void {
+    this.#onNewFile = listener;
+  }
+
   /** Counts a request that was rejected because it could not be recorded. */
   miss(): void {
     this.#missed += 1;
@@ -270,7 +300,7 @@ export class AuditTrail {
     this.#waiting.written(group.length);
     // A sink may retain the bytes for long, so they must not share a buffer with other data.
     for (const sink of this.#deps.sinks) sink.offer(ownBytes(bytes), group.length);
-    const isTidy = this.#surplus.length === 0 && this.#missed === 0 && !this.#writer.isFull;
+    const isTidy = this.#missed === 0 && !this.#writer.isFull;
     if (!isTidy) await this.#watched(() => this.#tidyUp());
   }
 
@@ -287,18 +317,11 @@ export class AuditTrail {
   }
 
   async #tidyUp(): Promise<void> {
-    const { folder, nodeId, keptBytes } = this.#deps;
-    for (const name of this.#surplus) await folder.remove(name);
-    this.#surplus = [];
     if (this.#missed > 0) {
       this.#waiting.add(this.#own("MissAuditRecords", { missed: this.#missed }));
       this.#missed = 0;
     }
-    if (!(await this.#writer.roll())) return;
-    const surplus = await surplusFiles(folder, nodeId, keptBytes);
-    if (surplus === undefined) return;
-    this.#waiting.add(this.#own("RemoveAuditFiles", { ...surplus }));
-    this.#surplus = surplus.files;
+    if (await this.#writer.roll()) this.#onNewFile?.();
   }
 
   #own(name: ServiceEventName, fields: AuditFields): WaitingEvent {

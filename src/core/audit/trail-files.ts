@@ -1,7 +1,7 @@
-// The files of an audit log, `audit-<node>-<number>.jsonl`: their names, where the log continues
-// after a restart, and which files exceed the retention limit. A tail torn by a crash stays in
-// place as evidence; the next record states how much of that file is intact.
-import { emptyChain, type ChainHead, wholeBeginning, readLink, recordLines } from "./chain.ts";
+// The files of an audit log, `audit-<node>-<number>.jsonl`: their names, and where the log
+// continues after a restart. A tail torn by a crash stays in place as evidence; the next record
+// states how much of that file is intact.
+import { emptyChain, type ChainHead, wholeBeginning } from "./chain.ts";
 import type { TrailFolder } from "./trail-writer.ts";
 
 export interface TrailFileName {
@@ -71,32 +71,4 @@ export async function takeUpTrail(
 
 function inFile(fileNumber: number, fileBytes: number): Omit<TrailEnd, "head" | "torn"> {
   return { fileNumber, fileBytes };
-}
-
-export interface SurplusFiles {
-  /** The oldest first. */
-  readonly files: readonly string[];
-  /** The first record that is retained. */
-  readonly firstKept: { readonly chainId: string; readonly seq: number; readonly prev: string };
-}
-
-/** The files to remove. Undefined if there are none, or the first retained record is unreadable. */
-export async function surplusFiles(
-  folder: TrailFolder,
-  nodeId: string,
-  keptBytes: number,
-): Promise<SurplusFiles | undefined> {
-  const names = filesOfNode(nodeId, await folder.names());
-  const sizes = await Promise.all(names.map((name) => folder.sizeOf(name)));
-  let bytes = sizes.reduce((total, size) => total + size, 0);
-  let count = 0;
-  // Always retain the current file and the one before it.
-  for (; bytes > keptBytes && count < names.length - 2; count += 1) bytes -= sizes[count] ?? 0;
-  const next = names[count];
-  if (count === 0 || next === undefined) return undefined;
-  const [line] = recordLines(await folder.read(next));
-  const first = readLink(line?.text ?? "");
-  if (first === undefined) return undefined;
-  const { chainId, seq, prev } = first;
-  return { files: names.slice(0, count), firstKept: { chainId, seq, prev } };
 }

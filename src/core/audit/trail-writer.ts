@@ -1,6 +1,6 @@
 // Appends audit records to files, and rolls over when a file is full. After a failed write it
 // truncates the file to its last durable size, so that no record follows a partial one.
-import { constants, statSync } from "node:fs";
+import { constants, createReadStream, statSync } from "node:fs";
 import { mkdir, open, readdir, readFile, rm, stat, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { filesOfNode, parseTrailFileName, trailFileName, type TrailEnd } from "./trail-files.ts";
@@ -16,6 +16,8 @@ export interface TrailFolder {
   names(): Promise<readonly string[]>;
   sizeOf(name: string): Promise<number>;
   read(name: string): Promise<Uint8Array>;
+  /** At least the first line, with its end if it has one. */
+  readFirstLine(name: string): Promise<Uint8Array>;
   /** Opens a file for appending, cut to `bytes`. Throws `TrailFileChanged` if it is shorter. */
   open(name: string, bytes: number): Promise<TrailFile>;
   remove(name: string): Promise<void>;
@@ -41,20 +43,30 @@ class TrailFileChanged extends Error {
   }
 }
 
-/** Opens the audit directory. Creates it if it is missing, accessible only to its owner. */
-export async function openTrailFolder(path: string): Promise<TrailFolder> {
-  const make = (): Promise<unknown> => mkdir(path, { recursive: true, mode: 0o700 });
-  await make();
+/** The audit directory. Listing it creates it if it is missing, accessible only to its owner. */
+export function trailFolderAt(path: string): TrailFolder {
   return {
-    // Recreate the directory in case it was removed after it was opened.
-    names: () => make().then(() => readdir(path)),
+    names: async () => {
+      await mkdir(path, { recursive: true, mode: 0o700 });
+      return readdir(path);
+    },
     sizeOf: async (name) => (await stat(join(path, name))).size,
     read: (name) => readFile(join(path, name)),
+    readFirstLine: (name) => readFirstLine(join(path, name)),
     open: (name, bytes) => openFile(path, name, bytes),
     remove: async (name) => {
       await rm(join(path, name), { force: true });
     },
   };
+}
+
+async function readFirstLine(path: string): Promise<Uint8Array> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of createReadStream(path) as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    if (chunk.includes("\n")) break;
+  }
+  return Buffer.concat(chunks);
 }
 
 async function openFile(folder: string, name: string, bytes: number): Promise<TrailFile> {
@@ -97,7 +109,7 @@ async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
 interface TrailWriterDeps {
   readonly folder: TrailFolder;
   readonly nodeId: string;
-  /** The size at which the writer rolls over to a new file. */
+  /** The first value of `maxFileBytes`. */
   readonly fileBytes: number;
   /** Called if the file was changed externally after `writtenBytes`. A new file takes over. */
   readonly onChanged: (change: TrailFileChanged, writtenBytes: number) => void;
@@ -117,9 +129,12 @@ export class TrailWriter {
   #file: TrailFile | undefined;
   /** The end of the last durable write. Before the first, it precedes every file. */
   position: TrailPosition = { file: 0, offset: 0 };
+  /** The size at which the writer rolls over to a new file. */
+  maxFileBytes: number;
 
   constructor(deps: TrailWriterDeps, { fileNumber, fileBytes }: TrailEnd) {
     this.#deps = deps;
+    this.maxFileBytes = deps.fileBytes;
     this.#number = fileNumber;
     this.#bytes = fileBytes;
   }
@@ -129,7 +144,7 @@ export class TrailWriter {
   }
 
   get isFull(): boolean {
-    return this.#bytes >= this.#deps.fileBytes;
+    return this.#bytes >= this.maxFileBytes;
   }
 
   /** Resolves when the lines are durable. After a rejection, the same lines can be retried. */

@@ -12,6 +12,7 @@ import { followFile } from "../../base/followed-file.ts";
 import { readTextFile } from "../../base/text-file.ts";
 import { maxFileBytes } from "../../base/text.ts";
 import { ConfigurationError } from "../../base/configuration-error.ts";
+import type { TrailRetention } from "../../core/audit/trail-retention.ts";
 
 interface CollectorSettings {
   readonly url: string;
@@ -30,10 +31,13 @@ interface Settings {
 interface Node extends NodeParts<Settings> {
   readonly audit: {
     /** Undefined if auditing is off. */
-    readonly files:
-      | (Pick<ShipperDeps, "trail" | "directory"> & { home: ServiceEventDeps })
-      | undefined;
+    readonly files: AuditFiles | undefined;
   };
+}
+
+interface AuditFiles extends Pick<ShipperDeps, "trail" | "directory"> {
+  readonly home: ServiceEventDeps;
+  readonly retention: Pick<TrailRetention, "spareFor">;
 }
 
 export const auditShipping = defineFeature({
@@ -41,6 +45,9 @@ export const auditShipping = defineFeature({
   needs: [backups],
   start(node: Node) {
     const shippers = startShippers(node);
+    for (const shipper of shippers) {
+      node.audit.files?.retention.spareFor(() => shipper.firstAwaitedFile);
+    }
     const shipping = (): ShippingStatus[] => shippers.map(({ status }) => status);
     return {
       checks: shippingChecks,

@@ -84,6 +84,11 @@ export class Shipper {
     };
   }
 
+  /** The number of the oldest file that may have records to ship. Without a cursor, all may. */
+  get firstAwaitedFile(): number {
+    return this.#cursor?.file ?? 0;
+  }
+
   /** Ships the rest, within a deadline. Call it after the audit log is closed. */
   async close(): Promise<void> {
     const last = this.#job.close().then(() => this.#attempt());

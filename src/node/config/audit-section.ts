@@ -10,11 +10,11 @@ export const auditSection = z.strictObject({
     .describe("Where to write it; `<dataDir>-audit` if unset. A separate disk is best."),
   fileMiB: wholeNumber({ from: 1, to: 1_024 })
     .default(64)
-    .describe("The size at which a new file is started."),
+    .describe("The size at which a new file is started. Files are smaller on a small disk."),
   keptMiB: wholeNumber({ from: 4, to: 16_777_216 })
     .default(10_240)
     .describe(
-      "The total size above which the oldest files are deleted. The log records the deletion.",
+      "The most that the log keeps. The oldest files are deleted earlier if the disk is short of space.",
     ),
   earlyRecords: z
     .boolean()

@@ -9,7 +9,7 @@ import type { LaunchEvent, LaunchOrder } from "../../contract/local/launch-order
 import { createLog, type Log } from "../../core/observability/log.ts";
 import { startNode, type RunningNode } from "../assembly.ts";
 import { loadConfiguration, type Configuration } from "../config/config.ts";
-import { exitCodeFor } from "../exit.ts";
+import { describeFailure, exitCodeFor } from "../exit.ts";
 import { AutoMember } from "./auto-member.ts";
 import { bringUp } from "./bring-up.ts";
 import { nodeDirectory } from "../config/node-directory.ts";
@@ -39,7 +39,7 @@ let nodeLog: Log | undefined;
 
 /** Logs the error and exits. Work in flight is recovered at the next start. */
 function endWith(error: unknown): never {
-  const sentence = error instanceof Error ? error.message : "The node failed";
+  const sentence = describeFailure(error);
   // Only an unexpected error is logged with its stack.
   const isForeseen = exitCodeFor(error) !== 70 && !(error instanceof InvariantViolation);
   if (isForeseen && nodeLog === undefined && process.argv.includes("--launched")) {

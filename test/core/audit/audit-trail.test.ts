@@ -2,7 +2,7 @@ import { appendFile, readdir, readFile, rename, rm, truncate, writeFile } from "
 import { describe, it } from "mocha";
 import assert from "node:assert/strict";
 import type { AuditTrail } from "../../../src/core/audit/audit-trail.ts";
-import { openTrailFolder } from "../../../src/core/audit/trail-writer.ts";
+import { trailFolderAt } from "../../../src/core/audit/trail-writer.ts";
 import { verifyTrail } from "../../../src/core/audit/verify-trail.ts";
 import { textOf } from "../../../src/base/bytes.ts";
 import { SetTimers } from "../../support/set-timers.ts";
@@ -95,21 +95,6 @@ describe("AuditTrail", () => {
     assert.deepEqual(written(folder), ["1", "2", "3", "4", "5", "6", "7"]);
     const { records, problem } = await verify(folder);
     assert.deepEqual({ records, problem }, { records: 7, problem: undefined });
-  });
-
-  it("removes the oldest files beyond its room, and says so first", async () => {
-    const folder = new MemoryFolder();
-    const trail = await openTrail(folder, { fileBytes: 1_000, keptBytes: 4_000 });
-
-    await recordAll(trail, Array.from({ length: 40 }, String));
-    await trail.close();
-
-    const bytes = [...folder.files.values()].reduce((total, file) => total + file.length, 0);
-    assert.ok(bytes < 7_000, `${bytes} bytes are left`);
-    assert.ok(written(folder).includes("RemoveAuditFiles"));
-    const { first, problem } = await verify(folder);
-    assert.ok((first?.seq ?? 0) > 1);
-    assert.equal(problem, undefined);
   });
 
   describe("after a crash in the middle of a write", () => {
@@ -250,14 +235,14 @@ describe("AuditTrail", () => {
   it("writes real files that only their owner can read, and goes on in them", async () => {
     await using place = await temporaryFolder();
     const path = `${place.path}/audit`;
-    const first = await openTrail(await openTrailFolder(path));
+    const first = await openTrail(trailFolderAt(path));
     await recordAll(first, ["1", "2"]);
     await first.close();
-    const second = await openTrail(await openTrailFolder(path));
+    const second = await openTrail(trailFolderAt(path));
     await recordAll(second, ["3"]);
     await second.close();
 
-    const folder = await openTrailFolder(path);
+    const folder = trailFolderAt(path);
     const files = (await folder.names()).map((name) => ({ name, read: () => folder.read(name) }));
     const { records, problem } = await verifyTrail({ files, extent: "whole" });
     assert.deepEqual([files.length, records, problem], [1, 3, undefined]);
@@ -285,7 +270,7 @@ describe("an audit file that changes while it is open", () => {
       const path = `${place.path}/audit`;
       const errors: string[] = [];
       const onFileChanged = ({ message }: Error): void => void errors.push(message);
-      const trail = await openTrail(await openTrailFolder(path), { onFileChanged });
+      const trail = await openTrail(trailFolderAt(path), { onFileChanged });
       await recordAll(trail, ["before"]);
       await change(path, `${path}/${name}`);
 
@@ -304,7 +289,7 @@ describe("an audit file that changes while it is open", () => {
   it("refuses to confirm a record while no new file can be made", async () => {
     await using place = await temporaryFolder();
     const path = `${place.path}/audit`;
-    const trail = await openTrail(await openTrailFolder(path));
+    const trail = await openTrail(trailFolderAt(path));
     await rm(path, { recursive: true });
     await writeFile(path, "");
 

@@ -14,6 +14,10 @@ import { later } from "../../../src/base/clock.ts";
 import { AuditSigner, isSignedBy } from "../../../src/core/crypto/curve-keys.ts";
 import { SecretKey } from "../../../src/core/crypto/secret-key.ts";
 import { SetClock } from "../../support/set-clock.ts";
+import {
+  TrailRetention,
+  type TrailRetentionDeps,
+} from "../../../src/core/audit/trail-retention.ts";
 
 export const home = {
   nodeId: nodeId("n1"),
@@ -44,6 +48,10 @@ export class MemoryFolder implements TrailFolder {
 
   read(name: string): Promise<Uint8Array> {
     return Promise.resolve(this.files.get(name) ?? new Uint8Array());
+  }
+
+  readFirstLine(name: string): Promise<Uint8Array> {
+    return this.read(name);
   }
 
   async open(name: string, bytes: number): ReturnType<TrailFolder["open"]> {
@@ -96,10 +104,20 @@ export function openTrail(
     ...home,
     folder,
     fileBytes: 1_000_000,
-    keptBytes: 10_000_000,
     sinks: [],
     later,
     onDisk: () => undefined,
+    ...choices,
+  });
+}
+
+export function retentionOf(folder: TrailFolder, choices: Partial<TrailRetentionDeps> = {}) {
+  return new TrailRetention({
+    folder,
+    nodeId: home.nodeId,
+    limits: { fileBytes: 1_000, keptBytes: 4_000 },
+    measureDisk: async () => ({ freeBytes: 1e12, lowBytes: 0 }),
+    onRemoved: () => undefined,
     ...choices,
   });
 }

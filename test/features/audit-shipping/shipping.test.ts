@@ -6,7 +6,7 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import type { AuditTrail, AuditTrailDeps } from "../../../src/core/audit/audit-trail.ts";
 import { filesOfNode } from "../../../src/core/audit/trail-files.ts";
-import { openTrailFolder } from "../../../src/core/audit/trail-writer.ts";
+import { trailFolderAt } from "../../../src/core/audit/trail-writer.ts";
 import type { VerifyAuditOrder } from "../../../src/contract/local/offline-order.ts";
 import { archive } from "../../../src/features/audit-shipping/archive.ts";
 import { collector } from "../../../src/features/audit-shipping/collector.ts";
@@ -14,7 +14,7 @@ import { Shipper, type Destination } from "../../../src/features/audit-shipping/
 import { searchAudit } from "../../../src/node/offline/audit-tools.ts";
 import { verifyAudit } from "../../../src/node/offline/verify-audit.ts";
 import { reportText } from "../../../src/node/offline/report.ts";
-import { anEvent, home, openTrail, signer } from "../../core/audit/example-trail.ts";
+import { retentionOf, anEvent, home, openTrail, signer } from "../../core/audit/example-trail.ts";
 import { SetClock } from "../../support/set-clock.ts";
 import { SetTimers } from "../../support/set-timers.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporary-folder.ts";
@@ -29,7 +29,7 @@ function useTrail(): void {
   beforeEach(async () => {
     folder = await temporaryFolder();
     directory = join(folder.path, "audit");
-    trail = await openTrail(await openTrailFolder(directory));
+    trail = await openTrail(trailFolderAt(directory));
   });
   afterEach(async () => {
     await trail.close();
@@ -39,7 +39,7 @@ function useTrail(): void {
 
 async function reopen(options: Partial<AuditTrailDeps> = {}): Promise<void> {
   await trail.close();
-  trail = await openTrail(await openTrailFolder(directory), options);
+  trail = await openTrail(trailFolderAt(directory), options);
 }
 
 async function write(...words: string[]): Promise<void> {
@@ -148,10 +148,11 @@ describe("shipping to a collector", () => {
   });
 
   it("counts and records what retention deleted first", async () => {
-    await reopen({ fileBytes: 2_000, keptBytes: 6_000 });
+    await reopen({ fileBytes: 2_000 });
     await write("a");
     await ship();
     await write(...Array<string>(30).fill("b"));
+    await retentionOf(trailFolderAt(directory)).apply(trail);
     await reopen();
     await write("c");
     const { dropped, hasDroppedRecently } = await ship();

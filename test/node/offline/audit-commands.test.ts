@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { after, before, describe, it } from "mocha";
 import assert from "node:assert/strict";
-import { openTrailFolder } from "../../../src/core/audit/trail-writer.ts";
+import { trailFolderAt } from "../../../src/core/audit/trail-writer.ts";
 import type { AuditHeadDetail } from "../../../src/contract/local/offline-order.ts";
 import { follow, searchAudit } from "../../../src/node/offline/audit-tools.ts";
 import { verifyAudit } from "../../../src/node/offline/verify-audit.ts";
@@ -21,7 +21,7 @@ let folder: TemporaryFolder;
 let head: AuditHeadDetail;
 before(async () => {
   folder = await temporaryFolder();
-  const trail = await openTrail(await openTrailFolder(folder.path));
+  const trail = await openTrail(trailFolderAt(folder.path));
   const node = await serviceNode();
   const call = pipelineCalls({
     audit: recordedCalls(trail, node.clock),
@@ -75,7 +75,7 @@ describe("audit search", () => {
 describe("audit tail --follow", () => {
   it("shows the newest, and then each that is written, whatever file it goes to", async () => {
     await using other = await temporaryFolder();
-    const trail = await openTrail(await openTrailFolder(other.path), { fileBytes: 1_100 });
+    const trail = await openTrail(trailFolderAt(other.path), { fileBytes: 1_100 });
     for (const word of ["1", "2", "3", "4"]) await trail.recordFirst(anEvent(word));
     const seen: unknown[] = [];
     const isEnded = (): boolean => seen.length >= 9;
@@ -130,7 +130,7 @@ describe("audit verify", () => {
 
   it("tells how far the region has signed, with the key that somebody kept", async () => {
     await using other = await temporaryFolder();
-    const trail = await openTrail(await openTrailFolder(other.path));
+    const trail = await openTrail(trailFolderAt(other.path));
     await trail.recordFirst(anEvent("one"));
     await trail.sign(signer, 7);
     await trail.close();
@@ -152,7 +152,7 @@ describe("audit verify", () => {
 
   it("takes the files of one node that are named together for one trail", async () => {
     await using other = await temporaryFolder();
-    const trail = await openTrail(await openTrailFolder(other.path), { fileBytes: 1_100 });
+    const trail = await openTrail(trailFolderAt(other.path), { fileBytes: 1_100 });
     for (const word of "12345") await trail.recordFirst(anEvent(word));
     await trail.close();
     const paths = readdirSync(other.path)

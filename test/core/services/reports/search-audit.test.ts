@@ -4,7 +4,7 @@ import { appendFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import type { AuditEvent } from "../../../../src/core/audit/audit-event.ts";
-import { openTrailFolder } from "../../../../src/core/audit/trail-writer.ts";
+import { trailFolderAt } from "../../../../src/core/audit/trail-writer.ts";
 import { utf8 } from "../../../../src/base/bytes.ts";
 import { epochMs, nodeId } from "../../../../src/base/ids.ts";
 import type { DraftOf } from "../../../../src/contract/operations.ts";
@@ -47,7 +47,7 @@ describe("SearchAudit", () => {
     folder = await temporaryFolder();
     node = await serviceNode();
     for (const id of ["n1", "n2", "n3"].map(nodeId)) {
-      const files = await openTrailFolder(folder.path);
+      const files = trailFolderAt(folder.path);
       const trail = await openTrail(files, { nodeId: id, fileBytes: 700_000 });
       const events = numbers((number) => nodeOf(number) === id).map(eventOf);
       while (events.length > 0) await trail.recordFirst(...events.splice(-100).reverse());

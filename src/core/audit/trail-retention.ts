@@ -1,0 +1,132 @@
+// Applies retention-plan.ts to a node's audit directory.
+import { assert } from "../../base/assert.ts";
+import type { AuditTrail, Removal } from "./audit-trail.ts";
+import { readLink, recordLines } from "./chain.ts";
+import {
+  planRetention,
+  type AuditDisk,
+  type RetentionLimits,
+  type StoredFile,
+} from "./retention-plan.ts";
+import { filesOfNode, parseTrailFileName } from "./trail-files.ts";
+import type { TrailFolder } from "./trail-writer.ts";
+
+export interface TrailRetentionDeps {
+  readonly folder: TrailFolder;
+  readonly nodeId: string;
+  readonly limits: RetentionLimits;
+  readonly measureDisk: () => Promise<AuditDisk>;
+  readonly onRemoved: (files: readonly string[]) => void;
+}
+
+type Trail = Pick<AuditTrail, "limitFileBytes" | "recordRemoval">;
+
+export class TrailRetention {
+  readonly #deps: TrailRetentionDeps;
+  readonly #destinations: (() => number)[] = [];
+  /** The sizes of the closed files, by name. They no longer change. */
+  #sizes = new Map<string, number>();
+  /** A removal that is recorded, but that has failed. It is repeated without another record. */
+  #unfinished: Removal | undefined;
+  #oldest: { readonly file: string; readonly at: number } | undefined;
+
+  constructor(deps: TrailRetentionDeps) {
+    this.#deps = deps;
+  }
+
+  /**
+   * Spares files for a destination. `firstAwaited` returns the number of the oldest that it needs.
+   */
+  spareFor(firstAwaited: () => number): void {
+    this.#destinations.push(firstAwaited);
+  }
+
+  /** The time of the oldest record, in epoch milliseconds. Undefined until `apply` has read it. */
+  get coveredSince(): number | undefined {
+    return this.#oldest?.at;
+  }
+
+  /** Rejects with a system error if the directory cannot be read, or a file cannot be deleted. */
+  async apply(trail: Trail): Promise<void> {
+    const { limits, measureDisk } = this.#deps;
+    if (this.#unfinished !== undefined) await this.#remove(this.#unfinished);
+    const files = await this.#listFiles();
+    const firstAwaited = Math.min(...this.#destinations.map((awaited) => awaited()));
+    const disk = await measureDisk();
+    const { fileBytes, surplus } = planRetention({ files, limits, disk, firstAwaited });
+    trail.limitFileBytes(fileBytes);
+    const kept = files.slice(surplus.length);
+    if (surplus.length > 0) {
+      const removal = await this.#describeRemoval(surplus, kept);
+      await trail.recordRemoval(removal);
+      await this.#remove(removal);
+    }
+    await this.#noteOldest(kept);
+  }
+
+  /**
+   * The database cannot open on a full disk, and the log opens only after the database. So this
+   * deletes the files that the log needs to continue, and the caller records the returned removal
+   * later. It deletes no others, because no destination has said yet which ones it awaits.
+   */
+  async makeRoomToStart(): Promise<Removal | undefined> {
+    const files = await this.#listFiles();
+    const limits = { ...this.#deps.limits, keptBytes: Infinity };
+    const disk = await this.#deps.measureDisk();
+    const { surplus } = planRetention({ files, limits, disk, firstAwaited: 0 });
+    if (surplus.length === 0) return undefined;
+    const removal = await this.#describeRemoval(surplus, files.slice(surplus.length));
+    await this.#remove(removal);
+    return removal;
+  }
+
+  async #listFiles(): Promise<StoredFile[]> {
+    const { folder, nodeId } = this.#deps;
+    const files: StoredFile[] = [];
+    for (const name of filesOfNode(nodeId, await folder.names())) {
+      const parsed = parseTrailFileName(name);
+      assert(parsed !== undefined, "an audit file has a number");
+      const bytes = this.#sizes.get(name) ?? (await folder.sizeOf(name));
+      files.push({ name, number: parsed.number, bytes });
+    }
+    this.#sizes = new Map(files.slice(0, -1).map(({ name, bytes }) => [name, bytes]));
+    return files;
+  }
+
+  async #describeRemoval(
+    surplus: readonly StoredFile[],
+    kept: readonly StoredFile[],
+  ): Promise<Removal> {
+    const files = surplus.map(({ name }) => name);
+    const first = await this.#findFirstRecord(kept);
+    if (first === undefined) return { files };
+    const { chainId, seq, prev } = first.link;
+    return { files, firstKept: { chainId, seq, prev } };
+  }
+
+  async #remove(removal: Removal): Promise<void> {
+    this.#unfinished = removal;
+    for (const name of removal.files) await this.#deps.folder.remove(name);
+    this.#unfinished = undefined;
+    this.#deps.onRemoved(removal.files);
+  }
+
+  async #noteOldest(files: readonly StoredFile[]): Promise<void> {
+    const file = files[0]?.name;
+    if (file === undefined || file === this.#oldest?.file) return;
+    const first = await this.#findFirstRecord(files);
+    if (first === undefined) return;
+    const { eventTime } = JSON.parse(first.text) as { readonly eventTime: string };
+    this.#oldest = { file, at: Date.parse(eventTime) };
+  }
+
+  /** A crash can leave a file that is empty, or that has only a part of a record. */
+  async #findFirstRecord(files: readonly StoredFile[]) {
+    for (const { name } of files) {
+      const [line] = recordLines(await this.#deps.folder.readFirstLine(name));
+      const link = line?.isEnded === true ? readLink(line.text) : undefined;
+      if (line !== undefined && link !== undefined) return { text: line.text, link };
+    }
+    return undefined;
+  }
+}
