@@ -242,6 +242,7 @@ function configurationOf(
     hostNames: ["localhost", "127.0.0.1"],
     promotion: localPromotion,
     disk: localDisk,
+    compactAudit: true,
     ...settingsOf(home),
     rotation: { plainOnLoopback: true },
     reflection: true,

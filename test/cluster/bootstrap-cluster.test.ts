@@ -85,6 +85,10 @@ describe("foundFleet", () => {
     );
   });
 
+  it("turns compactAudit on, as for every new region", () => {
+    assert.equal(loadConfiguration(nodePlaces(home, "a", "a-n2").config).compactAudit, true);
+  });
+
   it("keeps keys and credentials from other users", () => {
     const region = regionPlaces(home, "a");
     const node = nodePlaces(home, "a", "a-n1");
