@@ -27,6 +27,7 @@ import { exposedCommand } from "./cluster-exposed.ts";
 import { initCommand, statusCommand } from "./seal.ts";
 import { hostAndBasePort, joinCommand } from "./server-flags.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import { arrangeBySituation } from "./situations.ts";
 
 interface ForceOptions {
   readonly dataDir: string;
@@ -42,7 +43,7 @@ const forceWarning =
   "Warning: --force can leave too few voters for a quorum. The region then stops, now or at the " +
   "next failure, until enough voters return. If they never do, writes that only they had are lost.\n";
 
-export const commands = [
+const declared = [
   statusCommand("cluster status").replacedBy(commandLine("status")),
   initCommand("cluster init"),
 
@@ -214,6 +215,8 @@ export const commands = [
       runOffline(self, { kind: "make_administrator", file, account }),
     ),
 ];
+
+export const commands = arrangeBySituation("cluster", declared);
 
 const retryMs = 500;
 

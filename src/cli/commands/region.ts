@@ -19,8 +19,9 @@ import { protectionCommands } from "./region-protection.ts";
 import { followPlan, joinAsStandby, standbyInviter } from "./region-standby.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { orphanCommands } from "./region-orphans.ts";
+import { arrangeBySituation } from "./situations.ts";
 
-export const commands = [
+const declared = [
   command("region status", "list the linked regions and their replication lag", "").call(
     async (client) => {
       const progress = ["Owed", "Failed", "Changes", "BehindSeconds"];
@@ -179,6 +180,8 @@ export const commands = [
 
   ...orphanCommands,
 ];
+
+export const commands = arrangeBySituation("region", declared);
 
 /** `waiting` is set if the other region does not share its identities, so that none will arrive. */
 async function followIdentities(
