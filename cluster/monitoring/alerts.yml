@@ -156,7 +156,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The disk of {{ $labels.member }} is nearly full, and writes are about to be rejected."
-          runbook: "Enlarge the volume, or lower `audit.keptMiB`. Delete nothing in the data directory."
+          runbook: "Enlarge the volume, or move other programs' files off it. If an audit archive or collector fails, repair it, and the node deletes the audit files that it kept for it. Delete nothing in the data directory."
       - alert: HoldfastCertificateExpired
         expr: holdfast_health_findings{check="certificates",status="error"} > 0
         for: 1m
@@ -191,7 +191,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.member }} would stay sealed after a restart."
-          runbook: "Give the node the current unseal key, as `holdfast doctor` says."
+          runbook: "Give the node the current unseal key, or repair its key program, as `holdfast doctor` says."
       - alert: HoldfastAuditUnwritable
         expr: holdfast_health_findings{check="audit"} > 0
         for: 1m
@@ -205,7 +205,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Audit records of {{ $labels.member }} do not reach their collector or archive."
-          runbook: "Repair the destination before `audit.keptMiB` deletes the records. The node's log has the cause."
+          runbook: "Repair the destination before the records fill the disk or exceed `audit.keptMiB`. The node's log has the cause."
+      - alert: HoldfastExpiring
+        expr: holdfast_health_findings{check="expiry"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Something of the kind {{ $labels.kind }} expires soon, or has expired."
+          runbook: "Run `holdfast doctor`, which names each with the command that renews it."
       - alert: HoldfastCaRotationUnfinished
         expr: holdfast_health_findings{check="ca-rotation"} > 0
         for: 7d

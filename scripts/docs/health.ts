@@ -20,7 +20,7 @@ export function withHealthAlerts(text: string): string {
 
 function ruleOf(check: string, { name, severity, after, on, summary, runbook }: Alert): string {
   const filled = summary.replace(
-    /\b(?:INSTANCE|MEMBER|REGION)\b/g,
+    /\b(?:INSTANCE|MEMBER|REGION|KIND)\b/g,
     (label) => `{{ $labels.${label.toLowerCase()} }}`,
   );
   return `      - alert: ${name}

@@ -10,6 +10,7 @@ import { Identities, type Identity } from "./identities.ts";
 import { Listeners } from "./listeners.ts";
 import { prefetch } from "./prefetch.ts";
 import type { ServiceSettings } from "./settings.ts";
+import { describeTokenExpiry } from "../client/token-expiry.ts";
 
 export interface ServiceDeps {
   readonly log: Logger;
@@ -40,7 +41,7 @@ export class Service implements AsyncDisposable {
   private constructor(settings: ServiceSettings, { log, areTemplatesRendered }: ServiceDeps) {
     const { config, ssrf, options } = settings;
     const ssrfToken = follow(ssrf.token, () => ssrf.file && textIfRegular(ssrf.file)?.trim());
-    const identities = new Identities({ ...options, onAnswer: holdWarning(log) }, config);
+    const identities = new Identities({ ...options, onAnswer: logWarnings(log) }, config);
     const unreadiness = async (): Promise<string | undefined> => {
       if (!this.#isPrefetched) return "prefetching";
       return areTemplatesRendered() ? this.#upstream.unreadiness() : "a template is not rendered";
@@ -83,9 +84,14 @@ export class Service implements AsyncDisposable {
 }
 
 /** Logs at most one warning a minute. */
-function holdWarning(log: Logger): (response: AnswerNote) => void {
+function logWarnings(log: Logger): (response: AnswerNote) => void {
   let warnedAt = -Infinity;
-  return ({ endpoint, onHold, unconfirmed }) => {
+  let warnedOfTokenAt = -Infinity;
+  return ({ endpoint, onHold, unconfirmed, tokenExpiresAt }) => {
+    if (tokenExpiresAt !== undefined && performance.now() - warnedOfTokenAt >= 86_400_000) {
+      warnedOfTokenAt = performance.now();
+      log.warn(describeTokenExpiry(tokenExpiresAt));
+    }
     if ((onHold ?? unconfirmed) !== true || performance.now() - warnedAt < 60_000) return;
     warnedAt = performance.now();
     const state = onHold

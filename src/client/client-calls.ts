@@ -75,6 +75,8 @@ export interface AnswerNote {
   readonly onHold?: true;
   /** Present if the region has not reached its standby since an outage. */
   readonly unconfirmed?: true;
+  /** When the token expires, in epoch milliseconds. Present if that is within seven days. */
+  readonly tokenExpiresAt?: number;
   /** Present if one of `otherRegions` responded. */
   readonly isOtherRegion?: true;
 }
@@ -292,6 +294,9 @@ export class ClientCalls {
       const { endpoint } = node;
       let note: AnswerNote = { method: call.method, endpoint, index: result.index };
       if (result.isUnconfirmed) note = { ...note, unconfirmed: true };
+      if (result.tokenExpiry !== "") {
+        note = { ...note, tokenExpiresAt: Date.parse(result.tokenExpiry) };
+      }
       this.#settings.onAnswer?.(result.isOnHold ? { ...note, onHold: true } : note);
       return { kind: "reply", reply: decode(call.method, result.reply) };
     }

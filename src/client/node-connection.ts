@@ -42,6 +42,8 @@ export type UnaryResult =
       readonly index: number | undefined;
       readonly isOnHold: boolean;
       readonly isUnconfirmed: boolean;
+      /** In ISO 8601. Empty unless the token expires within a week. */
+      readonly tokenExpiry: string;
     }
   | { readonly ok: false; readonly error: ServiceError };
 
@@ -156,7 +158,16 @@ export class NodeConnection {
         const isUnconfirmed = end.metadata.get("holdfast-unconfirmed").length > 0;
         const index = indexIn(end.metadata);
         const caDigest = end.metadata.get("holdfast-ca-digest").join();
-        resolve({ ok: true, reply: response, caDigest, index, isOnHold, isUnconfirmed });
+        const tokenExpiry = end.metadata.get("holdfast-token-expires").join();
+        resolve({
+          ok: true,
+          reply: response,
+          caDigest,
+          index,
+          isOnHold,
+          isUnconfirmed,
+          tokenExpiry,
+        });
       });
     });
   }

@@ -13,6 +13,7 @@ const subscribable = {
   "rotation.failed": "Secret Rotation Failed",
   "rotation.overdue": "Secret Rotation Overdue",
   "certificate.expiring": "Certificate Expiring",
+  "credential.expiring": "Credential Expiring",
   "region.lagging": "Region Lagging",
   "backup.failed": "Backup Failed",
   "lease.stuck": "Lease Revocation Stuck",

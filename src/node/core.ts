@@ -10,14 +10,18 @@ import { recoveryWindowsOf } from "./start-raft.ts";
 import { loadBootstrapFile } from "./config/config.ts";
 import { coreHandlers } from "../core/services/dispatch/handlers.ts";
 import { nodeHandlers } from "../core/services/jobs/node-handlers.ts";
-import { coreChecks } from "../core/health/leader-checks.ts";
+import { createCoreChecks } from "../core/health/leader-checks.ts";
 import type { ReceivedRequest } from "../core/consensus/raft-group.ts";
 import { isSealProposal, serveSealProposal } from "../core/services/unsealing/seal-change.ts";
 import { startRetentionJob } from "./audit-retention.ts";
+import { findExpiringCredentials } from "../core/services/access/expiring-credentials.ts";
+import { BackgroundJob, maxIntervalMs } from "../core/services/background-job.ts";
+import { findExpiringSecrets } from "../core/services/secrets/expiring-secrets.ts";
 
 const feature = defineFeature({
   name: "core",
   requirements: coreRequirements,
+  expiries: [findExpiringCredentials, findExpiringSecrets],
   start(node: AssembledNode) {
     const {
       configuration: { nodeId, firstStartFile },
@@ -35,16 +39,21 @@ const feature = defineFeature({
         firstStartFile === undefined ? undefined : () => loadBootstrapFile(firstStartFile),
     });
     const retention = audit.files && startRetentionJob(node, audit.files);
+    const keyTest = new BackgroundJob(node, {
+      name: "unseal-key-test",
+      conditions: { services, runsOn: "every node", needsKeys: true },
+      round: () => node.keys.restartProblem("daily").then(() => maxIntervalMs),
+    });
     return {
       handlers: { ...coreHandlers, ...nodeHandlers, ...health.handlers },
-      checks: coreChecks,
+      checks: createCoreChecks(),
       servePeer: (request: ReceivedRequest) =>
         isSealProposal(request)
           ? serveSealProposal(raft, request)
           : (queries.serve(request) ??
             health.serve(request) ??
             serveDecision(services.access.decisions, request)),
-      close: () => Promise.all([jobs.close(), retention?.close()]),
+      close: () => Promise.all([jobs.close(), retention?.close(), keyTest.close()]),
     };
   },
 });

@@ -18,6 +18,7 @@ import { healthOf, isUpToDate, statusOf, type OpenedNode } from "./node-status.t
 import { parseAddress } from "../base/host-and-port.ts";
 import type { AssembledNode } from "./node-context.ts";
 import type { Running } from "../core/feature/feature.ts";
+import { findNearTokenEnd } from "../core/services/access/expiring-credentials.ts";
 
 export interface Listeners {
   /** Updates what the gRPC health service reports. Cheap. */
@@ -103,6 +104,8 @@ function pipelineOf(deps: NodeDeps, administrator: CredentialStore): Pipeline {
     isOnHold: () => known.isOnHold(),
     caDigest: () => known.sharedCas(deps.services.ownCa()).digest,
     isUnconfirmed: () => activity?.isUnconfirmed() === true,
+    noteUse: access.uses.note.bind(access.uses),
+    tokenEnd: (principal) => findNearTokenEnd(known, principal, clock.now()),
     misdirected: deps.features.all("misdirected")[0],
     authenticator: new Authenticator({
       credentials,

@@ -35,7 +35,7 @@ export function addNodeMetrics(
       "holdfast_health_findings",
       "Findings of the health checks, from the leader and from any node that knows no leader.",
       {
-        labels: ["check", "status", "member", "region"],
+        labels: ["check", "status", "member", "region", "kind"],
         read: () => parts.health.samples(parts.services),
       },
     ),

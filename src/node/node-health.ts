@@ -9,10 +9,13 @@ import { statusOf, type OpenedNode } from "./node-status.ts";
 export function nodeHealth(node: OpenedNode): RegionHealth {
   return new RegionHealth({
     status: () => statusOf(node),
-    report: async () => ({
+    report: async (freshness) => ({
       ...settingsOf(node),
       consoleUrl: node.configuration.console.enabled ? consoleUrlOf(node.configuration) : "",
-      unsealing: await node.keys.restartProblem(),
+      unsealing: await node.keys.restartProblem(freshness),
+      testsKeyProgram: true,
+      certificates: node.certificates.chains(),
+      auditedSince: node.audit.files ? node.audit.files.retention.coveredSince : "off",
       isAuditWritable: node.audit.health()?.isWritable ?? true,
       auditFileLostAt: node.audit.health()?.lostFileAt,
       ...node.features.fields("report"),

@@ -60,6 +60,11 @@ export async function openKeyringService(
     onTrouble: (reason) => {
       log.warn("The node is sealed", { reason });
     },
+    onProgramFailure: (reason) => {
+      log.error("The key program failed its test: the node would stay sealed after a restart", {
+        reason,
+      });
+    },
     onFatal,
   });
   const operator = new OperatorService({ ...shared, keys, nodeId });

@@ -24,6 +24,8 @@ function problemsWith({ status, third, silent = [], ids = ["n1", "n2", "n3"] }: 
     reachable: !silent.includes(nodeId),
     version: "0.2.0",
     clockSkewMs: 10_000,
+    sealed: false,
+    lowSpace: false,
     certificateExpiresAt: inDays(90),
     ...(nodeId === "n3" && third),
   }));
@@ -81,7 +83,14 @@ describe("the doctor's checks of a region", () => {
 });
 
 describe("the checks of a region from one node's status", () => {
-  const up = { standing: "voter", reachable: true, certificateExpiresAt: inDays(90) };
+  const up = {
+    standing: "voter",
+    reachable: true,
+    certificateExpiresAt: inDays(90),
+    sealed: false,
+    lowSpace: false,
+    clockSkewMs: 0,
+  };
   const problems = (third: ClusterMember): string => {
     const members = [
       { ...up, nodeId: "n1" },
@@ -102,7 +111,7 @@ describe("the checks of a region from one node's status", () => {
   it("does not call the certificates of a silent member valid", () => {
     assert.match(
       problems({ standing: "voter", reachable: false }),
-      /\nerror members: n3 .* n1 has no report from it\.\nskipped certificates: Not checked on n3/,
+      /\nerror members: n3 .* n1 has no report from it\.\n(skipped .*\n)*skipped certificates: Not checked on n3/,
     );
   });
 });

@@ -92,7 +92,7 @@ describe("the build", () => {
     cpSync(join(packageFolder(), "scripts"), join(project, "scripts"), {
       recursive: true,
       force: false,
-      filter: (path) => !/\.ts$/.test(path),
+      filter: (path) => !path.endsWith(".ts"),
     });
     write("test/suites.json", JSON.stringify({ fast: ["base/"] }));
     write("test/times.json", "{}");

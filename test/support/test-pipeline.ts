@@ -46,6 +46,8 @@ export function testPipeline({
     isSealed: () => false,
     isOnHold: () => false,
     caDigest: () => undefined,
+    noteUse: () => undefined,
+    tokenEnd: () => undefined,
     isUnconfirmed: () => false,
     authenticator: {
       credentials,

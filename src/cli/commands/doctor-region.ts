@@ -11,11 +11,17 @@ import {
   type MemberSurvey,
   type RegionSurvey,
 } from "../../contract/health/status-checks.ts";
-import type { HealthFinding, StatusResponse } from "../../generated/public-contract.ts";
+import type {
+  CheckHealthRequest,
+  HealthFinding,
+  StatusResponse,
+} from "../../generated/public-contract.ts";
 import { connect } from "../core/connection.ts";
 import { isCallError } from "../core/errors.ts";
 
 const deadlineMs = 3_000;
+/** How long the leader may wait for the members to run their key programs. */
+const keyProgramsMs = 5_000;
 
 /** Throws `HoldfastError` when no configured endpoint gives a status. */
 export async function surveyRegion(options: ClientOptions): Promise<RegionSurvey> {
@@ -44,8 +50,9 @@ async function statusAt(
   return await client.clusterStatus();
 }
 
-function briefly(options: ClientOptions): ClientOptions {
-  return { ...options, otherRegions: [], deadlineMs: deadlineMs * options.endpoints.length };
+function briefly(options: ClientOptions, extraMs = 0): ClientOptions {
+  const totalMs = deadlineMs * options.endpoints.length + extraMs;
+  return { ...options, otherRegions: [], deadlineMs: totalMs };
 }
 
 export async function checkRegion(
@@ -57,15 +64,16 @@ export async function checkRegion(
 }
 
 /**
- * Like `checkRegion`, with a new assessment of each standby. The leader's last one can predate a
- * failback or a repair. It still counts if a new one takes too long, as with very many secrets.
+ * Like `checkRegion`, with a test of the key programs and a new assessment of each standby. The
+ * leader's last assessment can predate a failback or a repair. It still counts if a new one takes
+ * too long, as with very many secrets.
  */
 export async function checkRegionNow(
   options: ClientOptions,
   survey: RegionSurvey,
 ): Promise<Finding[]> {
   if (healthObstacle(survey.first) !== undefined) return checkRegion(options, survey);
-  const served = await leaderFindings(options);
+  const served = await leaderFindings(options, { runKeyPrograms: true });
   const standbys = typeof served === "string" ? [] : standbysIn(served, survey.first.region);
   if (standbys.length === 0) return regionFindings(survey, served, Date.now());
   // A hold is among the findings, so it needs no warning of its own.
@@ -94,10 +102,13 @@ function standbysIn(findings: readonly HealthFinding[], own = ""): string[] {
 }
 
 /** Returns the leader's findings, or the reason why they are unavailable. */
-async function leaderFindings(options: ClientOptions): Promise<readonly HealthFinding[] | string> {
+async function leaderFindings(
+  options: ClientOptions,
+  request: CheckHealthRequest = {},
+): Promise<readonly HealthFinding[] | string> {
   try {
-    using client = await connect(briefly(options));
-    return (await client.checkHealth()).findings;
+    using client = await connect(briefly(options, request.runKeyPrograms ? keyProgramsMs : 0));
+    return (await client.checkHealth(request)).findings;
   } catch (error) {
     if (!isCallError(error)) throw error;
     return error.code === "unknown_operation" ? "a node runs an older release" : error.message;

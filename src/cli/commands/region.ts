@@ -19,13 +19,20 @@ import { protectionCommands } from "./region-protection.ts";
 import { followPlan, joinAsStandby, standbyInviter } from "./region-standby.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { orphanCommands } from "./region-orphans.ts";
+import { silentLink } from "../../contract/health/links.ts";
 import { arrangeBySituation } from "./situations.ts";
 
 const declared = [
   command("region status", "list the linked regions and their replication lag", "").call(
-    async (client) => {
+    async (client, _options: object, self: Command) => {
+      const links = await client.listRegions({});
+      for (const { region = "", silentSince, trouble } of links.regions) {
+        if (silentSince === undefined || trouble !== undefined) continue;
+        const { message, remedy = "" } = silentLink(links.region ?? "", region, silentSince);
+        printWarning(`${message} ${remedy}`, self);
+      }
       const progress = ["Owed", "Failed", "Changes", "BehindSeconds"];
-      return reply("ListRegionsResponse", await client.listRegions({}), {
+      return reply("ListRegionsResponse", links, {
         columns: ["Regions", "Region", "HeardAt", ...progress, "HasOrphans", "Trouble"],
       });
     },

@@ -20,6 +20,7 @@ import {
 } from "./profiles.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { describeTokenExpiry } from "../../client/token-expiry.ts";
 
 /** Connection settings by the names of their variables. */
 export type Settings = Readonly<Record<string, string | undefined>>;
@@ -46,7 +47,21 @@ export function clientOptionsOf(
   command: Command,
   environment: NodeJS.ProcessEnv = process.env,
 ): ClientOptions {
-  return { ...accessOf(command, environment), onAnswer: holdWarning(command) };
+  const warnOfHold = holdWarning(command);
+  const onAnswer = (note: AnswerNote): void => {
+    warnOfHold(note);
+    warnOfTokenExpiry(note, command);
+  };
+  return { ...accessOf(command, environment), onAnswer };
+}
+
+/** A command can open several clients, and warns only once. */
+const warnedOfToken = new WeakSet<Command>();
+
+function warnOfTokenExpiry({ tokenExpiresAt }: AnswerNote, command: Command): void {
+  if (tokenExpiresAt === undefined || warnedOfToken.has(command)) return;
+  warnedOfToken.add(command);
+  printWarning(describeTokenExpiry(tokenExpiresAt), command);
 }
 
 /** Warns once. The commands that manage a cluster show its hold themselves. */

@@ -22,7 +22,9 @@ export interface Check extends Omit<Problem, "status"> {
 }
 
 function pathOf({ check, member, region, secret }: Finding): string | undefined {
-  if (secret !== undefined) return secretPath(secret, "/rotation/secret");
+  if (secret !== undefined) {
+    return check === "expiry" ? secretPath(secret) : secretPath(secret, "/rotation/secret");
+  }
   if (member !== undefined) return "/regions?tab=nodes";
   if (region !== undefined) return check === "orphans" ? "/regions?tab=orphans" : "/regions";
   return regionChecks.get(check)?.needs === "ListRotations" ? "/rotation" : undefined;

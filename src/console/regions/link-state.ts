@@ -11,6 +11,7 @@ export interface LinkState {
 export function linkState({
   trouble,
   heardAt,
+  silentSince,
   behindSeconds = 0,
   owed = 0,
 }: RegionLink): LinkState {
@@ -19,5 +20,8 @@ export function linkState({
     return { type: "warning", text: `${formatDuration(behindSeconds * 1000)} behind` };
   }
   if (heardAt === undefined) return { type: "pending", text: "No contact yet" };
+  if (silentSince !== undefined) {
+    return { type: "warning", text: `Silent for ${formatDuration(Date.now() - silentSince)}` };
+  }
   return { type: "success", text: owed === 0 ? "In sync" : `Sending ${plural(owed, "secret")}` };
 }

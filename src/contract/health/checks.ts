@@ -31,7 +31,7 @@ export interface Alert {
   readonly after: string;
   /** Default: warnings raise it too. */
   readonly on?: "error";
-  /** `INSTANCE`, `MEMBER` and `REGION` stand for the labels of those names. */
+  /** `INSTANCE`, `MEMBER`, `REGION` and `KIND` stand for the labels of those names. */
   readonly summary: string;
   /** The remedy in general. A finding's own is more specific. */
   readonly runbook: string;
@@ -115,7 +115,7 @@ const status = {
       after: "1m",
       summary: "The disk of MEMBER is nearly full, and writes are about to be rejected.",
       runbook:
-        "Enlarge the volume, or lower `audit.keptMiB`. Delete nothing in the data directory.",
+        "Enlarge the volume, or move other programs' files off it. If an audit archive or collector fails, repair it, and the node deletes the audit files that it kept for it. Delete nothing in the data directory.",
     },
   },
   certificates: {
@@ -171,14 +171,14 @@ const status = {
 const leader = {
   unsealing: {
     title: "Unsealing",
-    finds: "A member whose configured key would not unseal it after a restart",
+    finds: "A member whose configured key or key program would not unseal it after a restart",
     stopsApplications: true,
     alert: {
       name: "HoldfastWouldStaySealed",
       severity: "warning",
       after: "15m",
       summary: "MEMBER would stay sealed after a restart.",
-      runbook: `Give the node the current unseal key, as \`${commandLine("doctor")}\` says.`,
+      runbook: `Give the node the current unseal key, or repair its key program, as \`${commandLine("doctor")}\` says.`,
     },
   },
   audit: {
@@ -204,7 +204,18 @@ const leader = {
       after: "5m",
       summary: "Audit records of MEMBER do not reach their collector or archive.",
       runbook:
-        "Repair the destination before `audit.keptMiB` deletes the records. The node's log has the cause.",
+        "Repair the destination before the records fill the disk or exceed `audit.keptMiB`. The node's log has the cause.",
+    },
+  },
+  expiry: {
+    title: "Expiry",
+    finds: "A token or access key in use, a certificate, a CA or a secret that expires soon",
+    alert: {
+      name: "HoldfastExpiring",
+      severity: "warning",
+      after: "15m",
+      summary: "Something of the kind KIND expires soon, or has expired.",
+      runbook: `Run \`${commandLine("doctor")}\`, which names each with the command that renews it.`,
     },
   },
   "ca-rotation": {
@@ -307,7 +318,8 @@ const leader = {
   },
   replication: {
     title: "Replication",
-    finds: "A link with an `Error` in `region status`, or over 5 s behind",
+    finds:
+      "A link with an `Error` in `region status`, over 5 s behind, or on which nothing arrives",
     needs: "ListRegions",
     alert: {
       name: "HoldfastReplicationFailing",

@@ -10,6 +10,12 @@ export interface Problem {
   readonly member?: string | undefined;
   readonly region?: string | undefined;
   readonly secret?: string | undefined;
+  /** What kind of thing expires. A metric label. */
+  readonly kind?: string | undefined;
+  /** It names something that not every principal may see, so it is sent to no other region. */
+  readonly isRestricted?: boolean | undefined;
+  /** A warning that only says what was not checked. It raises no alert. */
+  readonly isGap?: true | undefined;
 }
 
 export interface Finding extends Problem {
@@ -46,10 +52,29 @@ export interface NodeReport extends NodeSettings {
   readonly consoleUrl?: string;
   /** Why its configured key would not unseal it after a restart. */
   readonly unsealing?: Problem | undefined;
+  /** Whether `unsealing` covers a key program. Releases up to 0.7.0 do not run it. */
+  readonly testsKeyProgram?: true;
+  /** Releases up to 0.7.0 leave it out. */
+  readonly certificates?: readonly ChainCertificate[];
+  /** The time of its oldest audit record, or `off`. Absent until it is known, and up to 0.7.0. */
+  readonly auditedSince?: number | "off" | undefined;
   readonly isAuditWritable: boolean;
   readonly auditFileLostAt?: number | undefined;
   /** Absent from the report of an older release. */
   readonly auditShipping?: readonly ShippingStatus[];
+}
+
+/** One certificate in the chain of a node's server or peer certificate. */
+export interface ChainCertificate {
+  readonly use: "server" | "peer";
+  readonly role: "own" | "intermediate" | "ca";
+  readonly file: string;
+  /** Whether the chain is from the region's own CA. */
+  readonly isManaged: boolean;
+  readonly fingerprint: string;
+  /** Its validity, in epoch milliseconds. */
+  readonly from: number;
+  readonly until: number;
 }
 
 /** How far a destination of audit records is behind one node. */
@@ -75,6 +100,17 @@ export function warningOf(message: string, remedy?: string): Problem {
 export function notChecked(why: string): Problem {
   return { status: "skipped", message: `Not checked: ${withoutPeriod(why)}.` };
 }
+
+/**
+ * For evidence that is missing although nothing is wrong, as during an upgrade or just after an
+ * election. `doctor` exits with 1 for a skipped check, which would fail the scripts that pass in
+ * such a region today. So this is a warning, and only `--strict` fails for it.
+ */
+export function notCheckedYet(why: string): Problem {
+  return { status: "warning", message: notChecked(why).message, isGap: true };
+}
+
+export const olderRelease = notCheckedYet("a node runs an older release");
 
 export function isProblem({ status }: Problem): boolean {
   return status === "error" || status === "warning";

@@ -10,6 +10,8 @@ import {
   errorOf,
   findingsOf,
   notChecked,
+  notCheckedYet,
+  olderRelease,
   warningOf,
   withoutPeriod,
   type Finding,
@@ -63,16 +65,23 @@ const evaluators: Readonly<
   },
   members: ({ members }) => [ofEach(members, memberProblem), "Every member responds."],
   seal: ({ members }) => [
-    ofEach(members.filter(isUp), sealProblem),
-    "No running member is sealed.",
+    [...ofEach(members.filter(isUp), sealProblem), ...unreported(members, reportsSeal)],
+    "No member is sealed.",
   ],
   clocks: ({ first, members }) => [
-    [...ofEach(members.filter(isUp), clockProblem), storedTimeProblem(first)],
-    "No running member's clock is over 10 s off.",
+    [
+      ...ofEach(members.filter(isUp), clockProblem),
+      storedTimeProblem(first),
+      ...unreported(members, ({ member }) => member.clockSkewMs !== undefined),
+    ],
+    "No member's clock is over 10 s off.",
   ],
   disk: ({ members }) => [
-    ofEach(members.filter(isUp), diskProblem),
-    "No running member is low on disk space.",
+    [
+      ...ofEach(members.filter(isUp), diskProblem),
+      ...unreported(members, ({ member }) => member.lowSpace !== undefined),
+    ],
+    "No member is low on disk space.",
   ],
   certificates: ({ members }, now) => [
     [...ofEach(members, (each) => expiryProblem(each, now)), unknownExpiries(members)],
@@ -80,7 +89,10 @@ const evaluators: Readonly<
   ],
   versions: ({ members }) => {
     const up = members.filter(isUp);
-    return [[versionProblem(up)], `Running members: ${versionsOf(up)}.`];
+    return [
+      [versionProblem(up), ...unreported(members, isUp)],
+      `Running members: ${versionsOf(up)}.`,
+    ];
   },
   // The leader takes the backups, by its own configuration.
   backups: ({ first, members }) => {
@@ -88,7 +100,7 @@ const evaluators: Readonly<
     const age = `The last verified backup is ${durationOf(backup?.ageSeconds ?? 0)} old`;
     return [[backupProblem(backup, age)], `${age}.`];
   },
-  hold: ({ first }) => [[first.hold && onHold], "The region is not on hold."],
+  hold: ({ first }) => [[holdProblem(first)], "The region is not on hold."],
 };
 
 export function checkStatus(survey: RegionSurvey, now: number): Finding[] {
@@ -119,7 +131,11 @@ export function regionFindings(
   const known = served as readonly Finding[];
   const keyOf = ({ check, status, member = "" }: Finding): string => `${check} ${status} ${member}`;
   const keys = new Set(known.map(keyOf));
-  const all = [...known, ...own.filter((each) => each.status !== "ok" && !keys.has(keyOf(each)))];
+  const onlyOwn = own.filter((each) => each.status !== "ok" && !keys.has(keyOf(each)));
+  const unknownToLeader = checksOf("leader")
+    .filter((name) => known.every(({ check }) => check !== name))
+    .map((check) => ({ check, ...olderRelease }));
+  const all = [...known, ...onlyOwn, ...unknownToLeader];
   return [...new Set(all.map(({ check }) => check))].flatMap((name) => {
     const found = all.filter(({ check }) => check === name);
     const open = found.filter(({ status }) => status !== "ok");
@@ -135,6 +151,29 @@ function ofEach(
     const problem = problemOf(each);
     return problem ? [{ ...problem, member: idOf(each) }] : [];
   });
+}
+
+/**
+ * Says which members a check could not judge: those that are down, and those without its figure.
+ */
+function unreported(
+  members: readonly MemberSurvey[],
+  hasReported: (each: MemberSurvey) => boolean,
+): Problem[] {
+  return ofEach(members, (each) => {
+    if (!isUp(each)) return notChecked(`${idOf(each)} is down`);
+    return hasReported(each) ? undefined : notCheckedYet(`${idOf(each)} has not reported this`);
+  });
+}
+
+/** A node that knows no leader may belong to a cluster that a recovery has replaced. */
+function holdProblem({ hold, leader }: StatusResponse): Problem | undefined {
+  if (hold !== undefined) return onHold;
+  return leader === undefined ? notChecked("there is no leader") : undefined;
+}
+
+function reportsSeal({ member, status }: MemberSurvey): boolean {
+  return (status?.locked ?? member.sealed) !== undefined;
 }
 
 const onHold = warningOf(
@@ -222,7 +261,10 @@ function storedTimeProblem({ storedTimeAheadMs = 0 }: StatusResponse): Problem |
 
 function diskProblem(each: MemberSurvey): Problem | undefined {
   if (each.member.lowSpace !== true) return undefined;
-  return errorOf(`The data disk of ${idOf(each)} is nearly full.`, "Free or add space.");
+  return errorOf(
+    `The data disk of ${idOf(each)} is nearly full.`,
+    "Free or add space. The node has already deleted the audit files that no archive or collector awaits.",
+  );
 }
 
 function expiryOf({ status, member }: MemberSurvey): number | undefined {

@@ -12,18 +12,24 @@
 import { shareOf, type Principal } from "../access/principal.ts";
 import type { AuditFields } from "../audit/audit-event.ts";
 import { assert, InvariantViolation } from "../../base/assert.ts";
-import type { EndSignal } from "../../base/call-end.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Entropy } from "../../base/entropy.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import { RefusedError, refuseCall } from "../../contract/errors/errors.ts";
 import type { CallName, PublicOperationName, StreamName } from "../../contract/operations.ts";
 import type { NodeMetrics } from "../observability/node-metrics.ts";
-import { callerOf, type Caller, type Origin } from "../services/authorization/caller.ts";
+import { callerOf, type Caller } from "../services/authorization/caller.ts";
 import { wipeBinary } from "../services/dispatch/dispatcher.ts";
 import type { RateLimits } from "../services/rate-limits.ts";
 import { withArnsIn } from "../services/regions/stand-in.ts";
 import type { ExpectedRead } from "../services/secrets/expected-read.ts";
+import type {
+  AuthenticatedRequest,
+  CallTime,
+  PendingRequest,
+  RequestHead,
+  UnaryName,
+} from "./api-request.ts";
 import type { AuditGate } from "./audit-gate.ts";
 import {
   decisionIn,
@@ -41,8 +47,6 @@ import {
   type SignatureClaim,
 } from "./auth/sigv4.ts";
 import { countFailure } from "./count-failure.ts";
-
-export type UnaryName = Exclude<CallName, StreamName>;
 
 /** Handlers throw `RefusedError`; any other error is internal. */
 export interface Handlers {
@@ -69,6 +73,9 @@ export interface PipelineDeps {
   readonly isSealed: () => boolean;
   readonly isOnHold: () => boolean;
   readonly isUnconfirmed: () => boolean;
+  /** Notes the use of a credential by a caller that reaches no handler. */
+  readonly noteUse: (principal: Principal) => void;
+  readonly tokenEnd: (principal: Principal) => number | undefined;
   readonly misdirected?: MisdirectedWrites | undefined;
   readonly authenticator: Pick<Authenticator, keyof Authenticator>;
   readonly caDigest: () => string | undefined;
@@ -88,79 +95,6 @@ export interface FailedRequest {
   readonly requestId: string;
   readonly operation: string | undefined;
 }
-
-/** What a transport knows before it reads the body. None of it is verified. */
-export interface RequestHead {
-  /** Only a name from the contract: it becomes a metric label and an audit event name. */
-  readonly operation: string | undefined;
-  readonly origin: Origin;
-  /** For the audit record of a rejection; only if it has the form of an access key ID. */
-  readonly accessKeyId: string | undefined;
-  /** The caller's deadline in epoch milliseconds, or `Infinity`. It does not end a stream. */
-  readonly deadline: number | undefined;
-  /** The caller has another region to try, and wants no response from a region on hold. */
-  readonly unlessOnHold?: boolean;
-  /** The caller does not reroute a write to another region, but can retry it after a move. */
-  readonly waitsForMove?: boolean;
-}
-
-export interface CallTime {
-  /** On the monotonic clock. */
-  readonly deadlineMs: number;
-  /** Aborts when the request is over, however it ended. */
-  readonly signal: EndSignal;
-}
-
-/** What a transport needs to build a response. */
-export interface ApiRequest {
-  readonly requestId: string;
-  /** The log index that the response reflects. */
-  readonly index: LogIndex | undefined;
-  /** Whether the response comes from a region on hold, whose state may be out of date. */
-  readonly isOnHold: boolean;
-  /** Whether it comes from a region that its standby may have replaced. */
-  readonly isUnconfirmed: boolean;
-  /** Whether the caller should reconnect, so that a load balancer chooses the active region. */
-  readonly isMisdirected?: boolean;
-  /** The decision ID of each denial. A successful batch has one for each secret it withholds. */
-  readonly denials: readonly string[] | undefined;
-  /** Changes with the CAs of the regions that share identities. */
-  readonly caDigest: string | undefined;
-  /**
-   * Returns what the caller may learn of an error: nothing, if it is internal. An error of the
-   * transport's own is audited and counted here; the pipeline's errors already are. Rethrows an
-   * `InvariantViolation`, which must stop the process.
-   */
-  fail(error: unknown): RefusedError | undefined;
-}
-
-/**
- * The methods return a promise only when they must wait: for an identity provider's keys, or for
- * the throttling delay before they reject. A new kind of credential is a new `Credential`.
- */
-export interface PendingRequest extends ApiRequest {
-  /** Throws `node_locked`. Authentication checks this too; call it to fail before parsing. */
-  requireUnsealed(): void;
-  authenticate(credential: Credential): AuthenticatedRequest | Promise<AuthenticatedRequest>;
-  /** For AssumeRoleWithWebIdentity, the only operation that the result may call. */
-  authenticateWebIdentity(token: string): SignedRequest | Promise<SignedRequest>;
-  /** The half of SigV4 that needs no body. */
-  readSignature(headers: RequestHeaders, service: string): SignatureClaim | Promise<never>;
-  /** A signature covers one request and cannot be checked again, so it opens no stream. */
-  verifySignature(claim: SignatureClaim, body: Uint8Array): SignedRequest | Promise<never>;
-}
-
-export interface AuthenticatedRequest extends ApiRequest {
-  readonly principal: Principal;
-  /** The entry for calls. Takes ownership of a binary value in `draft`, and wipes it. */
-  call(operation: UnaryName, draft: object, time: CallTime): Promise<object>;
-  /** Audits a sign-in to the web console. Rejects if the session must not be issued. */
-  recordLogin(parameters: AuditFields, time: CallTime): Promise<void>;
-  /** The entry for streams. Checks the seal and the credential again before each message. */
-  stream(name: StreamName, request: object, time: CallTime): AsyncIterable<object>;
-}
-
-export type SignedRequest = Omit<AuthenticatedRequest, "stream">;
 
 export class Pipeline {
   readonly #deps: PipelineDeps;
@@ -183,7 +117,12 @@ export class Pipeline {
   ): Promise<RefusedError | undefined> {
     const { authenticator, throttle } = this.#deps;
     const isOurs = token?.startsWith("hft_") === true;
-    if (isOurs && authenticator.credentials.bearerToken(token) !== undefined) return undefined;
+    const principal = isOurs ? authenticator.credentials.bearerToken(token) : undefined;
+    if (principal !== undefined) {
+      // Otherwise the scraper's token would expire without a warning, and take the alerts with it.
+      this.#deps.noteUse(principal);
+      return undefined;
+    }
     const refused = refuseCall(isPresent ? "unrecognized_client" : "missing_authentication", {});
     return throttle.hold({ address, accessKeyId: undefined, refused });
   }
@@ -221,6 +160,10 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
 
   get isUnconfirmed(): boolean {
     return this.#principal !== undefined && this.#deps.isUnconfirmed();
+  }
+
+  get tokenExpiresAt(): number | undefined {
+    return this.#principal && this.#deps.tokenEnd(this.#principal);
   }
 
   get isOnHold(): boolean {

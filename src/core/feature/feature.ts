@@ -29,6 +29,7 @@ import type { RequirementTable, PendingRequirements } from "../services/requirem
 import type { StateKind, storedState } from "../../contract/stored-state.ts";
 import type { CheckOf } from "../../contract/health/checks.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
+import type { FindExpiries } from "../services/expiries.ts";
 
 /** What a feature is built from. `Config` is the part of the configuration that it reads. */
 export interface NodeParts<Config = object> extends ServiceJobDeps {
@@ -104,6 +105,8 @@ export interface Feature<Node = never> {
   readonly requirements?: Partial<Extensions["requirements"]>;
   readonly tables?: Readonly<Record<string, StoredTable>>;
   readonly conditions?: FindConditions;
+  /** The kinds that it adds to the list of what expires. */
+  readonly expiries?: readonly FindExpiries[];
   readonly watchAccess?: Extensions["watchAccess"][number];
   readonly environments?: Extensions["environments"];
   readonly knownCallers?: Extensions["knownCallers"];
@@ -173,6 +176,7 @@ export function extensionsOf(features: readonly Feature[]): Extensions {
   return {
     requirements,
     conditions,
+    expiries: features.flatMap((each) => each.expiries ?? []),
     watchAccess,
     environments: features.find((each) => each.environments)?.environments,
     knownCallers: features.find((each) => each.knownCallers)?.knownCallers,

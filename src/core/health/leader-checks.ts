@@ -2,8 +2,8 @@
 import {
   errorOf,
   notChecked,
-  type NodeReport,
-  type Problem,
+  olderRelease,
+  type Verdict,
   warningOf,
 } from "../../contract/health/finding.ts";
 import { followUpProblems } from "./follow-up-check.ts";
@@ -11,32 +11,62 @@ import type { Checks, Evidence } from "../services/extensions.ts";
 import { isOnHold } from "../storage/recovery-hold.ts";
 import { dayMs } from "../secrets/limits.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { durationOf } from "../../base/time-text.ts";
+import { checkExpiries } from "./expiry-check.ts";
+import { ofMembers } from "./member-reports.ts";
+import { RecentExpiries } from "./recent-expiries.ts";
 
-export const coreChecks: Checks<"unsealing" | "audit" | "follow-ups"> = async ({
-  deps,
-  reports,
-}) => ({
-  unsealing: [
-    ofMembers(reports, ({ unsealing }) => unsealing),
-    "No member has a configured key that is out of date.",
-  ],
-  audit: [
-    ofMembers(reports, ({ isAuditWritable, auditFileLostAt = -Infinity }) => {
-      if (!isAuditWritable) return auditUnwritable;
-      return auditFileLostAt > deps.clock.now() - dayMs ? auditFileLost : undefined;
-    }),
-    "No member fails to write its audit log.",
-  ],
-  "follow-ups": [
-    [
-      ...(await followUpProblems(deps.group.view)),
-      isOnHold(deps.group.view)
-        ? notChecked("more are listed once the region is resumed")
-        : undefined,
-    ],
-    noFollowUps,
-  ],
-});
+export function createCoreChecks(): Checks<"unsealing" | "audit" | "expiry" | "follow-ups"> {
+  const recentExpiries = new RecentExpiries();
+  return async (evidence) => ({
+    unsealing: checkUnsealing(evidence),
+    audit: checkAudit(evidence),
+    expiry: await checkExpiries(evidence, recentExpiries),
+    "follow-ups": await checkFollowUps(evidence),
+  });
+}
+
+function checkUnsealing({ deps, reports }: Evidence): Verdict {
+  const needsProgram = deps.group.view.keyring()?.source?.kind === "command";
+  const problems = ofMembers(reports, ({ unsealing, testsKeyProgram }) => {
+    const isUntested = needsProgram && testsKeyProgram !== true;
+    return unsealing ?? (isUntested ? olderRelease : undefined);
+  });
+  return [problems, "No member has a key that is out of date, or a key program that fails."];
+}
+
+function checkAudit({ deps, reports }: Evidence): Verdict {
+  const now = deps.clock.now();
+  const problems = ofMembers(reports, ({ isAuditWritable, auditFileLostAt = -Infinity }) => {
+    if (!isAuditWritable) return auditUnwritable;
+    return auditFileLostAt > now - dayMs ? auditFileLost : undefined;
+  });
+  return [problems, `No member fails to write its audit log.${describeCoverage(reports, now)}`];
+}
+
+/** The members' logs begin at different times, so this names the one that begins last. */
+function describeCoverage(reports: Evidence["reports"], now: number): string {
+  const sentences: string[] = [];
+  let shortest: { readonly member: string; readonly since: number } | undefined;
+  for (const [member, report] of reports) {
+    const since = report?.auditedSince;
+    if (since === "off") sentences.push(`${member} keeps none, because audit.enabled is false.`);
+    else if (since === undefined) sentences.push(`${member} does not say how much its log covers.`);
+    else if (since > (shortest?.since ?? -Infinity)) shortest = { member, since };
+  }
+  if (shortest !== undefined) {
+    const period = durationOf(Math.max(0, Math.floor((now - shortest.since) / 1_000)));
+    const which = reports.size === 1 ? "The log" : `The shortest log, of ${shortest.member},`;
+    sentences.unshift(`${which} covers the last ${period}.`);
+  }
+  return sentences.map((sentence) => ` ${sentence}`).join("");
+}
+
+async function checkFollowUps({ deps: { group } }: Evidence): Promise<Verdict> {
+  const problems = await followUpProblems(group.view);
+  if (isOnHold(group.view)) problems.push(notChecked("more are listed once the region is resumed"));
+  return [problems, noFollowUps];
+}
 
 export const noFollowUps = "No recovery has left anything to do.";
 
@@ -49,13 +79,3 @@ const auditFileLost = warningOf(
   "Another process removed or changed its open audit file within the last day, so a search may miss records.",
   `Keep log rotation and clean-up tools out of the audit directory. ${quotedCommand("audit verify")} names the gap.`,
 );
-
-export function ofMembers(
-  reports: Evidence["reports"],
-  problemOf: (report: NodeReport) => Problem | undefined,
-): Problem[] {
-  return [...reports].flatMap(([member, report]) => {
-    const problem = report ? problemOf(report) : notChecked("it is down, or runs an older release");
-    return problem ? [{ ...problem, member, message: `${member}: ${problem.message}` }] : [];
-  });
-}

@@ -22,25 +22,28 @@ import type { OperationCall, HandlersFor } from "../services/operation-call.ts";
 import { queryMember, responseOf } from "../services/reports/member-queries.ts";
 import { isMet, own, required, type RequirementTable } from "../services/requirements.ts";
 import type { Evidence } from "../services/extensions.ts";
+import { textOf } from "../../base/bytes.ts";
+import type { Freshness } from "../services/unsealing/key-program-test.ts";
 
 export interface HealthDeps {
   readonly status: () => StatusResponse;
   /** Returns this node's own report. */
-  readonly report: () => Promise<NodeReport>;
+  readonly report: (freshness: Freshness) => Promise<NodeReport>;
 }
 
 type Call = Omit<OperationCall, "keyring">;
 type Needed = NonNullable<RegionCheck["needs"]>;
 
 /** A member that does not report in time is shown as not checked. */
-const reportTimeoutMs = 1_500;
+const reportTimeoutMs: Readonly<Record<Freshness, number>> = { daily: 1_500, fresh: 5_000 };
 
 export class RegionHealth {
   readonly #deps: HealthDeps;
 
   readonly handlers: HandlersFor<"CheckHealth"> = {
-    CheckHealth: async (call) => {
-      const all = await this.evaluate(call, await this.reports(call));
+    CheckHealth: async (call, { runKeyPrograms }) => {
+      const reports = await this.reports(call, runKeyPrograms === true ? "fresh" : "daily");
+      const all = await this.evaluate(call, reports);
       const isVisible = nameVisibleTo(call);
       const evaluated = new Set(all.map(({ check }) => check));
       const checks = [...new Set([...regionChecks.keys(), ...evaluated])];
@@ -58,7 +61,7 @@ export class RegionHealth {
             .filter((each) => each.check === check)
             .map((each) =>
               each.secret === undefined || isVisible(each.secret)
-                ? each
+                ? publicFields(each)
                 : { check, status: each.status, ...unnamed },
             );
         });
@@ -75,8 +78,10 @@ export class RegionHealth {
   }
 
   /** Serves the leader's query for this node's report. Undefined for any other request. */
-  serve({ operation }: ReceivedRequest): Promise<ForwardedResponse> | undefined {
-    return operation === "NodeReport" ? this.#deps.report().then(responseOf) : undefined;
+  serve({ operation, body }: ReceivedRequest): Promise<ForwardedResponse> | undefined {
+    if (operation !== "NodeReport") return undefined;
+    const { freshness = "daily" } = JSON.parse(textOf(body) ?? "") as { freshness?: Freshness };
+    return this.#deps.report(freshness).then(responseOf);
   }
 
   /** A follower that knows a leader returns no samples, so that each finding raises one alert. */
@@ -96,15 +101,21 @@ export class RegionHealth {
     for (const { check } of findings) {
       for (const severity of ["error", "warning"]) count({ check, status: severity }, 0);
     }
-    for (const { check, status: severity, member, region } of findings.filter(isProblem)) {
-      count({ check, status: severity, ...(member && { member }), ...(region && { region }) }, 1);
+    for (const finding of findings.filter((each) => isProblem(each) && each.isGap !== true)) {
+      const { check, status: severity, member, region, kind } = finding;
+      const subject = {
+        ...(member && { member }),
+        ...(region && { region }),
+        ...(kind && { kind }),
+      };
+      count({ check, status: severity, ...subject }, 1);
     }
     return [...samples.values()];
   }
 
   async evaluate({ deps, caller }: Call, reports: Evidence["reports"]): Promise<Finding[]> {
     const verdicts = await Promise.all(
-      deps.extensions.checks.map((each) => each({ deps, reports })),
+      deps.extensions.checks.map((each) => each({ deps, caller, reports })),
     );
     const byCheck = new Map<string, Verdict>();
     for (const [check, [problems, allIsWell]] of verdicts.flatMap(Object.entries<Verdict>)) {
@@ -115,17 +126,34 @@ export class RegionHealth {
     return [...checkStatus(surveyFrom(status), deps.clock.now()), ...found];
   }
 
-  async reports({ deps, caller }: Call): Promise<Evidence["reports"]> {
+  async reports(
+    { deps, caller }: Call,
+    freshness: Freshness = "daily",
+  ): Promise<Evidence["reports"]> {
     const { nodeId: self, members } = this.#deps.status();
-    const deadlineMs = Math.min(caller.deadlineMs, deps.clock.monotonicMs() + reportTimeoutMs);
+    const timeoutMs = reportTimeoutMs[freshness];
+    const deadlineMs = Math.min(caller.deadlineMs, deps.clock.monotonicMs() + timeoutMs);
     const call = { deps, caller: { ...caller, deadlineMs } };
     const reports = members.map(async ({ nodeId: member = "", reachable }) => {
-      if (member === self) return [member, await this.#deps.report()] as const;
-      const report = reachable && (await queryMember(call, nodeId(member), "NodeReport", {}));
+      if (member === self) return [member, await this.#deps.report(freshness)] as const;
+      const report =
+        reachable && (await queryMember(call, nodeId(member), "NodeReport", { freshness }));
       return [member, typeof report === "object" ? report : undefined] as const;
     });
     return new Map(await Promise.all(reports));
   }
+}
+
+function publicFields({
+  check,
+  status,
+  message,
+  remedy,
+  member,
+  region,
+  secret,
+}: Finding): Finding {
+  return { check, status, message, remedy, member, region, secret };
 }
 
 /** A message that names the first permission for `operation` that the caller lacks, if any. */

@@ -18,6 +18,7 @@ import { owningServiceOf } from "../secrets/owning-service.ts";
 import type { NamedPerson } from "./authorization/persons.ts";
 import type { NodeReport, Verdict } from "../../contract/health/finding.ts";
 import type { Principal } from "../access/principal.ts";
+import type { FindExpiries } from "./expiries.ts";
 
 /** Every operation and stream, including those between nodes. */
 export type Served = CallName | OperationName;
@@ -26,6 +27,7 @@ export interface Extensions {
   /** An operation that no feature serves throws `operation_unimplemented`. */
   readonly requirements: RequirementTable<Served, PendingRequirements>;
   readonly conditions: readonly FindConditions[];
+  readonly expiries: readonly FindExpiries[];
   /** By owning service. */
   readonly secretKinds: Map<string, SecretKind>;
   readonly holdings: Holdings[];
@@ -159,6 +161,8 @@ export interface Holdings {
 /** What one evaluation of the health checks reads. */
 export interface Evidence {
   readonly deps: ServiceDeps;
+  /** Who will read the findings. */
+  readonly caller: OperationCall["caller"];
   /** By node ID. Undefined for a member that sent no report. */
   readonly reports: ReadonlyMap<string, NodeReport | undefined>;
 }

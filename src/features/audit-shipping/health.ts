@@ -1,21 +1,28 @@
 // How far the collector and the archive are behind: the health check, and the metrics.
 import type { Checks } from "../../core/services/extensions.ts";
-import { ofMembers } from "../../core/health/leader-checks.ts";
-import { type ShippingStatus, type Problem, warningOf } from "../../contract/health/finding.ts";
+import { ofMembers } from "../../core/health/member-reports.ts";
+import {
+  type ShippingStatus,
+  type Problem,
+  olderRelease,
+  warningOf,
+} from "../../contract/health/finding.ts";
 import { spannedSites } from "../../contract/health/sites.ts";
 import type { Metric } from "../../core/observability/node-metrics.ts";
 import { gauge } from "../../core/observability/metric-kinds.ts";
 
-export const shippingChecks: Checks<"audit-shipping"> = async ({ deps, reports }) => ({
-  "audit-shipping": [
-    ofMembers(reports, ({ auditShipping = [] }) =>
-      auditShipping.length === 0 && spannedSites(deps.membership.members().members).length > 0
-        ? unshipped
-        : [...auditShipping.map(shippingLag), ...auditShipping.map(shippingLoss)].find(Boolean),
-    ),
-    "No audit collector or archive is behind.",
-  ],
-});
+export const shippingChecks: Checks<"audit-shipping"> = async ({ deps, reports }) => {
+  const spansSites = spannedSites(deps.membership.members().members).length > 0;
+  const lags = ofMembers(reports, ({ auditShipping }) => {
+    if (auditShipping === undefined) return olderRelease;
+    if (auditShipping.length === 0 && spansSites) return unshipped;
+    // A loss cannot be repaired, so it must not hide behind the lag that caused it.
+    return [...auditShipping.map(shippingLoss), ...auditShipping.map(shippingLag)].find(Boolean);
+  });
+  const isShipping = [...reports.values()].some((report) => report?.auditShipping?.length);
+  const allIsWell = `No audit collector or archive is ${isShipping ? "behind" : "configured"}.`;
+  return { "audit-shipping": [lags, allIsWell] };
+};
 
 const unshipped = warningOf(
   "The node ships its audit log nowhere, so its records would be lost with its site.",
@@ -29,15 +36,19 @@ function shippingLag(status: ShippingStatus): Problem | undefined {
   if (!status.isFailing && status.lagSeconds < maxShippingLagSeconds) return undefined;
   return warningOf(
     `The audit ${status.destination} ${status.isFailing ? "fails" : "is slow"}, and is ${status.lagRecords} records behind.`,
-    "Repair it before audit.keptMiB deletes them. The node's log has the cause.",
+    "Repair it before they fill the disk or exceed audit.keptMiB. The node's log has the cause.",
   );
 }
 
 function shippingLoss(status: ShippingStatus): Problem | undefined {
   if (!status.hasDroppedRecently) return undefined;
+  const missed = `The audit ${status.destination} has missed ${status.dropped} records`;
+  if (status.isFailing) {
+    return warningOf(`${missed}, and still fails.`, "Repair it. The node's log has the cause.");
+  }
   return warningOf(
-    `The audit ${status.destination} has missed ${status.dropped} records.`,
-    "The node's log names them. Raise audit.keptMiB if they were deleted, or the collector's limits if it rejected them.",
+    `${missed}.`,
+    "The node's log names them. If they were deleted, enlarge the disk or raise audit.keptMiB. If the collector rejected them, raise its limits.",
   );
 }
 

@@ -1,15 +1,26 @@
 // Leased secrets that fail: the health check, and the events that webhooks announce.
 import type { Checks } from "../../core/services/extensions.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import { type Problem, warningOf, errorOf, withoutPeriod } from "../../contract/health/finding.ts";
+import {
+  type Problem,
+  notChecked,
+  warningOf,
+  errorOf,
+  withoutPeriod,
+} from "../../contract/health/finding.ts";
 import { allOf } from "../../core/services/all-records.ts";
 import { leaseTables } from "./tables.ts";
 import { type Scan, type Condition, isoTime } from "../../core/services/conditions.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { isOnHold } from "../../core/storage/recovery-hold.ts";
 
 export const leaseChecks: Checks<"leases"> = async ({ deps }) => ({
-  leases: [await failingLeases(deps), "No leased secret is failing."],
+  leases: [[...(await failingLeases(deps)), heldLeases(deps)], "No leased secret is failing."],
 });
+
+function heldLeases({ group }: ServiceDeps): Problem | undefined {
+  return isOnHold(group.view) ? notChecked("a region on hold revokes no logins") : undefined;
+}
 
 async function failingLeases({ group }: ServiceDeps): Promise<Problem[]> {
   const all = await allOf(group.view, leaseTables.leaseStatus);

@@ -18,8 +18,10 @@ import type { Clock } from "../../base/clock.ts";
 import { isOnHold } from "../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { webhookTables } from "./tables.ts";
-import type { FindConditions, Scan, Condition } from "../../core/services/conditions.ts";
+import type { Scan, Condition } from "../../core/services/conditions.ts";
 import { webhookNames } from "../../core/services/cluster/webhook-names.ts";
+import { listExpiries, type ExpiryScan } from "../../core/services/expiries.ts";
+import { announceExpiry } from "./expiries.ts";
 
 export interface DeliveryDeps extends Pick<SenderDeps, "services" | "log" | "wire">, JobDeps {
   readonly clock: Clock;
@@ -27,6 +29,7 @@ export interface DeliveryDeps extends Pick<SenderDeps, "services" | "log" | "wir
   readonly clusterId: string;
   readonly consoleUrl?: string | undefined;
   readonly dispatcher: Pick<Dispatcher, "call">;
+  readonly memberReports: () => Promise<ExpiryScan["reports"]>;
   readonly expiringCertificates: () => ExpiringCertificates;
 }
 
@@ -159,7 +162,7 @@ export class WebhookDelivery {
       examined: 0,
     };
     this.#nextScanMs = Infinity;
-    const offered = findConditions(services.extensions.conditions, scan).then((conditions) => {
+    const offered = findConditions(this.#deps, scan).then((conditions) => {
       for (const { sender } of this.#running.values()) sender.offer(conditions);
     });
     this.#scan = this.#guarded(offered).then(() => {
@@ -228,12 +231,15 @@ export class WebhookDelivery {
 }
 
 async function findConditions(
-  sources: readonly FindConditions[],
+  { services: { extensions }, memberReports }: DeliveryDeps,
   scan: Scan,
 ): Promise<readonly Condition[]> {
   const found: Condition[] = [];
-  for (const find of sources) found.push(...(await find(scan)));
-  return found;
+  for (const find of extensions.conditions) found.push(...(await find(scan)));
+  const expiryScan = { ...scan, reports: await memberReports(), examined: 0 };
+  const expiries = await listExpiries(extensions.expiries, expiryScan);
+  scan.examined += expiryScan.examined;
+  return [...found, ...expiries.map((entry) => announceExpiry(entry, scan.now))];
 }
 
 function hasProgressed({ sender: { progress: now }, progress: then }: Running): boolean {

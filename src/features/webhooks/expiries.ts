@@ -1,97 +1,55 @@
-// The conditions of the core: certificates and secrets that are about to expire.
-import { expiryTag } from "../../contract/sensitive.ts";
+// Announces the entries of the list of expiries, each once at each stage.
 import { members } from "../../core/raft/configuration.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { webhookTables } from "./tables.ts";
-import {
-  isoTime,
-  type WebhookEvent,
-  type Scan,
-  type Condition,
-  maxConditions,
-  ownSecrets,
-} from "../../core/services/conditions.ts";
+import { isoTime, type Condition } from "../../core/services/conditions.ts";
+import { describeExpiry, type Expiry, type ExpiryScan } from "../../core/services/expiries.ts";
+import { quotedCommand } from "../../contract/commands/remedy.ts";
 
-/** An expiry is announced when it is this many days away; 0 is the expiry itself. */
-const noticeDays = [0, 1, 7, 30];
+/** A stage begins this many days before the expiry. Only a CA is on the list for the last two. */
+const stageDays = [0, 1, 7, 30, 90, 365];
 
-export async function expiries(scan: Scan): Promise<readonly Condition[]> {
-  return [...expiringCertificates(scan), ...(await expiringSecrets(scan))];
-}
-
-function expiringCertificates({ view, now }: Scan): readonly Condition[] {
-  return [...members(view.configuration())].flatMap((nodeId) =>
-    (["server", "peer"] as const).flatMap((certificate) => {
-      const until = readRecord(view, webhookTables.expiringCertificates, nodeId)?.[certificate];
-      const expiry = until === undefined ? undefined : expiryOf(until, now);
-      if (expiry === undefined) return [];
-      return {
-        type: "certificate.expiring",
-        key: `${nodeId} ${certificate} ${expiry.stage}`,
-        at: now,
-        summary: `The ${certificate} certificate of node ${nodeId} ${expiry.phrase}.`,
-        detail: { nodeId, certificate, ...expiry.detail },
-      } as const;
-    }),
-  );
-}
-
-/** Over the limit, the secrets whose expiry is nearest to now are kept. */
-async function expiringSecrets(scan: Scan): Promise<readonly Condition[]> {
-  const found: (readonly [distanceMs: number, Condition])[] = [];
-  const trim = (): void => {
-    found.sort(([one], [other]) => one - other).splice(maxConditions);
+export function announceExpiry(entry: Expiry, now: number): Condition {
+  const { event, expiresAt, renewal, secret, isVisibleTo } = entry;
+  const common = {
+    type: event.type,
+    at: now,
+    summary: describeExpiry(entry, now),
+    ...(secret && { secret }),
+    ...(isVisibleTo && { isVisibleTo }),
   };
-  for await (const [{ name, arn, tags = [] }] of ownSecrets(scan, "tag-key", expiryTag)) {
-    const tag = tags.find(({ key }) => key === expiryTag);
-    if (tag === undefined) continue;
-    const until = parseExpiry(tag.value);
-    const expiry = until === undefined ? unreadableExpiry : expiryOf(until, scan.now);
-    if (expiry === undefined) continue;
-    found.push([
-      Math.abs((until ?? 0) - scan.now),
-      {
-        type: "secret.expiring",
-        key: `${arn} ${expiry.stage}`,
-        at: scan.now,
-        summary: `Secret ${name} ${expiry.phrase}.`,
-        detail: { name, ...expiry.detail },
-        secret: { name, arn, tags },
-      },
-    ]);
-    if (found.length >= 2 * maxConditions) trim();
+  if (typeof expiresAt === "string") {
+    const detail = { ...event.detail, expiresAt: null, expired: false, renewal };
+    return { ...common, key: `${event.key} unreadable`, detail };
   }
-  trim();
-  return found.map(([, condition]) => condition);
+  const days = stageDays.find((each) => expiresAt - now <= each * dayMs);
+  const detail = { ...event.detail, expiresAt: isoTime(expiresAt), expired: days === 0, renewal };
+  return { ...common, key: `${event.key} ${expiresAt} ${String(days)}`, detail };
 }
 
-/** Accepts a date, which means its start in UTC, or a time with an offset. */
-function parseExpiry(text: string): number | undefined {
-  const form = /^(\d{4}-\d\d-\d\d)(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/;
-  const date = form.exec(text)?.[1];
-  const ms = Date.parse(text);
-  if (date === undefined || Number.isNaN(ms)) return undefined;
-  // Date.parse reads 30 February as a day in March.
-  return isoTime(Date.parse(date)).startsWith(date) ? ms : undefined;
-}
-
-interface Expiry {
-  readonly stage: string;
-  readonly phrase: string;
-  readonly detail: WebhookEvent["detail"];
-}
-
-const unreadableExpiry: Expiry = {
-  stage: "unreadable",
-  phrase: `has a ${expiryTag} tag that is not a date. Write it as 2030-12-31 or 2030-12-31T12:00:00Z`,
-  detail: { expiresAt: null, expired: false },
-};
-
-function expiryOf(until: number, now: number): Expiry | undefined {
-  const days = noticeDays.find((each) => until - now <= each * dayMs);
-  if (days === undefined) return undefined;
-  const [expiresAt, expired] = [isoTime(until), days === 0];
-  const phrase = `${expired ? "expired" : "expires"} at ${expiresAt}`;
-  return { stage: `${until} ${days}`, phrase, detail: { expiresAt, expired } };
+/**
+ * A member cannot report its certificates once its peer certificate has expired, or while it runs
+ * 0.7.0. For such a member, this lists the expiries that it has stored while it could.
+ */
+export function findStoredExpiries({ view, reports }: ExpiryScan): readonly Expiry[] {
+  const found: Expiry[] = [];
+  for (const nodeId of members(view.configuration())) {
+    if (reports.get(nodeId)?.certificates !== undefined) continue;
+    const stored = readRecord(view, webhookTables.expiringCertificates, nodeId);
+    for (const certificate of ["server", "peer"] as const) {
+      const expiresAt = stored?.[certificate];
+      if (expiresAt === undefined) continue;
+      const key = `${nodeId} ${certificate}`;
+      found.push({
+        kind: "certificate",
+        subject: `The ${certificate} certificate of node ${nodeId}`,
+        expiresAt,
+        renewal: `On its machine, run ${quotedCommand("doctor", { dataDir: "DIR" })}, which says how to renew it.`,
+        member: nodeId,
+        event: { type: "certificate.expiring", key, detail: { nodeId, certificate } },
+      });
+    }
+  }
+  return found;
 }

@@ -7,9 +7,10 @@ import { rotation } from "../rotation/feature.ts";
 import { replication } from "../replication/feature.ts";
 import { webhookRequirements } from "./requirements.ts";
 import { webhookTables } from "./tables.ts";
-import { expiries } from "./expiries.ts";
+import { findStoredExpiries } from "./expiries.ts";
 import { WebhookDelivery, webhookMetrics } from "./delivery.ts";
 import { webhookHandlers, webhookChecks } from "./handlers.ts";
+import { jobCall } from "../../core/services/background-job.ts";
 
 interface Node extends NodeParts {
   readonly certificates: { expiring(): ExpiringCertificates };
@@ -21,7 +22,7 @@ export const webhooks = defineFeature({
   needs: [environments, grants, rotation, replication],
   requirements: webhookRequirements,
   tables: webhookTables,
-  conditions: expiries,
+  expiries: [findStoredExpiries],
   start(node: Node) {
     const {
       configuration: { nodeId, clusterId },
@@ -33,6 +34,7 @@ export const webhooks = defineFeature({
       clusterId,
       consoleUrl: consoleSettings.enabled ? consoleSettings.url : undefined,
       wire: node.providedBy(replication).wire,
+      memberReports: () => node.health.reports(jobCall(node)),
       expiringCertificates: () => node.certificates.expiring(),
     });
     return {

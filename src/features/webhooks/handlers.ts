@@ -26,7 +26,12 @@ import { eventTypes } from "../../contract/webhook-events.ts";
 import type { WebhookEvent } from "../../core/services/conditions.ts";
 import { webhookArn } from "./requirements.ts";
 import type { Checks } from "../../core/services/extensions.ts";
-import { type Problem, warningOf, withoutPeriod } from "../../contract/health/finding.ts";
+import {
+  notChecked,
+  type Problem,
+  warningOf,
+  withoutPeriod,
+} from "../../contract/health/finding.ts";
 import { namesId } from "../../core/services/cluster/webhook-names.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
@@ -118,7 +123,7 @@ const describeWebhook: Handler<"DescribeWebhook"> = async (call, { name }) => {
   while (examined < maxExamined) {
     const { page } = await pageAfter(deps.group.view, cursor);
     if (page.events.length === 0) break;
-    await subscription.beginPage(page);
+    await subscription.findInheritors(page.events.map(({ event }) => event.name));
     const pending = changeEvents(page).filter(isPending);
     oldest ??= pending[0]?.at;
     backlog += pending.length;
@@ -219,8 +224,13 @@ function summaryOf(deps: ServiceDeps, webhook: Webhook): WebhookSummary {
 }
 
 export const webhookChecks: Checks<"webhooks"> = async ({ deps }) => ({
-  webhooks: [failingWebhooks(deps), "No webhook is failing."],
+  webhooks: [[...failingWebhooks(deps), heldWebhooks(deps)], "No webhook is failing."],
 });
+
+function heldWebhooks({ group: { view } }: ServiceDeps): Problem | undefined {
+  if (!isOnHold(view) || allWebhooks(view).length === 0) return undefined;
+  return notChecked("a region on hold sends no events");
+}
 
 function failingWebhooks(deps: ServiceDeps): Problem[] {
   return allWebhooks(deps.group.view)

@@ -1,6 +1,6 @@
 // The stored webhooks, and which events each one may receive.
 import type { Webhook } from "../../generated/record-types.ts";
-import type { EventPage, StateView } from "../../core/machine/state-view.ts";
+import type { StateView } from "../../core/machine/state-view.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
@@ -28,7 +28,7 @@ type Subject = Pick<WebhookEvent, "type" | "secret" | "folder" | "isVisibleTo">;
 export class Subscription {
   readonly #webhook: Webhook;
   readonly #creator;
-  /** For each secret of the page outside the prefixes, the environments inside that it reaches. */
+  /** For each secret outside the prefixes, the environments inside them that it reaches. */
   readonly #reached = new Map<string, readonly string[]>();
 
   constructor(services: ServiceDeps, webhook: Webhook) {
@@ -43,11 +43,11 @@ export class Subscription {
     return `Its creator, ${this.#creator.caller.principal.arn}, is disabled, deleted or no longer allowed holdfast:CreateWebhook. Restore the permission, or create the webhook again.`;
   }
 
-  /** Call it before matching the page's changes. Throws `index_rebuilding`. */
-  async beginPage({ events }: EventPage): Promise<void> {
+  /** Call it before matching events about these secrets. Throws `index_rebuilding`. */
+  async findInheritors(names: readonly string[]): Promise<void> {
     this.#reached.clear();
     if (this.#webhook.inherited !== true) return;
-    for (const name of new Set(events.map(({ event }) => event.name))) {
+    for (const name of new Set(names)) {
       if (this.#covers(name)) continue;
       const folders = (await reachedBy(this.#creator, [name])).filter((each) => this.#covers(each));
       if (folders.length > 0) this.#reached.set(name, folders);
@@ -66,7 +66,7 @@ export class Subscription {
     if (secretPrefixes.length === 0) return true;
     if (folder !== undefined) return secretPrefixes.some((prefix) => overlaps(prefix, folder));
     if (secret === undefined || this.#covers(secret.name)) return true;
-    return changeTypes.includes(type) && this.#reached.has(secret.name);
+    return this.#reached.has(secret.name);
   }
 
   /** Whether the webhook may receive any kind of change event for the secret. */

@@ -109,12 +109,7 @@ export class Sender {
   async #sendChanges(): Promise<boolean> {
     const { services, log } = this.#deps;
     const { page, hasGap } = await pageAfter(services.group.view, this.progress.cursor);
-    try {
-      await this.#subscription.beginPage(page);
-    } catch (error) {
-      if (error instanceof RefusedError && error.refusal.code === "index_rebuilding") return false;
-      throw error;
-    }
+    if (!(await this.#findInheritors(page.events.map(({ event }) => event.name)))) return false;
     if (hasGap) {
       const cursor = (page.events[0]?.index ?? page.through + 1) - 1;
       this.#update({ cursor, gaps: this.progress.gaps + 1 });
@@ -124,6 +119,17 @@ export class Sender {
     await this.#sendPage(page);
     this.#update({ cursor: page.through });
     return page.events.length >= pageEvents;
+  }
+
+  /** False while the index is being rebuilt. */
+  async #findInheritors(names: readonly string[]): Promise<boolean> {
+    try {
+      await this.#subscription.findInheritors(names);
+      return true;
+    } catch (error) {
+      if (error instanceof RefusedError && error.refusal.code === "index_rebuilding") return false;
+      throw error;
+    }
   }
 
   async #sendPage(page: EventPage): Promise<void> {
@@ -220,8 +226,10 @@ export class Sender {
     const conditions = this.#conditions;
     if (conditions === undefined) return;
     this.#conditions = undefined;
+    const wanted = conditions.filter(({ type }) => this.#subscription.matches({ type }));
+    if (!(await this.#findInheritors(wanted.flatMap(({ secret }) => secret?.name ?? [])))) return;
     const standing = new Map<string, Condition>();
-    for (const [at, each] of conditions.entries()) {
+    for (const [at, each] of wanted.entries()) {
       if (at % pageEvents === 0) await nextTurn();
       if (!this.#isWanted(each)) continue;
       standing.set(digestOf(`${each.type} ${each.episode ?? each.key}`).slice(0, 16), each);

@@ -14,6 +14,7 @@ import { type Problem, warningOf } from "../../contract/health/finding.ts";
 import { readAuthority } from "../../core/services/cluster/region-authority.ts";
 import { caPhase, nextCaStep } from "../../contract/ca-phases.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { findExpiringCertificates } from "./expiring-certificates.ts";
 
 const requirements: RequirementTable<"RotateCa" | "DescribeCa"> = {
   RotateCa: onRegion,
@@ -28,6 +29,7 @@ export const certificateAuthority = defineFeature({
   name: "certificate-authority",
   needs: [replication],
   requirements,
+  expiries: [findExpiringCertificates],
   start(node: AssembledNode) {
     const { configuration, services, keys } = node;
     const { wire, routes } = node.providedBy(replication);

@@ -19,6 +19,8 @@ import {
 import { nodeUri, type PeerCertificates } from "../../core/consensus/peers/peer-identity.ts";
 import type { Configuration } from "../config/config.ts";
 import type { ServerIdentity } from "../../core/transport/tls-connections.ts";
+import type { ChainCertificate } from "../../contract/health/finding.ts";
+import { listChain } from "./certificate-chain.ts";
 
 /** What the certificate is for: `server` for callers, `peer` for nodes and other regions. */
 export type CertificateUse = "server" | "peer";
@@ -146,6 +148,8 @@ export interface NodeCertificates {
   /** For the other nodes of the region, and for other regions. */
   readonly peer: PeerCertificates;
   states(): readonly CertificateState[];
+  /** Every certificate that the two depend on, including their CAs. */
+  chains(): readonly ChainCertificate[];
   /** When each expires, if that is soon. */
   expiring(): Readonly<Record<CertificateUse, EpochMs | undefined>>;
   /** Reloads the files immediately. */
@@ -172,12 +176,20 @@ export function nodeCertificates(
   const check = (): void => {
     for (const each of all) each.look();
   };
+  // Every status needs the chains, and parsing them is slow.
+  let chains: readonly ChainCertificate[] = [];
+  const parseChains = (): void => {
+    chains = [...listChain("server", server.current, tls), ...listChain("peer", peer.current, tls)];
+  };
+  parseChains();
+  for (const each of all) each.onReplaced(parseChains);
   const timer = setInterval(check, lookMs);
   check();
   return {
     server: asInUse(server, tls.server.oldest),
     peer: asInUse(peer),
     states: () => all.map(({ state }) => state),
+    chains: () => chains,
     expiring: () => ({ server: server.nearExpiry, peer: peer.nearExpiry }),
     look: check,
     close: () => {
@@ -219,6 +231,6 @@ function asInUse(
   };
 }
 
-export function earliestExpiry(certificates: Pick<NodeCertificates, "states">): number {
-  return Math.min(...certificates.states().map(({ expiresAt }) => expiresAt));
+export function earliestExpiry(certificates: Pick<NodeCertificates, "chains">): number {
+  return Math.min(...certificates.chains().map(({ until }) => until));
 }

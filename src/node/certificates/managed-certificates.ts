@@ -27,6 +27,7 @@ import type { CertificateUse, NodeCertificates } from "./live-certificates.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Log } from "../../core/observability/log.ts";
 import { BackgroundJob, maxIntervalMs, type JobDeps } from "../../core/services/background-job.ts";
+import { dayMs } from "../../core/secrets/limits.ts";
 
 const defaultLifetimeSeconds = 90 * 86_400;
 /** While the region has no CA yet. */
@@ -84,7 +85,11 @@ export class ManagedCertificates {
       {
         name: "certificates",
         conditions: { services: deps.services, runsOn: "every node" },
-        watches: () => `${group.view.record(authorityPlace)?.revision ?? 0} ${keys.status().kind}`,
+        // The date is watched for a machine that was suspended, or whose clock was corrected.
+        watches: () => {
+          const day = Math.floor(deps.clock.now() / dayMs);
+          return `${group.view.record(authorityPlace)?.revision ?? 0} ${keys.status().kind} ${day}`;
+        },
         round: async () => {
           if (keys.keyring() === undefined) {
             this.#followWhileSealed();

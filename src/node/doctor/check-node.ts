@@ -1,13 +1,15 @@
 // What can be checked of one node from its configuration and its machine. Nothing is written, and
 // the node's database is not opened, so the node may be running.
-import { accessSync, constants, existsSync, statSync } from "node:fs";
-import { dirname } from "node:path";
+import { accessSync, constants, readdirSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
 import type { X509Certificate } from "node:crypto";
 import { ConfigurationError } from "../../base/configuration-error.ts";
 import {
   errorOf,
   findingsOf,
+  notCheckedYet,
   warningOf,
+  type ChainCertificate,
   type Finding,
   type NodeDiagnosis,
   type Problem,
@@ -27,16 +29,17 @@ import { nodeDirectory } from "../config/node-directory.ts";
 import { isListening, requireFreePorts } from "../launch/preflight.ts";
 import { checkKeyFiles } from "../open-keyring-service.ts";
 import { nodeUri } from "../../core/consensus/peers/peer-identity.ts";
-import { certificatesIn, coversName } from "../../core/crypto/certificate-text.ts";
+import { coversName } from "../../core/crypto/certificate-text.ts";
 import {
   pemProblem,
   ownCertificate,
   peerCertificateProblem,
-  validityOf,
-  expiresSoon,
 } from "../certificates/certificate-check.ts";
 import { readTexts, type CertificateUse } from "../certificates/live-certificates.ts";
 import { parseAddress } from "../../base/host-and-port.ts";
+import { describeRenewal, listChain, needsWarning } from "../certificates/certificate-chain.ts";
+import { auditDirectory } from "../audit-retention.ts";
+import { filesOfNode } from "../../core/audit/trail-files.ts";
 
 const mebibyte = 1_048_576;
 /** Free space below this multiple of the node's own threshold is worth a warning. */
@@ -65,8 +68,8 @@ export async function checkNode(
   return { findings: Object.values(findings).flat(), node: { clusterId, isRunning } };
 }
 
-function auditDirectoryOf({ audit, dataDir }: Configuration): string[] {
-  return audit.enabled ? [audit.directory ?? `${dataDir}-audit`] : [];
+function auditDirectoryOf(configuration: Configuration): string[] {
+  return configuration.audit.enabled ? [auditDirectory(configuration)] : [];
 }
 
 function checkFileModes(file: string, configuration: Configuration): Finding[] {
@@ -99,7 +102,14 @@ function startupProblem(load: () => unknown): Problem | undefined {
 }
 
 function openToOthers(path: string, forbidden: number): Problem | undefined {
-  const mode = existsSync(path) ? statSync(path).mode & 0o777 : 0;
+  let mode: number;
+  try {
+    mode = statSync(path).mode & 0o777;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === "ENOENT" || code === "ENOTDIR") return undefined;
+    return notCheckedYet(`${path} cannot be examined (${String(code)})`);
+  }
   if ((mode & forbidden) === 0) return undefined;
   return warningOf(
     `${path} has mode ${mode.toString(8)}, which gives every user of this machine access.`,
@@ -143,10 +153,10 @@ async function checkDisks(configuration: Configuration): Promise<Finding[]> {
 
 async function diskProblem(
   directory: string,
-  { disk }: Configuration,
+  configuration: Configuration,
 ): Promise<Problem | undefined> {
   let existing = directory;
-  while (!existsSync(existing)) existing = dirname(existing);
+  while (isAbsent(existing)) existing = dirname(existing);
   try {
     // The trailing slash makes the check fail if the path is a file.
     accessSync(`${existing}/`, constants.W_OK | constants.X_OK);
@@ -157,13 +167,38 @@ async function diskProblem(
     );
   }
   const { freeBytes, totalBytes } = await diskSizeAt(existing);
-  const wanted = { reserveBytes: 0, lowBytes: disk.lowSpaceMiB * mebibyte };
+  const wanted = { reserveBytes: 0, lowBytes: configuration.disk.lowSpaceMiB * mebibyte };
   const { lowBytes } = spaceLimitsFor(totalBytes, wanted);
-  if (freeBytes >= spaceMargin * lowBytes) return undefined;
+  // The audit log grows into free space, and gives it back when the data needs it.
+  const usableBytes = freeBytes + auditBytesOnDisk(existing, configuration);
+  if (freeBytes >= lowBytes && usableBytes >= spaceMargin * lowBytes) return undefined;
   return (freeBytes < lowBytes ? errorOf : warningOf)(
     `The disk of ${directory} has only ${Math.floor(freeBytes / mebibyte)} MiB free.`,
     `Free or add space. Below ${Math.ceil(lowBytes / mebibyte)} MiB on its data disk, a node accepts no new data.`,
   );
+}
+
+/** False also for a path that cannot be examined, because its parent may be on another disk. */
+function isAbsent(path: string): boolean {
+  try {
+    statSync(path);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "ENOENT";
+  }
+}
+
+/** The size of the node's audit log, if that is on the same disk as `path` and can be read. */
+function auditBytesOnDisk(path: string, configuration: Configuration): number {
+  const directory = auditDirectory(configuration);
+  try {
+    if (statSync(directory).dev !== statSync(path).dev) return 0;
+    const files = filesOfNode(configuration.nodeId, readdirSync(directory));
+    return files.reduce((sum, name) => sum + statSync(join(directory, name)).size, 0);
+  } catch (error) {
+    if (error instanceof Error && "syscall" in error) return 0;
+    throw error;
+  }
 }
 
 async function checkPorts({ listen }: Configuration): Promise<Finding[]> {
@@ -215,36 +250,30 @@ function problemsOf(
   if (typeof texts === "string") return [unusable(texts)];
   const problem = pemProblem(texts);
   if (problem !== undefined) return [unusable(problem)];
-  const own = ownCertificate(texts);
-  const validity = validityProblem(own, now, { name, remedy });
-  if (use === "server") return [validity, namesProblem(configuration, own)];
+  const validities = listChain(use, texts, configuration.tls).map((certificate) =>
+    validityProblem(certificate, now),
+  );
+  if (use === "server") return [...validities, namesProblem(configuration, ownCertificate(texts))];
   const identity = peerCertificateProblem(texts, nodeUri(configuration, configuration.nodeId));
-  const issuer = certificatesIn(texts.ca ?? "").findLast((ca) => own.checkIssued(ca));
-  return [
-    validity,
-    identity === undefined ? undefined : unusable(identity),
-    issuer &&
-      validityProblem(issuer, now, {
-        name: `The CA in ${configuration.tls.peer.ca}`,
-        remedy: "Add a new CA to every node's bundle, then reissue the peer certificates.",
-      }),
-  ];
+  return [...validities, identity === undefined ? undefined : unusable(identity)];
 }
 
-function validityProblem(
-  certificate: X509Certificate,
-  now: EpochMs,
-  { name, remedy }: { readonly name: string; readonly remedy: string },
-): Problem | undefined {
-  const validity = validityOf(certificate);
-  const [from, until] = [validity.from, validity.until].map((ms) => new Date(ms).toISOString());
-  if (validity.until <= now) return errorOf(`${name} expired on ${String(until)}.`, remedy);
-  if (validity.from > now) {
-    return errorOf(`${name} is not valid before ${String(from)}.`, "Check this machine's clock.");
+function validityProblem(certificate: ChainCertificate, now: EpochMs): Problem | undefined {
+  const { use, role, file, from, until } = certificate;
+  const names = {
+    own: `The ${use} certificate ${file}`,
+    intermediate: `An intermediate CA in ${file}`,
+    ca: `The CA in ${file}`,
+  };
+  const name = names[role];
+  const end = new Date(until).toISOString();
+  if (until <= now) return errorOf(`${name} expired on ${end}.`, describeRenewal(certificate));
+  if (from > now) {
+    const start = new Date(from).toISOString();
+    return errorOf(`${name} is not valid before ${start}.`, "Check this machine's clock.");
   }
-  return expiresSoon(validity, now)
-    ? warningOf(`${name} expires on ${String(until)}.`, remedy)
-    : undefined;
+  if (!needsWarning(certificate, now)) return undefined;
+  return warningOf(`${name} expires on ${end}.`, describeRenewal(certificate));
 }
 
 /** A warning only: a proxy that terminates TLS may verify another name. */

@@ -15,6 +15,7 @@ import type { Drill } from "./drill.ts";
 import { createWithKey, signingKey, standbyDrills } from "./standby-drills.ts";
 import type { SimulatedSite } from "./simulated-site.ts";
 import { shippingDrills } from "./shipping-drills.ts";
+import { expiryDrill } from "./expiry-drill.ts";
 
 type Step = (site: SimulatedSite) => unknown;
 
@@ -39,7 +40,7 @@ function backup(change: BackupStatus): Step {
 }
 
 /** Europe responds as another release would. */
-function release(response: LinkResponse<"readiness">): Step {
+export function release(response: LinkResponse<"readiness">): Step {
   return ({ regions: { fleet } }) => {
     fleet.network = async ({ call, body }, deliver) => {
       const bytes = await deliver(body);
@@ -172,6 +173,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     prints: /^error: us-east-1-n1: .* Free space in its audit directory/,
     remedy: ({ america }) => (america.machine.report = {}),
   },
+  expiryDrill,
   ...shippingDrills,
   {
     check: "leader/deadlines",

@@ -30,6 +30,7 @@ export class SimulatedSite implements Site {
     const site = new SimulatedSite(await ProtectedFleet.open());
     for (const { machine } of [site.america, site.europe]) {
       machine.others = [{ nodeId: "second" }, { nodeId: "third" }];
+      machine.reporting = ["second", "third"];
       machine.backup = { intervalSeconds: 3_600, ageSeconds: 60, destination: "/backups" };
     }
     return site;
@@ -46,6 +47,14 @@ export class SimulatedSite implements Site {
   async keyOf(secretId: string): Promise<string> {
     const { kmsKeyId = "" } = await this.america.call("DescribeSecret", { secretId });
     return kmsKeyId.replace(/.*\//, "");
+  }
+
+  /** As a node reports that a credential was presented to it. */
+  async noteUse(credential: string, daysAgo = 0): Promise<void> {
+    const { parts, service } = this.america;
+    const day = Math.floor(parts.clock.now() / 86_400_000) - daysAgo;
+    const { principal } = service.caller({ deadlineMs: Infinity });
+    await this.america.call("NoteCredentialUses", { day, credentials: [credential] }, principal);
   }
 
   /** What the leader does in the background. */
@@ -81,7 +90,10 @@ export class SimulatedSite implements Site {
     }
     // In place of the background assessment.
     await america.call("CheckReadiness", { to });
-    const { findings = [] } = await america.call("CheckHealth", {});
+    const health = await america.call("CheckHealth", {});
+    // These links run no rounds of their own, so some of their evidence is missing.
+    const findings =
+      health.findings?.filter(({ message }) => !message?.startsWith("Not checked")) ?? [];
     const samples = await america.health.samples(america.parts);
     assert.equal(
       samples.reduce(

@@ -51,7 +51,7 @@ import { incidentHandlers } from "../../../src/features/incidents/feature.ts";
 import { healthSource } from "../../../src/features/replication/protection/health-source.ts";
 import { extend } from "../../../src/core/feature/feature.ts";
 import { runningLeases } from "../../../src/features/leases/feature.ts";
-import { coreChecks } from "../../../src/core/health/leader-checks.ts";
+import { createCoreChecks } from "../../../src/core/health/leader-checks.ts";
 import { caChecks } from "../../../src/node/certificates/feature.ts";
 import { shippingChecks } from "../../../src/features/audit-shipping/health.ts";
 import { rotationChecks } from "../../../src/features/rotation/health.ts";
@@ -62,6 +62,7 @@ import { replicationChecks } from "../../../src/features/replication/monitoring/
 import { RemotePrimaries } from "../../../src/features/replication/primary-states.ts";
 import type { RotationScheduler } from "../../../src/features/rotation/rotation-scheduler.ts";
 import type { FleetInProcess } from "./fleet-in-process.ts";
+import { until } from "../../support/waiting.ts";
 
 const account = "000000000000";
 
@@ -76,6 +77,16 @@ class QuietLinks extends RegionLinks {
   override poll(): void {
     return undefined;
   }
+
+  /** Runs the leader's own round for each link, and waits until the one to `region` has ended. */
+  async runRound(region: string): Promise<void> {
+    const before = this.stateOf(region);
+    super.poll();
+    await until("the round ends", () => {
+      const { remote, trouble } = this.stateOf(region);
+      return remote !== before.remote || trouble !== before.trouble;
+    });
+  }
 }
 
 export class RegionInProcess {
@@ -84,7 +95,7 @@ export class RegionInProcess {
   readonly group: SoloRaftGroup;
   readonly parts: ServedParts;
   readonly service: RegionServiceDeps;
-  readonly links: RegionLinks;
+  readonly links: QuietLinks;
   readonly fetchLatest: ReturnType<typeof latestFetcher>;
   readonly time: RegionTime;
   readonly protection: RegionProtection;
@@ -177,7 +188,7 @@ export class RegionInProcess {
     const requireLogin: RotationScheduler["logins"]["requireLogin"] = async (...asked) =>
       this.logins?.requireLogin(...asked);
     parts.extensions.checks.push(
-      coreChecks,
+      createCoreChecks(),
       caChecks,
       shippingChecks,
       rotationChecks(this),

@@ -5,9 +5,13 @@ import type { BackupStatus, ClusterMember } from "../../../src/generated/public-
 import type { HealthDeps } from "../../../src/core/health/region-health.ts";
 import type { ServiceDeps } from "../../../src/core/services/deps.ts";
 import { holdOf } from "../../../src/core/services/cluster/resume-cluster.ts";
+import { responseOf } from "../../../src/core/services/reports/member-queries.ts";
 
 const usual: NodeReport = {
   isAuditWritable: true,
+  auditShipping: [],
+  testsKeyProgram: true,
+  certificates: [],
   hostNames: [],
   certifiedNames: [],
   outboundHosts: ["*"],
@@ -19,25 +23,41 @@ const usual: NodeReport = {
 export class RegionMachine {
   /** Of the one node that runs. */
   member: ClusterMember = {};
-  /** Further members, which give no report. */
+  hasLeader = true;
+  /** Those of `others` that respond to the leader's query for their report. */
+  reporting: readonly string[] = [];
   others: readonly ClusterMember[] = [];
   backup: BackupStatus = {};
   storedTimeAheadMs = 0;
   report: Partial<NodeReport> = {};
   readonly healthDeps: HealthDeps;
 
-  constructor({ identity: { region }, group, clock }: ServiceDeps) {
-    const nodeId = `${region}-n1`;
+  constructor(deps: ServiceDeps) {
+    const { identity, group, clock, sendToMember } = deps;
+    const nodeId = `${identity.region}-n1`;
+    Object.assign(deps, {
+      sendToMember: async (member, request) =>
+        this.reporting.includes(member) && request.operation === "NodeReport"
+          ? responseOf(await this.healthDeps.report("daily"))
+          : sendToMember(member, request),
+    } satisfies Pick<ServiceDeps, "sendToMember">);
     this.healthDeps = {
       report: () => Promise.resolve({ ...usual, ...this.report }),
       status: () => {
         const certificateExpiresAt = epochMs(clock.now() + 90 * 86_400_000);
-        const up = { standing: "voter", reachable: true, certificateExpiresAt };
+        const up = {
+          standing: "voter",
+          reachable: true,
+          certificateExpiresAt,
+          sealed: false,
+          lowSpace: false,
+          clockSkewMs: 0,
+        };
         const members = [{ nodeId, ...this.member }, ...this.others];
         const hold = holdOf(group.view);
         return {
           nodeId,
-          leader: nodeId,
+          ...(this.hasLeader && { leader: nodeId }),
           members: members.map((each) => ({ ...up, ...each })),
           backup: this.backup,
           storedTimeAheadMs: this.storedTimeAheadMs,

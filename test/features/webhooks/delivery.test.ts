@@ -57,6 +57,7 @@ function deliver(services: ServiceDeps = node.parts, wire = unlinked): WebhookDe
       nodeId: nodeId("n1"),
       clusterId: "cluster-1",
       dispatcher: handlersOn(services),
+      memberReports: async () => new Map(),
       expiringCertificates: () => certificates,
       onFatal: (error) => assert.fail(error as Error),
     },

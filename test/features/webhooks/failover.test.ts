@@ -51,6 +51,7 @@ async function deliverAll(region: RegionInProcess): Promise<readonly string[]> {
       nodeId: nodeId(`${region.name}-n1`),
       clusterId: region.service.clusterId,
       dispatcher: new Dispatcher(region.parts, webhookHandlers),
+      memberReports: async () => new Map(),
       expiringCertificates: () => ({}),
       onFatal: (error) => assert.fail(error as Error),
     },

@@ -1,34 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { later, systemClock } from "../../../src/base/clock.ts";
-import { nodeId } from "../../../src/base/ids.ts";
-import { Dispatcher } from "../../../src/core/services/dispatch/dispatcher.ts";
-import { WebhookDelivery } from "../../../src/features/webhooks/delivery.ts";
-import { webhookHandlers } from "../../../src/features/webhooks/handlers.ts";
 import { announceOn } from "../../core/services/announced-members.ts";
 import { assertRefused } from "../../core/services/service-node.ts";
 import { until } from "../../support/waiting.ts";
 import { WebhookReceiver } from "../../support/webhook-receiver.ts";
-import { define, denyOn, openShop, put, type Shop } from "../environments/shop.ts";
-
-function deliver({ parts }: Shop, errors: unknown[]): WebhookDelivery {
-  const note = (error: unknown) => void errors.push(error);
-  return new WebhookDelivery(
-    {
-      clock: systemClock,
-      later,
-      services: parts,
-      wire: { ask: () => assert.fail() },
-      log: { notice: note, warn: note, error: note },
-      nodeId: nodeId("n1"),
-      clusterId: "cluster-1",
-      dispatcher: new Dispatcher(parts, webhookHandlers),
-      expiringCertificates: () => ({}),
-      onFatal: note,
-    },
-    { tickMs: 12, scanMs: 12, retry: { firstMs: 4, mostMs: 20 } },
-  );
-}
+import { define, denyOn, openShop, put } from "../environments/shop.ts";
+import { deliver } from "./shop-delivery.ts";
 
 describe("a webhook on an environment", () => {
   for (const [inherited, hidden, expected] of [
@@ -60,6 +37,34 @@ describe("a webhook on an environment", () => {
 
       const sources = receiver.seen().filter((each) => !each.includes("last"));
       assert.deepEqual([sources, errors], [expected.map((name) => `secret.changed ${name}`), []]);
+    });
+  }
+
+  for (const [inherited, expected] of [
+    [true, ["secret.expiring shared/HOST"]],
+    [undefined, []],
+  ] as const) {
+    it(`announces the expiries [${expected.join()}] if inherited is ${inherited}`, async () => {
+      const shop = await openShop();
+      await using receiver = await WebhookReceiver.start();
+      await shop.store(define("preview/", { include: ["shared/"] }), put("preview/last"));
+      await shop.store(put("shared/HOST"), put("keys/UNUSED"));
+      for (const [secretId, value] of [
+        ["shared/HOST", "2025-12-30"],
+        ["keys/UNUSED", "2025-12-29"],
+        ["preview/last", "2001-01-01"],
+      ] as const) {
+        await shop.call("TagResource", { secretId, tags: [{ key: "holdfast:expires-at", value }] });
+      }
+      const filters = { secretPrefixes: ["preview/"], eventTypes: ["secret.expiring"], inherited };
+      await shop.call("CreateWebhook", { name: "hook", url: receiver.url, ...filters });
+
+      const delivery = deliver(shop, []);
+      await until("the last event arrives", () => receiver.seen().join().includes("last")).finally(
+        () => delivery.close(),
+      );
+
+      assert.deepEqual(receiver.seen().slice(0, -1), expected);
     });
   }
 

@@ -32,6 +32,7 @@ describe("a Slack webhook", () => {
           log: { notice: ignore, warn: ignore, error: ignore },
           nodeId: nodeId("n1"),
           clusterId: "cluster-1",
+          memberReports: async () => new Map(),
           expiringCertificates: () => ({}),
           onFatal: (error) => assert.fail(error as Error),
         },

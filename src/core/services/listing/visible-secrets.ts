@@ -14,6 +14,7 @@ import type { OperationCall } from "../operation-call.ts";
 import { isVisible } from "../regions/stand-in.ts";
 import { isMet, listing, type Permission } from "../requirements.ts";
 import { requestableFolder } from "../authorization/grant-holders.ts";
+import type { CallerInState } from "../requirements.ts";
 
 const describe = policyAction("DescribeSecret");
 /** Each prefix costs a lookup. Beyond this many, one scan of all names is cheaper. */
@@ -24,7 +25,7 @@ export function isLimited(call: OperationCall, all: Permission = listing): boole
   return !isMet(call, [all]);
 }
 
-export function mayDescribe(call: OperationCall, resource: Resource): boolean {
+export function mayDescribe(call: CallerInState, resource: Resource): boolean {
   return isMet(call, [{ action: describe, resource }]);
 }
 
@@ -127,7 +128,7 @@ export function listableBy({ deps, caller }: OperationCall): (secret: SecretReco
 }
 
 /** Whether a response may name an existing secret: the caller may list secrets, or describe it. */
-export function nameVisibleTo(call: OperationCall): (name: string) => boolean {
+export function nameVisibleTo(call: CallerInState): (name: string) => boolean {
   if (isMet(call, [listing])) return () => true;
   return (name) => {
     const secret = call.deps.group.view.secret(name, "once");

@@ -20,8 +20,9 @@ import { restartProblem } from "./restart-check.ts";
 import { isKeySourceError, type UnsealKeySource } from "./unseal-key-sources.ts";
 import type { KeyringHolder, KeyStatus } from "../deps.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import { KeyProgramTest, type Freshness, type KeyProgramTestDeps } from "./key-program-test.ts";
 
-export interface KeyringServiceDeps {
+export interface KeyringServiceDeps extends Pick<KeyProgramTestDeps, "onProgramFailure"> {
   readonly group: RaftGroup;
   readonly home: KeyringHome;
   /** Tried in order. If there are none, an operator must unseal the node manually. */
@@ -57,6 +58,7 @@ const byHand = {
 
 export class KeyringService implements KeyringHolder, Disposable {
   readonly #deps: KeyringServiceDeps;
+  readonly #programTest: KeyProgramTest;
   #keyring: Keyring | undefined;
   #status: KeyStatus = locked("the region has no keys yet");
   #working: Promise<void> | undefined;
@@ -68,6 +70,7 @@ export class KeyringService implements KeyringHolder, Disposable {
 
   constructor(deps: KeyringServiceDeps) {
     this.#deps = deps;
+    this.#programTest = new KeyProgramTest(deps);
   }
 
   keyring(): Keyring | undefined {
@@ -98,10 +101,15 @@ export class KeyringService implements KeyringHolder, Disposable {
   }
 
   /** Why this node's own sources would not unseal it after a restart, if they would not. */
-  async restartProblem(): Promise<Problem | undefined> {
+  async restartProblem(freshness: Freshness): Promise<Problem | undefined> {
     const { group, sources } = this.#deps;
     const record = group.view.keyring();
-    return record && restartProblem(record, this.homeOf(record), sources);
+    if (record === undefined) return undefined;
+    return restartProblem(
+      { record, home: this.homeOf(record), sources },
+      this.#programTest,
+      freshness,
+    );
   }
 
   /** Wipes the keys immediately. The node stays sealed until it is unsealed or restarted. */

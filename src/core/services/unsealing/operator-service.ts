@@ -55,7 +55,7 @@ export class OperatorService implements Disposable {
       }
       if (order.kind === "unlock") await this.#unlock(order.proof);
       if (order.kind === "confirm_seal") await this.#change.confirm(order.sealId);
-      const restartProblem = await this.#deps.keys.restartProblem();
+      const restartProblem = await this.#deps.keys.restartProblem("daily");
       return { kind: "seal", seal: this.#state(), ...(restartProblem && { restartProblem }) };
     } catch (error) {
       if (error instanceof OperatorRefusal) return { kind: "refused", sentence: error.message };

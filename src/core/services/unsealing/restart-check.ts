@@ -5,15 +5,22 @@ import { KeyringError, type KeyringHome } from "../../crypto/keyring-fields.ts";
 import { openRootKey } from "../../crypto/open-keyring.ts";
 import type { KeyringRecord } from "../../keys/keyring-record.ts";
 import { isKeySourceError, type UnsealKeySource } from "./unseal-key-sources.ts";
+import type { Freshness, KeyProgramTest } from "./key-program-test.ts";
 
 const staysSealed = "The node would stay sealed after a restart";
 
-/** Does not run a key program, because every metrics scrape calls this function. */
+export interface RestartSetting {
+  readonly record: KeyringRecord;
+  readonly home: KeyringHome;
+  readonly sources: readonly UnsealKeySource[];
+}
+
 export async function restartProblem(
-  record: KeyringRecord,
-  home: KeyringHome,
-  sources: readonly UnsealKeySource[],
+  setting: RestartSetting,
+  programTest: KeyProgramTest,
+  freshness: Freshness,
 ): Promise<Problem | undefined> {
+  const { record, sources } = setting;
   // Without a source, the operator has chosen to unseal it manually.
   if (sources.length === 0) return undefined;
   const kind = record.source?.kind ?? "key_file";
@@ -31,33 +38,32 @@ export async function restartProblem(
       `Add the ${needed} under "unseal" in its configuration, and restart it.`,
     );
   }
-  return kind === "command" ? undefined : keyFileProblem(record, home, fitting);
-}
-
-async function keyFileProblem(
-  record: KeyringRecord,
-  home: KeyringHome,
-  sources: readonly UnsealKeySource[],
-): Promise<Problem | undefined> {
-  for (const source of sources) if (await opens(source, record, home)) return undefined;
-  const file = sources[0]?.file ?? "its key file";
+  const attempt = (): Promise<string | undefined> => tryUnsealing({ ...setting, sources: fitting });
+  if (kind === "command") return programTest.findProblem(record.sealId, freshness, attempt);
+  if ((await attempt()) === undefined) return undefined;
+  const file = fitting[0]?.file ?? "its key file";
   return errorOf(
     `${staysSealed}: ${file} is unreadable, or is not the current unseal key.`,
     `Copy the current unseal key to ${file}, with mode 600. Keep the old key for older backups.`,
   );
 }
 
-async function opens(
-  source: UnsealKeySource,
-  record: KeyringRecord,
-  home: KeyringHome,
-): Promise<boolean> {
-  try {
-    using unsealKey = await source.fetch(record.source, record.sealedIn);
-    openRootKey(record, { home, unsealKey })[Symbol.dispose]();
-    return true;
-  } catch (error) {
-    if (isKeySourceError(error) || error instanceof KeyringError) return false;
-    throw error;
+/** Does what a restart would, and discards the keys. Returns why no source works, if none does. */
+async function tryUnsealing({
+  record,
+  home,
+  sources,
+}: RestartSetting): Promise<string | undefined> {
+  const causes: string[] = [];
+  for (const source of sources) {
+    try {
+      using unsealKey = await source.fetch(record.source, record.sealedIn);
+      openRootKey(record, { home, unsealKey })[Symbol.dispose]();
+      return undefined;
+    } catch (error) {
+      if (!isKeySourceError(error) && !(error instanceof KeyringError)) throw error;
+      causes.push(error.message);
+    }
   }
+  return causes.join("; ");
 }

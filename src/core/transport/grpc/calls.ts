@@ -19,13 +19,8 @@ import {
   type TrustedProxies,
 } from "../../api/auth/client-address.ts";
 import type { ClientCertificates } from "../../api/auth/client-certificates.ts";
-import type {
-  ApiRequest,
-  AuthenticatedRequest,
-  CallTime,
-  PendingRequest,
-  Pipeline,
-} from "../../api/pipeline.ts";
+import type { AuthenticatedRequest, CallTime, PendingRequest } from "../../api/api-request.ts";
+import type { Pipeline } from "../../api/pipeline.ts";
 import { assert } from "../../../base/assert.ts";
 import { CallEnd, type EndSignal } from "../../../base/call-end.ts";
 import type { Clock } from "../../../base/clock.ts";
@@ -47,6 +42,7 @@ import {
 } from "./methods.ts";
 import { callsPerConnection, isUnknown, messageBytes } from "./server.ts";
 import {
+  trailersOf,
   failureStatus,
   metadataOf,
   withDetails,
@@ -343,17 +339,6 @@ async function respond(
     // The response cannot be sent: this call is lost, and the node carries on.
     request.fail(error);
   }
-}
-
-function trailersOf(request: ApiRequest): Trailers {
-  const { requestId, index, denials, isOnHold, isUnconfirmed, caDigest } = request;
-  const trailers: [string, string][] = [["holdfast-request-id", requestId]];
-  if (index !== undefined) trailers.push(["holdfast-index", String(index)]);
-  if (caDigest !== undefined) trailers.push(["holdfast-ca-digest", caDigest]);
-  if (denials !== undefined) trailers.push(["holdfast-decision-id", denials.join(", ")]);
-  if (isOnHold) trailers.push(["holdfast-on-hold", "true"]);
-  if (isUnconfirmed) trailers.push(["holdfast-unconfirmed", "true"]);
-  return trailers;
 }
 
 interface LeanCall {

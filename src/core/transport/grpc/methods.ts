@@ -16,7 +16,7 @@ import {
 } from "../../../contract/public-services.ts";
 import { once } from "../../../base/once.ts";
 import { encodeAs } from "../../storage/codecs/internal-codec.ts";
-import type { UnaryName } from "../../api/pipeline.ts";
+import type { UnaryName } from "../../api/api-request.ts";
 import { assert } from "../../../base/assert.ts";
 import {
   callNames,

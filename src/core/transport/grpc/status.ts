@@ -12,7 +12,7 @@ import type { Refusal, RefusalCode } from "../../../contract/errors/errors.ts";
 import { google } from "../../../generated/rpc-status.js";
 import type { Entropy } from "../../../base/entropy.ts";
 import { internalError, wireStatus } from "../../api/wire-status.ts";
-import type { ApiRequest } from "../../api/pipeline.ts";
+import type { ApiRequest } from "../../api/api-request.ts";
 
 const detailsTrailer = "grpc-status-details-bin";
 
@@ -185,6 +185,21 @@ function failureTrailers(failed: FailedStatus): Metadata {
 }
 
 export type Trailers = readonly (readonly [name: string, value: string])[];
+
+/** The trailers of a call that has succeeded. */
+export function trailersOf(request: ApiRequest): Trailers {
+  const { requestId, index, denials, isOnHold, isUnconfirmed, caDigest, tokenExpiresAt } = request;
+  const trailers: [string, string][] = [["holdfast-request-id", requestId]];
+  if (index !== undefined) trailers.push(["holdfast-index", String(index)]);
+  if (caDigest !== undefined) trailers.push(["holdfast-ca-digest", caDigest]);
+  if (denials !== undefined) trailers.push(["holdfast-decision-id", denials.join(", ")]);
+  if (isOnHold) trailers.push(["holdfast-on-hold", "true"]);
+  if (isUnconfirmed) trailers.push(["holdfast-unconfirmed", "true"]);
+  if (tokenExpiresAt !== undefined) {
+    trailers.push(["holdfast-token-expires", new Date(tokenExpiresAt).toISOString()]);
+  }
+  return trailers;
+}
 
 export function metadataOf(trailers: Trailers): Metadata {
   const metadata = new Metadata();

@@ -3,7 +3,8 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { originOf, type TrustedProxies } from "../../api/auth/client-address.ts";
 import { malformedHead, readHeaders, type SignatureClaim } from "../../api/auth/sigv4.ts";
-import type { PendingRequest, Pipeline, SignedRequest } from "../../api/pipeline.ts";
+import type { PendingRequest, SignedRequest } from "../../api/api-request.ts";
+import type { Pipeline } from "../../api/pipeline.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { operationKind, type OperationName } from "../../../contract/operations.ts";

@@ -6,7 +6,7 @@ import type {
   ServerResponse,
 } from "node:http";
 import { malformedHead } from "../../api/auth/sigv4.ts";
-import type { ApiRequest } from "../../api/pipeline.ts";
+import type { ApiRequest } from "../../api/api-request.ts";
 import { internalError, wireStatus, type WireStatus } from "../../api/wire-status.ts";
 import { decodeRequest, responseText } from "../../../contract/codec.ts";
 import { describeRefusal, refuseCall, type Refusal } from "../../../contract/errors/errors.ts";

@@ -11,6 +11,7 @@ import {
   errorOf,
   warningOf,
   notChecked,
+  notCheckedYet,
 } from "../../../contract/health/finding.ts";
 import { durationOf } from "../../../base/time-text.ts";
 import { defaultMaxLagSeconds } from "../../../contract/limits.ts";
@@ -31,6 +32,7 @@ import { undoneSettings } from "../undone-settings.ts";
 import { lagOf } from "../sending/failed-replicas.ts";
 import { unlinkedFollowers } from "../../../contract/region-moves.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import { inviteAgain, silentLink } from "../../../contract/health/links.ts";
 
 type Links = ResponseOf<"ListRegions">;
 
@@ -82,20 +84,22 @@ type Link = NonNullable<Links["regions"]>[number];
 const noLinks = "No other region is linked.";
 
 function linkProblem(
-  { region = "", trouble, heardAt, behindSeconds = 0 }: Link,
+  { region = "", trouble, heardAt, silentSince, behindSeconds = 0 }: Link,
   here = "",
 ): Problem {
   const lag = `Replication to ${region} is ${durationOf(behindSeconds)} behind.`;
+  const silence = silentSince === undefined ? undefined : silentLink(here, region, silentSince);
   if (trouble !== undefined) {
-    const message = `Replication to ${region} fails. ${withoutPeriod(trouble)}.`;
-    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. If it is still the primary region, you can take over with ${quotedCommand("region failover", { to: here })}.`;
-    return { region, ...errorOf(message, remedy) };
+    const message = `Replication to ${region} fails. ${withoutPeriod(trouble)}. ${silence?.message ?? ""}`;
+    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. ${inviteAgain(region, here)} If it is still the primary region, you can take over with ${quotedCommand("region failover", { to: here })}.`;
+    return { region, ...errorOf(message.trim(), remedy) };
   }
   if (behindSeconds > defaultMaxLagSeconds) {
     const remedy = `If ${quotedCommand("region status")} shows no progress, check the load and the disks of both leaders.`;
     return { region, ...warningOf(lag, remedy) };
   }
   if (heardAt === undefined) return notChecked(`there has been no contact with ${region} yet`);
+  if (silence !== undefined) return { region, ...silence };
   return { status: "ok", region, message: `Replication to ${region} is up to date.` };
 }
 
@@ -123,12 +127,17 @@ function retainedOrphans({ region: own, orphans = 0, regions = [] }: Links): Pro
   );
 }
 
+/**
+ * A region reports its orphans in each response, so the report of one that fails is out of date.
+ */
 function unknownOrphans({ regions = [] }: Links): Problem[] {
-  return regions
-    .filter(
-      ({ hasOrphans, heardAt, trouble }) => hasOrphans !== true && trouble && heardAt === undefined,
-    )
-    .map(({ region = "" }) => notChecked(`${region} has not reported its orphans`));
+  return regions.flatMap(({ region = "", hasOrphans, heardAt, silentSince, trouble }) => {
+    if (hasOrphans === true) return [];
+    const why = `${region} has not reported its orphans`;
+    const isOutOfContact = heardAt === undefined || silentSince !== undefined;
+    if (trouble !== undefined && isOutOfContact) return [notChecked(why)];
+    return hasOrphans === undefined ? [notCheckedYet(why)] : [];
+  });
 }
 
 function stepOf({ region, command }: Explanation["fixes"][number]): string {

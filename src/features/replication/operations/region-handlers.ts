@@ -47,6 +47,7 @@ import { isOnHold } from "../../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { isMet, own, listing } from "../../../core/services/requirements.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import { findSilence } from "../receiving/silence.ts";
 
 export interface RegionHandlerDeps extends AdoptionDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -87,7 +88,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
     const { view } = call.deps.group;
     const regions = (await knownRegions(view)).map(async (known) => {
       const { region, clusterId, addresses, knownSince } = known;
-      const { heardAt, trouble, remote } = links.stateOf(known.region);
+      const { heardAt, calledAt, trouble, remote } = links.stateOf(known.region);
       const lag = await lagOf(known.region, view);
       const now = call.deps.clock.now();
       return {
@@ -96,6 +97,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
         addresses,
         knownSince: epochMs(knownSince),
         heardAt: optionalTime(heardAt),
+        silentSince: optionalTime(findSilence(view, known, { calledAt, now })),
         trouble:
           holdTrouble(view) ??
           forgottenTrouble(call, known) ??

@@ -2,7 +2,7 @@
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { RegionHealth } from "../../../core/health/region-health.ts";
 import type { HealthSource, RegionSetup, TargetHealth } from "../known-regions.ts";
-import { isProblem, type NodeSettings } from "../../../contract/health/finding.ts";
+import { isProblem, type Finding, type NodeSettings } from "../../../contract/health/finding.ts";
 import { regionChecks } from "../../../contract/health/checks.ts";
 import type { Evidence } from "../../../core/services/extensions.ts";
 import { signingKeyDigests } from "../../../core/services/cluster/webhook-credentials.ts";
@@ -39,7 +39,10 @@ export function healthSource(health: RegionHealth): HealthSource {
      */
     async asTarget(call: Call): Promise<TargetHealth> {
       const reports = await health.reports(call);
-      const problems = (await health.evaluate(call, reports)).filter(isProblem);
+      const findings = await health.evaluate(call, reports);
+      const problems = findings.filter(
+        (each) => each.isRestricted !== true && bearsOnFailover(each),
+      );
       const [failing, atRisk]: [string[], string[]] = [[], []];
       for (const [check, { needs, stopsApplications, finds }] of regionChecks) {
         const found = problems.filter((each) => each.check === check);
@@ -54,6 +57,12 @@ export function healthSource(health: RegionHealth): HealthSource {
       return { ...setupOf(call, reports), failing, atRisk };
     },
   };
+}
+
+/** A check that could not run matters too, if its error would stop applications. */
+function bearsOnFailover(finding: Finding): boolean {
+  if (finding.status !== "skipped" && finding.isGap !== true) return isProblem(finding);
+  return regionChecks.get(finding.check)?.stopsApplications === true;
 }
 
 /** Any member may receive a request or become the leader, so only shared settings count. */

@@ -35,6 +35,8 @@ export interface RegionLinksDeps {
 export interface LinkState {
   /** The last contact in either direction, on the wall clock. */
   readonly heardAt: number | undefined;
+  /** When the region last called this node. It calls every second, unless it cannot. */
+  readonly calledAt: number | undefined;
   /** Why the last round, or the last comparison of replicas, failed. */
   readonly trouble: string | undefined;
   /** What the region reported in the last successful round. */
@@ -54,6 +56,7 @@ const retry = { firstMs: 10_000, maxMs: 3_600_000 };
 
 interface Link {
   heardAt: number | undefined;
+  calledAt: number | undefined;
   trouble: string | undefined;
   remote: LinkState["remote"];
   failures: number;
@@ -85,8 +88,8 @@ export class RegionLinks {
   }
 
   stateOf(region: string): LinkState {
-    const { heardAt, trouble, comparison, remote } = this.#linkTo(region);
-    return { heardAt, trouble: trouble ?? comparison.trouble, remote };
+    const { heardAt, calledAt, trouble, comparison, remote } = this.#linkTo(region);
+    return { heardAt, calledAt, trouble: trouble ?? comparison.trouble, remote };
   }
 
   /** Why the last round failed. Unlike `stateOf`, this ignores the findings of comparisons. */
@@ -118,7 +121,9 @@ export class RegionLinks {
   }
 
   onContact(region: string): void {
-    this.#linkTo(region).heardAt = this.#deps.service.services.clock.now();
+    const link = this.#linkTo(region);
+    link.calledAt = this.#deps.service.services.clock.now();
+    link.heardAt = link.calledAt;
   }
 
   /** Resolves when no round is in progress. */
@@ -245,6 +250,7 @@ export class RegionLinks {
     if (known !== undefined) return known;
     const link: Link = {
       heardAt: undefined,
+      calledAt: undefined,
       trouble: undefined,
       remote: undefined,
       failures: 0,

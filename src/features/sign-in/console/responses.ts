@@ -3,7 +3,7 @@ import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:
 import { status } from "@grpc/grpc-js";
 import type { Denial } from "../../../contract/errors/access.ts";
 import { decisionIn } from "../../../core/api/auth/authenticator.ts";
-import type { ApiRequest } from "../../../core/api/pipeline.ts";
+import type { ApiRequest } from "../../../core/api/api-request.ts";
 import { wireStatus } from "../../../core/api/wire-status.ts";
 import { internalErrorMessage } from "../../../core/transport/https/aws-json.ts";
 

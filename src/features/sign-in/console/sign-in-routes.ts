@@ -6,7 +6,11 @@ import * as z from "zod";
 import { bearerCredential, type Credential } from "../../../core/api/auth/authenticator.ts";
 import { ssoFailure } from "../admit-person.ts";
 import type { Attempt, SingleSignOn } from "../single-sign-on.ts";
-import type { AuthenticatedRequest, CallTime, PendingRequest } from "../../../core/api/pipeline.ts";
+import type {
+  AuthenticatedRequest,
+  CallTime,
+  PendingRequest,
+} from "../../../core/api/api-request.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { RefusedError } from "../../../contract/errors/errors.ts";
 import { malformed, parseGuardedJson, requestJsonLimits } from "../../../contract/guarded-json.ts";

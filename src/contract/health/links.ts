@@ -1,0 +1,16 @@
+// What `doctor`, `region status` and the console say of a link on which nothing arrives.
+import { quotedCommand } from "../commands/remedy.ts";
+import { warningOf, type Problem } from "./finding.ts";
+
+export function silentLink(here: string, other: string, silentSince: number): Problem {
+  const since = new Date(silentSince).toISOString();
+  return warningOf(
+    `Nothing has arrived from ${other} since ${since}, so the replicas in ${here} may be out of date.`,
+    `${quotedCommand("region status")} in ${other} shows why. ${inviteAgain(here, other)}`,
+  );
+}
+
+/** A region learns the new addresses of another only from a call that succeeds. */
+export function inviteAgain(moved: string, other: string): string {
+  return `If the nodes of ${moved} have new addresses, run ${quotedCommand("region invite")} in ${other}, and ${quotedCommand("region join", "TOKEN")} in ${moved}.`;
+}

@@ -1,0 +1,99 @@
+// The tokens and access keys on the list of expiries: those that are in use and about to end.
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import type { AccessKeyRecord, AccessTokenRecord } from "../../../generated/record-types.ts";
+import { dayMs } from "../../secrets/limits.ts";
+import { readRecord } from "../../storage/codecs/record-table.ts";
+import { recordTables } from "../../storage/codecs/record-tables.ts";
+import { contentsOf } from "../all-records.ts";
+import { collectNearest, type Expiry, type ExpiryScan } from "../expiries.ts";
+import { isMet, required, type RequirementTable } from "../requirements.ts";
+import type { Principal } from "../../access/principal.ts";
+import type { KnownPrincipals } from "../authorization/known-principals.ts";
+
+type Credential = AccessKeyRecord | AccessTokenRecord;
+type EndingCredential = Credential & { readonly expiresAt: number };
+
+const maxWarningMs = 30 * dayMs;
+/** A credential that has been unused for longer is probably meant to run out. */
+const inUseDays = 30;
+
+export function findExpiringCredentials(scan: ExpiryScan): Promise<readonly Expiry[]> {
+  return collectNearest(scanCredentials(scan), scan.now);
+}
+
+/** When the token that a caller has presented ends, if that is within a week. */
+export function findNearTokenEnd(
+  known: Pick<KnownPrincipals, "accessToken">,
+  { kind, credential }: Principal,
+  now: number,
+): number | undefined {
+  if (kind !== "user" || credential === undefined) return undefined;
+  const expiresAt = known.accessToken(credential)?.expiresAt;
+  return expiresAt !== undefined && expiresAt - now < 7 * dayMs ? expiresAt : undefined;
+}
+
+async function* scanCredentials(scan: ExpiryScan): AsyncGenerator<Expiry> {
+  for await (const [token] of contentsOf(scan.view, recordTables.accessToken)) {
+    scan.examined += 1;
+    if (needsWarning(token, scan)) yield describeCredential(token, "token", renewToken(token));
+  }
+  for await (const [key] of contentsOf(scan.view, recordTables.accessKey)) {
+    scan.examined += 1;
+    if (needsWarning(key, scan)) yield describeCredential(key, "access-key", renewKey(key));
+  }
+}
+
+/**
+ * The warning begins 30 days before the end, or in the last quarter of a shorter life, and lasts as
+ * long afterwards. So a token of 90 days is listed from day 67 to day 112. The tokens of one hour
+ * that a pipeline makes for itself leave the list after 15 minutes, instead of piling up.
+ */
+function needsWarning<Kind extends Credential>(
+  credential: Kind,
+  { view, now }: ExpiryScan,
+): credential is Kind & EndingCredential {
+  const { active, createdAt, expiresAt, lastUsedDay, principal } = credential;
+  if (!active || expiresAt === undefined || lastUsedDay === undefined) return false;
+  if (Math.floor(now / dayMs) - lastUsedDay > inUseDays) return false;
+  const warningMs = Math.min(maxWarningMs, (expiresAt - createdAt) / 4);
+  if (Math.abs(expiresAt - now) > warningMs) return false;
+  return readRecord(view, recordTables.principal, principal)?.disabled === false;
+}
+
+function describeCredential(
+  { id, principal, expiresAt }: EndingCredential,
+  kind: "token" | "access-key",
+  renewal: string,
+): Expiry {
+  return {
+    kind,
+    subject: `The ${kind === "token" ? "token" : "access key"} ${id} of ${principal}`,
+    expiresAt,
+    renewal,
+    event: { type: "credential.expiring", key: id, detail: { kind, credentialId: id, principal } },
+    isVisibleTo: (reader) =>
+      isMet(
+        reader,
+        required(
+          reader.deps.extensions.requirements as RequirementTable<"ListCredentials">,
+          reader,
+          "ListCredentials",
+          { principal },
+        ),
+      ),
+  };
+}
+
+function renewToken({ id, principal, createdAt, expiresAt }: EndingCredential): string {
+  const hours = Math.max(1, Math.round((expiresAt - createdAt) / 3_600_000));
+  const lifetime = hours % 24 === 0 ? `${hours / 24}d` : `${hours}h`;
+  const create = quotedCommand("access token create", principal, { for: lifetime });
+  const remove = quotedCommand("access token delete", principal, id);
+  return `Run ${create}, and give the new token to whatever uses this one. Then run ${remove}.`;
+}
+
+function renewKey({ id, principal }: EndingCredential): string {
+  const create = quotedCommand("access key create", principal);
+  const remove = quotedCommand("access token delete", principal, id);
+  return `Run ${create}, and give the new key to whatever uses this one. Then run ${remove}.`;
+}
