@@ -3,8 +3,6 @@ import { spawnSync } from "node:child_process";
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 
-const sizeMebibytes = 384;
-
 export class SmallDisk implements Disposable {
   readonly folder: string;
   readonly #ballast: string;
@@ -15,7 +13,7 @@ export class SmallDisk implements Disposable {
   }
 
   /** Nothing when this user may not mount: the data lies on the machine's own disk then. */
-  static mount(folder: string): SmallDisk | undefined {
+  static mount(folder: string, sizeMebibytes = 384): SmallDisk | undefined {
     mkdirSync(folder, { recursive: true });
     const options = ["-t", "tmpfs", "-o", `size=${sizeMebibytes}m,mode=700`, "tmpfs", folder];
     const { status } = spawnSync("mount", options, { stdio: "ignore" });
