@@ -5,6 +5,7 @@ import { commandReference } from "./commands.ts";
 import { configurationReference } from "./configuration.ts";
 import { localCheckReference, readinessReference, regionCheckReference } from "./health.ts";
 import type { Sections } from "./pages.ts";
+import { recipeSections } from "./recipes.ts";
 import {
   actionReference,
   conditionKeyReference,
@@ -32,4 +33,5 @@ export const sections: Sections = {
   "readiness-checks": readinessReference,
   "region-checks": regionCheckReference,
   "stored-state": stateReference,
+  ...recipeSections,
 };

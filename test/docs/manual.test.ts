@@ -68,6 +68,18 @@ describe("the manual", () => {
     }
   });
 
+  it("shows a proxy's configuration or a unit only as a quotation of a shipped file", () => {
+    const generated = /^<!-- generated: .*?^<!-- end generated -->$/gms;
+    const withOwnCopy = [...pages].filter(([, text]) =>
+      /^ *(?:```(?:haproxy|nginx)|\[Service\])$/m.test(text.replaceAll(generated, "")),
+    );
+
+    assert.deepEqual(
+      withOwnCopy.map(([path]) => path),
+      [],
+    );
+  });
+
   it("lists every page in its index", () => {
     const index = pages.get("docs/README.md") ?? "";
     const unlisted = [...pages.keys()].filter(

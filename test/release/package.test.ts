@@ -17,7 +17,11 @@ import { packageFolder } from "../../src/base/package-folder.ts";
 import { nodeOptionsFor } from "../../src/contract/local/node-options.ts";
 import { enginesByName } from "../../src/features/rotation/engines/engines-by-name.ts";
 import type { TargetResponse } from "../../src/features/rotation/engines/target-process.ts";
-import { installedFromTarball, type InstalledPackage } from "../support/installed-package.ts";
+import {
+  installedFromTarball,
+  recipeFolders,
+  type InstalledPackage,
+} from "../support/installed-package.ts";
 import { requireCondaProgram } from "../support/private-server.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
 
@@ -65,8 +69,8 @@ describe("the package, installed from its tarball", () => {
     }
   });
 
-  it("has the .proto files, the systemd unit and the manual", () => {
-    for (const folder of ["proto", "cluster/systemd", "cluster/monitoring", "docs"]) {
+  it("has the .proto files, the recipes and the manual", () => {
+    for (const folder of ["proto", ...recipeFolders, "docs"]) {
       const list = (root: string): unknown[] =>
         readdirSync(join(root, folder), { recursive: true }).sort();
       assert.deepEqual(list(installed.folder), list(packageFolder()));

@@ -94,8 +94,8 @@ describe("a file of the second tier", () => {
     const proxy = ["test/system/proxy.test.ts"];
 
     assert.deepEqual(filesOf("test/system/proxy.test.ts"), proxy);
-    assert.deepEqual(filesOf("docs/operate/proxies.md"), ["test/system/haproxy.test.ts", ...proxy]);
-    assert.deepEqual(filesOf("cluster/helm/values.yaml"), ["test/cluster/helm-chart.test.ts"]);
+    assert.deepEqual(filesOf("docs/operate/sites.md"), ["test/system/three-sites.test.ts"]);
+    assert.deepEqual(filesOf("cluster/proxies/nginx.conf"), proxy);
     // Through rolling-upgrade.ts.
     assert.ok(filesOf("test/release/observations.ts").includes("test/release/from-0.1.0.test.ts"));
     assert.deepEqual(filesOf("LICENSE"), []);

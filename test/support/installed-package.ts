@@ -21,6 +21,13 @@ export interface InstalledPackage {
 
 const checkout = packageFolder();
 
+export const recipeFolders = [
+  "cluster/helm",
+  "cluster/monitoring",
+  "cluster/proxies",
+  "cluster/systemd",
+];
+
 /** `npm pack` of the current build, then `npm install` of the tarball. */
 export async function installedFromTarball(): Promise<InstalledPackage> {
   const project = await cachedFolder("tarball", packedContentsDigest(), (folder) => {
@@ -59,14 +66,7 @@ function installedIn(project: string): InstalledPackage {
 
 function packedContentsDigest(): string {
   const hash = createHash("sha256").update(readFileSync(join(checkout, "package.json")));
-  for (const folder of [
-    "dist/bundled",
-    "dist/client",
-    "proto",
-    "docs",
-    "cluster/systemd",
-    "cluster/monitoring",
-  ]) {
+  for (const folder of ["dist/bundled", "dist/client", "proto", "docs", ...recipeFolders]) {
     const entries = readdirSync(join(checkout, folder), { recursive: true, withFileTypes: true });
     for (const entry of entries.filter((each) => each.isFile())) {
       hash.update(entry.name).update(readFileSync(join(entry.parentPath, entry.name)));

@@ -15,9 +15,11 @@ import {
 } from "@aws-sdk/client-secrets-manager";
 import { after, before, describe, it } from "mocha";
 import { readEnvFile } from "../../cluster/local/env-file.ts";
+import { readRecipe } from "../../scripts/docs/recipes.ts";
 import { ownHost } from "../release/initialized-node.ts";
 import { baseEnvironment, holdfastProgram, runHoldfast, type Run } from "../cli/run-holdfast.ts";
 import { python, shell } from "../docs/grpc-programs.ts";
+import { haproxyProgram } from "../support/haproxy-server.ts";
 import { requireProgram } from "../support/private-server.ts";
 import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
 import { Server } from "../support/server-machine.ts";
@@ -195,10 +197,7 @@ describe("a region and its standby behind HAProxy", function () {
   }
 
   before(async function () {
-    const haproxy = requireProgram(this, {
-      places: ["/usr/sbin/haproxy"],
-      install: "apt-get install haproxy",
-    });
+    const haproxy = haproxyProgram(this);
     home = mkdtempSync(join(tmpdir(), "holdfast-haproxy-"));
     cleanups.push(async () => {
       await kill(...nodes.keys());
@@ -224,8 +223,7 @@ describe("a region and its standby behind HAProxy", function () {
     const invitation = await output(operator(us, "region invite --standby"));
     await output(operator(eu, `region join ${invitation} --yes`, eu));
 
-    const page = readFileSync(join(projectFolder(), "docs/operate/proxies.md"), "utf8");
-    const configuration = (/```haproxy\n([^]*?)```/.exec(page)?.[1] ?? "")
+    const configuration = readRecipe("cluster/proxies/haproxy-standby.cfg")
       .replace(/10\.0\.0\.(\d+)/g, (_, node: string) => ownHost(Number(node)))
       .replace("nbsrv(standby) eq 3", "nbsrv(standby) eq 1")
       .replace("/etc/haproxy", home);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { connect, type IncomingHttpHeaders } from "node:http2";
 import { request as httpsRequest } from "node:https";
@@ -14,6 +14,7 @@ import { Client, credentials, Metadata, status, type ServiceError } from "@grpc/
 import { after, before, describe, it } from "mocha";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
+import { readRecipe } from "../../scripts/docs/recipes.ts";
 import { publicService } from "../../src/contract/public-services.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { searchAudit } from "../../src/node/offline/audit-tools.ts";
@@ -23,7 +24,7 @@ import { asLocalhost } from "../support/as-localhost.ts";
 import { nginxProgram, startNginx } from "../support/nginx-server.ts";
 import { freePort, type RunningServer } from "../support/private-server.ts";
 import { signedCall } from "./https-call.ts";
-import { PlainClient, projectFolder } from "./plain-client.ts";
+import { PlainClient } from "./plain-client.ts";
 import { sdkFor } from "./sdk-client.ts";
 import { regionName, TestRegion } from "./test-region.ts";
 import { until } from "../support/waiting.ts";
@@ -80,13 +81,12 @@ describe("a region behind nginx", () => {
   }
 
   function documentedConfiguration(): string {
-    const page = readFileSync(join(projectFolder(), "docs/operate/proxies.md"), "utf8");
     const nodes = region.nodes();
     const { server } = nodePlaces(region.home, regionName, nodes[0]?.id ?? "");
     writeFileSync(join(region.home, "ca.pem"), region.ca);
     const upstreams = nodes.flatMap(({ grpc, https }) => [[grpc, new URL(https).host]]);
     const inOrder = [0, 1].flatMap((port) => upstreams.map((each) => each[port] ?? ""));
-    return (/```nginx\n([^]*?)```/.exec(page)?.[1] ?? "")
+    return readRecipe("cluster/proxies/nginx.conf")
       .replace(/10\.0\.0\.\d+:\d+/g, () => inOrder.shift() ?? "")
       .replace("listen 8443", `listen ${proxy.grpc}`)
       .replace("listen 443", `listen ${proxy.https}`)

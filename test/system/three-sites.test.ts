@@ -8,12 +8,13 @@ import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
 import pg from "pg";
 import { readEnvFile } from "../../cluster/local/env-file.ts";
+import { readRecipe } from "../../scripts/docs/recipes.ts";
 import { HoldfastClient, optionsFromEnvironment } from "../../src/client/client.ts";
 import { baseEnvironment, runHoldfast } from "../cli/run-holdfast.ts";
 import { buildProject, Example, requireTools } from "../docs/grpc-programs.ts";
 import { ownHost } from "../release/initialized-node.ts";
+import { haproxyProgram } from "../support/haproxy-server.ts";
 import { installedFromTarball } from "../support/installed-package.ts";
-import { requireProgram } from "../support/private-server.ts";
 import { Server } from "../support/server-machine.ts";
 import { distances } from "../support/site-distances.ts";
 import { SiteNetwork } from "../support/site-network.ts";
@@ -25,8 +26,9 @@ import type { SdkAnswer } from "./sdk-program.ts";
 
 const sites = ["virginia", "ohio", "oregon"];
 const balancer = ownHost(5);
-const guide = readFileSync(join(projectFolder(), "docs/operate/sites.md"), "utf8")
-  .replaceAll(/10\.\d\.0\.(\d+)/g, (_, last: string) => ownHost(Number(last)))
+const withOwnHosts = (text: string): string =>
+  text.replaceAll(/10\.\d\.0\.(\d+)/g, (_, last: string) => ownHost(Number(last)));
+const guide = withOwnHosts(readFileSync(join(projectFolder(), "docs/operate/sites.md"), "utf8"))
   .replaceAll("secrets.example.com", balancer)
   .replaceAll(/\\\n +/g, "");
 
@@ -104,10 +106,7 @@ describe("a region over three sites", function () {
 
   before(async function () {
     requireTools(this);
-    const haproxy = requireProgram(this, {
-      places: ["/usr/sbin/haproxy"],
-      install: "apt-get install haproxy",
-    });
+    const haproxy = haproxyProgram(this);
     database = await postgresDatabase(this);
     const folder = await temporaryFolder();
     cleanUp.push(async () => {
@@ -129,7 +128,7 @@ describe("a region over three sites", function () {
     });
     await untilWhole();
 
-    const recipe = /```haproxy\n([^]*?)```/.exec(guide)?.[1] ?? assert.fail();
+    const recipe = withOwnHosts(readRecipe("cluster/proxies/haproxy-sites.cfg"));
     const file = join(home, "haproxy.cfg");
     writeFileSync(file, recipe.replace(/\/etc\S+/, join(home, "virginia/tls/ca.pem")));
     proxy = running(new Server(spawn(haproxy, ["-db", "-f", file])));
@@ -263,7 +262,8 @@ describe("a region over three sites", function () {
       sites.map((site) => `Python/${site}`),
     );
     assert.match(python.output, /resuming after/);
-    assert.equal(proxy.output.match(/is DOWN/g)?.length, sites.length, proxy.output);
+    // The fallback servers, such as ohio-ready, may also be down during an election.
+    assert.equal(proxy.output.match(/holdfast\/\w+ is DOWN/g)?.length, sites.length, proxy.output);
     const names = [...written];
     const values = await Promise.all(names.map((secretId) => admin.getSecretValue({ secretId })));
     assert.deepEqual(
