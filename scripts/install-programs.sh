@@ -35,6 +35,10 @@ compgen -G "/usr/lib/postgresql/*/bin/postgres" >/dev/null || missing+=(postgres
 [ -x /usr/sbin/nginx ] || missing+=(nginx-light)
 # A load balancer that follows the active region.
 [ -x /usr/sbin/haproxy ] || missing+=(haproxy)
+# Prometheus, with the promtool that conda-forge's package lacks.
+[ -x /usr/bin/promtool ] || missing+=(prometheus)
+# It parses the unit for systemd.
+[ -x /usr/bin/systemd-analyze ] || missing+=(systemd)
 # The shells that the command line completes in.
 [ -x /usr/bin/zsh ] || missing+=(zsh)
 [ -x /usr/bin/fish ] || missing+=(fish)

@@ -21,5 +21,7 @@ export const recipeSections: Sections = {
   "haproxy-standby": quote("cluster/proxies/haproxy-standby.cfg", "haproxy"),
   "helm-values": quote("cluster/helm/values.yaml", "yaml"),
   nginx: quote("cluster/proxies/nginx.conf", "nginx"),
+  "nginx-listen": quote("cluster/proxies/nginx-listen.conf", "nginx"),
+  "nginx-listen-old": quote("cluster/proxies/nginx-listen-old.conf", "nginx"),
   "systemd-unit": quote("cluster/systemd/holdfast.service", "ini"),
 };

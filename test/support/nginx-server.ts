@@ -1,4 +1,5 @@
 // A real nginx in the foreground, with the `http` block that a test gives it.
+import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Context } from "mocha";
@@ -9,6 +10,13 @@ export function nginxProgram(test: Context): string {
     places: ["/usr/sbin/nginx", "/opt/homebrew/bin/nginx"],
     install: "apt-get install nginx-light",
   });
+}
+
+/** The directive `http2` came with nginx 1.25.1. */
+export function hasHttp2Directive(program: string): boolean {
+  const { stderr } = spawnSync(program, ["-v"], { encoding: "utf8" });
+  const version = stderr.replace(/^.*nginx\//, "");
+  return version.localeCompare("1.25.1", "en", { numeric: true }) >= 0;
 }
 
 /** Only with a worker does it reload as in production. */

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 import { Client, credentials, Metadata, status, type ServiceError } from "@grpc/grpc-js";
-import { after, before, describe, it } from "mocha";
+import { after, before, describe, it, type Context } from "mocha";
 import { readNodeConfig, writeNodeConfig } from "../../cluster/local/node-config.ts";
 import { nodePlaces } from "../../cluster/local/places.ts";
 import { readRecipe } from "../../scripts/docs/recipes.ts";
@@ -21,8 +21,8 @@ import { searchAudit } from "../../src/node/offline/audit-tools.ts";
 import { defaultConnectionLimits } from "../../src/core/transport/tls-connections.ts";
 import { requestConsole } from "../features/sign-in/console-request.ts";
 import { asLocalhost } from "../support/as-localhost.ts";
-import { nginxProgram, startNginx } from "../support/nginx-server.ts";
-import { freePort, type RunningServer } from "../support/private-server.ts";
+import { hasHttp2Directive, nginxProgram, startNginx } from "../support/nginx-server.ts";
+import { freePort, requireCondaProgram, type RunningServer } from "../support/private-server.ts";
 import { signedCall } from "./https-call.ts";
 import { PlainClient } from "./plain-client.ts";
 import { sdkFor } from "./sdk-client.ts";
@@ -39,7 +39,16 @@ interface Call {
   readonly credential?: "wrong";
 }
 
-describe("a region behind nginx", () => {
+// They enable HTTP/2 with different directives.
+describe("a region behind Debian's nginx", () => {
+  nginxTests(nginxProgram);
+});
+
+describe("a region behind a current nginx", () => {
+  nginxTests((test) => requireCondaProgram(test, "nginx", "nginx"));
+});
+
+function nginxTests(findProgram: (test: Context) => string): void {
   let region: TestRegion;
   let program: string;
   let nginx: RunningServer | undefined;
@@ -47,7 +56,7 @@ describe("a region behind nginx", () => {
   const opened: AsyncDisposable[] = [];
 
   before(async function () {
-    program = nginxProgram(this);
+    program = findProgram(this);
     region = await TestRegion.open();
     opened.push(region);
     await region.fleet.stop();
@@ -86,9 +95,14 @@ describe("a region behind nginx", () => {
     writeFileSync(join(region.home, "ca.pem"), region.ca);
     const upstreams = nodes.flatMap(({ grpc, https }) => [[grpc, new URL(https).host]]);
     const inOrder = [0, 1].flatMap((port) => upstreams.map((each) => each[port] ?? ""));
+    const listen = hasHttp2Directive(program)
+      ? readRecipe("cluster/proxies/nginx-listen.conf")
+      : readRecipe("cluster/proxies/nginx-listen-old.conf");
+    const listenFile = join(region.home, "holdfast-listen.conf");
+    writeFileSync(listenFile, listen.replace("listen 8443", `listen ${proxy.grpc}`));
     return readRecipe("cluster/proxies/nginx.conf")
       .replace(/10\.0\.0\.\d+:\d+/g, () => inOrder.shift() ?? "")
-      .replace("listen 8443", `listen ${proxy.grpc}`)
+      .replace("/etc/nginx/holdfast-listen.conf", listenFile)
       .replace("listen 443", `listen ${proxy.https}`)
       .replace("/etc/nginx/secrets.example.com.pem", server.cert)
       .replace("/etc/nginx/secrets.example.com.key", server.key)
@@ -193,6 +207,11 @@ describe("a region behind nginx", () => {
   }
 
   const thrice = (outcome: string): string[] => [outcome, outcome, outcome];
+
+  it("loads the configuration without a warning", () => {
+    assert.ok(nginx !== undefined);
+    assert.doesNotMatch(nginx.said(), /\[warn\]/);
+  });
 
   for (const [network, port] of (["grpc", "https"] as const).entries()) {
     const put = (call: Call): Promise<string> => putOver[port](call);
@@ -394,4 +413,4 @@ describe("a region behind nginx", () => {
 
     await assert.rejects(client.call("ListSecrets", {}), { code: status.UNAVAILABLE });
   });
-});
+}
