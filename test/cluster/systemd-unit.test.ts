@@ -1,21 +1,29 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { describe, it } from "mocha";
-import { packageFolder } from "../../src/base/package-folder.ts";
-
-const unit = readFileSync(join(packageFolder(), "cluster/systemd/holdfast.service"), "utf8");
-const settings = new Map(
-  unit.split("\n").flatMap((line): (readonly [string, string])[] => {
-    const [, name, value] = /^(\w+)=(.*)$/.exec(line) ?? [];
-    return name === undefined || value === undefined ? [] : [[name, value]];
-  }),
-);
+import { readSetting } from "./unit-file.ts";
 
 describe("the unit for systemd", () => {
   it("starts the command that sets a node's options, by default with the former configuration", () => {
-    assert.equal(settings.get("ExecStart"), "/usr/bin/env holdfast server $HOLDFAST_COMMAND");
-    assert.match(unit, /HOLDFAST_COMMAND=run HOLDFAST_CONFIG=\/etc\/holdfast\/config\.json/);
+    assert.equal(
+      readSetting("Service", "ExecStart"),
+      "/usr/bin/env holdfast server $HOLDFAST_COMMAND",
+    );
+    assert.match(
+      readSetting("Service", "Environment"),
+      /HOLDFAST_COMMAND=run HOLDFAST_CONFIG=\/etc\/holdfast\/config\.json/,
+    );
+  });
+
+  it("never stops restarting a node after a temporary failure", () => {
+    const permanent = readSetting("Service", "RestartPreventExitStatus").split(" ").map(Number);
+
+    assert.equal(readSetting("Service", "Restart"), "always");
+    assert.equal(readSetting("Unit", "StartLimitIntervalSec"), "0");
+    assert.ok(!permanent.includes(75));
+  });
+
+  it("does not restart a node that needs an operator", () => {
+    assert.equal(readSetting("Service", "RestartPreventExitStatus"), "2 65 77 78");
   });
 
   it("keeps what is in the node's memory there, and everybody else out of it", () => {
@@ -28,9 +36,10 @@ describe("the unit for systemd", () => {
       CapabilityBoundingSet: "",
       UMask: "0077",
     };
-    for (const [name, value] of Object.entries(kept)) assert.equal(settings.get(name), value, name);
-    assert.match(settings.get("SystemCallFilter") ?? "", /^~.*@debug\b/);
-    assert.match(settings.get("RestrictAddressFamilies") ?? "", /^AF_INET AF_INET6 AF_UNIX\b/);
-    assert.ok(Number(settings.get("LimitNOFILE")) >= 65_536);
+    for (const [name, value] of Object.entries(kept))
+      assert.equal(readSetting("Service", name), value, name);
+    assert.match(readSetting("Service", "SystemCallFilter"), /^~.*@debug\b/);
+    assert.match(readSetting("Service", "RestrictAddressFamilies"), /^AF_INET AF_INET6 AF_UNIX\b/);
+    assert.ok(Number(readSetting("Service", "LimitNOFILE")) >= 65_536);
   });
 });
