@@ -1,5 +1,6 @@
 # Prometheus alert rules for Holdfast. Adjust the thresholds to your traffic and disks.
-# HoldfastNodeDown expects "holdfast" in the name of the scrape job.
+# Each region needs its own scrape job, with "holdfast" in the name. The chart's ServiceMonitor gives
+# every release the same job, so the rules also tell regions apart by namespace and service.
 # The last group follows the health checks. The others watch rates, latencies and thresholds.
 groups:
   - name: holdfast-availability
@@ -11,6 +12,18 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}."
           runbook: "Start the node and read its log. If it runs, check the scrape's token and CA."
+      # Service discovery removes the targets of deleted pods, and with them the metric "up".
+      # So the second half finds a region that reported within the last day, and no longer does.
+      - alert: HoldfastRegionDown
+        expr: >-
+          max by (job, namespace, service) (up{job=~".*holdfast.*"}) == 0
+          or (count by (job, namespace, service) (count_over_time(holdfast_raft_has_leader[1d]))
+          unless count by (job, namespace, service) (holdfast_raft_has_leader))
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node of the job {{ $labels.job }}{{ with $labels.namespace }} in {{ . }}/{{ $labels.service }}{{ end }} reports metrics."
+          runbook: "Run `holdfast status` against that region. If it is down, start its nodes, or run `holdfast region failover` in its standby. If it is up, check the scrape's targets, token and CA."
       - alert: HoldfastMetricsAbsent
         expr: absent(holdfast_raft_has_leader)
         for: 2m
@@ -36,14 +49,17 @@ groups:
         annotations:
           summary: "Over 5% of the requests to {{ $labels.instance }} fail on the server."
           runbook: "Group `holdfast_requests_total` by `outcome`, and run `holdfast doctor`."
+      # Sites may be 300 ms apart, and a call to a follower may need two round trips. Choose each
+      # threshold from the histogram's buckets (0.1, 0.25, 0.5, 1, 2.5), because Prometheus only
+      # estimates a quantile between them. At a single site, 0.25 suits reads.
       - alert: HoldfastSlowReads
         expr: >-
           histogram_quantile(0.99,
-          sum by (job, instance, le) (rate(holdfast_request_duration_seconds_bucket{operation=~"GetSecretValue|DescribeSecret"}[5m]))) > 0.25
+          sum by (job, instance, le) (rate(holdfast_request_duration_seconds_bucket{operation=~"GetSecretValue|DescribeSecret"}[5m]))) > 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Over 1% of the reads on {{ $labels.instance }} take longer than 250 ms."
+          summary: "Over 1% of the reads on {{ $labels.instance }} take longer than 1 s."
           runbook: "Check the node's event loop lag, the audit log's disk and the latency to the leader."
       - alert: HoldfastSlowWrites
         expr: >-
@@ -90,6 +106,15 @@ groups:
           runbook: "Replace its files; no restart is needed. If Holdfast manages it, the node's log says why renewal fails."
   - name: holdfast-jobs
     rules:
+      - alert: HoldfastNoBackups
+        expr: >-
+          count by (job, namespace, service) (holdfast_raft_has_leader)
+          unless count by (job, namespace, service) (holdfast_backup_interval_seconds)
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "No node of the job {{ $labels.job }}{{ with $labels.namespace }} in {{ . }}/{{ $labels.service }}{{ end }} takes scheduled backups."
+          runbook: "Start every node with `--backup-to`. Silence this alert for a region that you back up with `holdfast backup create`."
       - alert: HoldfastBackupTooOld
         expr: holdfast_backup_age_seconds > 2 * holdfast_backup_interval_seconds
         for: 15m

@@ -10,8 +10,12 @@ import { placesOf, regionPlaces } from "../../cluster/local/places.ts";
 import { packageFolder } from "../../src/base/package-folder.ts";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { errorTable } from "../../src/contract/errors/errors.ts";
-import { platformProgram } from "../support/kube-apiserver.ts";
-import { freePort, startServer, type RunningServer } from "../support/private-server.ts";
+import {
+  freePort,
+  requireProgram,
+  startServer,
+  type RunningServer,
+} from "../support/private-server.ts";
 import { webhookTests } from "./region-webhooks.ts";
 import { TestRegion } from "./test-region.ts";
 import { until } from "../support/waiting.ts";
@@ -118,7 +122,10 @@ function prometheusTests(): void {
   }
 
   before(async function () {
-    const program = platformProgram(this, "prometheus");
+    const program = requireProgram(this, {
+      places: ["/usr/bin/prometheus"],
+      install: "apt-get install prometheus",
+    });
     const { home, fleet } = deployment;
     await fleet.introduce();
     const { regions = [] } = readClusterFile(placesOf(home).clusterFile) ?? {};
