@@ -83,6 +83,9 @@ listenAddress: 0.0.0.0
 
 # required: one pod for each Kubernetes node. preferred: for a test cluster with fewer nodes.
 antiAffinity: required
+# preferred: spread the pods over zones where possible. required: leave a pod pending rather than put
+# half of the voters into one zone, which needs three zones.
+zoneSpread: preferred
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

@@ -44,6 +44,7 @@ export interface Workload {
     readonly replicas?: number;
     readonly serviceName?: string;
     readonly template: {
+      readonly metadata: { readonly labels: Readonly<Record<string, string>> };
       readonly spec: { readonly containers: [Container]; readonly volumes: readonly Volume[] };
     };
   };
@@ -84,13 +85,16 @@ export class PodProcesses implements AsyncDisposable {
     return join(this.#options.folder, name);
   }
 
-  async start(name: string, { spec }: Workload): Promise<Pod> {
+  /** `zone` is the pod's label of that name, if Kubernetes has set one. */
+  async start(name: string, { spec }: Workload, zone = ""): Promise<Pod> {
     const { folder, namespace, command } = this.#options;
     const ip = this.addresses[this.#started.length] ?? assert.fail("No address is left");
     const [container] = spec.template.spec.containers;
     const variables = await this.#variables(container, {
       "metadata.name": name,
       "status.podIP": ip,
+      // For a label that the pod lacks, a kubelet sets the variable to the empty string.
+      "metadata.labels['topology.kubernetes.io/zone']": zone,
     });
     const expanded = container.args.map((arg) =>
       arg.replaceAll(/\$\((\w+)\)/g, (_, variable: string) => variables[variable] ?? ""),

@@ -44,6 +44,8 @@ export interface KubeApiServer extends AsyncDisposable {
 export interface KubeOptions {
   /** The API groups to serve beside `v1`, such as `apps/v1`. Default: all, which starts slower. */
   readonly apiGroups?: readonly string[];
+  /** The feature gates to turn on. */
+  readonly featureGates?: readonly string[];
 }
 
 /** A program on PATH or in /opt/platform. Skips the tests aloud without it. */
@@ -145,7 +147,12 @@ async function writeFiles(folder: string, url: string): Promise<Access> {
 
 function apiserverFlags(
   folder: string,
-  { url, etcdUrl, apiGroups }: KubeOptions & { readonly url: string; readonly etcdUrl: string },
+  {
+    url,
+    etcdUrl,
+    apiGroups,
+    featureGates = [],
+  }: KubeOptions & { readonly url: string; readonly etcdUrl: string },
 ): string[] {
   // Its start-up hooks need these. Without networking, the server exits after a minute.
   const needed = ["apiregistration", "apiextensions", "networking"].map(
@@ -172,6 +179,7 @@ function apiserverFlags(
     "--enable-priority-and-fairness=false",
     "--watch-cache=false",
     "--profiling=false",
+    ...featureGates.map((gate) => `--feature-gates=${gate}=true`),
     // The first needs a controller that creates default accounts; the others need API groups.
     "--disable-admission-plugins=ServiceAccount" +
       (apiGroups === undefined ? "" : `,${pluginsOfOtherGroups.join(",")}`),

@@ -53,6 +53,18 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "holdfast.selector" . | nindent 14 }}
+        {{- /* After --reuse-values from an older chart, zoneSpread is absent. */}}
+        {{- if eq (.Values.zoneSpread | default "preferred") "required" }}
+        # No zone may hold half of the voters. With this minDomains, the scheduler always compares a
+        # zone with an empty one, so maxSkew is simply the most pods that a zone may have. A skew of
+        # 1 would keep the second of a zone's two voters from restarting while another zone is lost.
+        - maxSkew: {{ div .Values.replicas 2 }}
+          minDomains: {{ .Values.replicas }}
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels: {{- include "holdfast.selector" . | nindent 14 }}
+        {{- end }}
       containers:
         - {{- include "holdfast.container" . | nindent 10 }}
           args:
@@ -99,6 +111,10 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
+            # Kubernetes copies this label from the machine when it schedules the pod. The zone is a
+            # variable and not a flag, so that an image of an earlier release still starts.
+            - name: HOLDFAST_ZONE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - name: HOLDFAST_BOOTSTRAP_UNTIL
               valueFrom:
                 secretKeyRef: { name: {{ include "holdfast.secretName" . | quote }}, key: bootstrap-until, optional: true }

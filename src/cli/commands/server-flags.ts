@@ -126,6 +126,10 @@ export function autoFlags(): Option[] {
     ).makeOptionMandatory(),
     pathFlag("--settings <file>", "a JSON file with further configuration keys"),
     flag(
+      "--zone <label>",
+      "the platform's zone, which names the site unless --site or --settings does; may be empty",
+    ),
+    flag(
       "--bootstrap-until <time>",
       "create no region after this time, even if every member is empty",
     ).argParser(fixedTime),

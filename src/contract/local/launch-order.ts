@@ -66,6 +66,8 @@ export interface AutoOrder extends NodeFlags {
   /** The same list on every member. Only the first may found the region. */
   readonly members: readonly HostAndBasePort[];
   readonly clusterSecretFile: string;
+  /** The platform's name for the zone of this machine. It is empty if the platform has none. */
+  readonly zone?: string | undefined;
   /** A JSON file with further configuration keys. */
   readonly settings?: string | undefined;
   /** ISO 8601. No region is founded or restored after it. */

@@ -47,11 +47,25 @@ const reservedKeys = [
 export function autoConfiguration(stored: ConfigurationFile, order: AutoOrder): ConfigurationFile {
   const { clusterId, region, account, nodeId, start, unseal, compactAudit } = stored;
   const kept = { clusterId, region, account, nodeId, start, unseal };
-  const base = newConfiguration({ ...kept, ...(compactAudit && { compactAudit }) });
+  const site = order.zone && convertZoneToSite(order.zone);
+  const base = newConfiguration({
+    ...kept,
+    ...(compactAudit && { compactAudit }),
+    ...(site && { site }),
+  });
   if (order.settings === undefined) return withFlags(base, order);
   const settings = readSettings(order.settings);
   checkConfiguration(order.settings, merged(withFlags(base, order), settings));
   return withFlags(merged(base, settings) as ConfigurationFile, order);
+}
+
+/**
+ * The operator does not choose the names of zones, so the node must start with any that Kubernetes
+ * allows in a label. Those may have capitals, dots and underscores, which a site may not: the zone
+ * "US-ASHBURN-AD-1" is the site "us-ashburn-ad-1".
+ */
+function convertZoneToSite(zone: string): string {
+  return zone.toLowerCase().replaceAll(/[._]/g, "-");
 }
 
 function readSettings(path: string): unknown {

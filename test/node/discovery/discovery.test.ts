@@ -312,6 +312,34 @@ describe("the flags of server auto", () => {
     rejects({ advertise: at("d") }, /d:7400 is not in --members/);
   });
 
+  describe("with a zone", () => {
+    const stored = newConfiguration({ ...defaults, clusterId: "c", nodeId: "n7" });
+    const siteWith = (changes: Partial<AutoOrder>) =>
+      autoConfiguration(stored, order(changes)).site;
+
+    it("takes the zone as its site", () => {
+      assert.equal(siteWith({ zone: "eu-west-1a" }), "eu-west-1a");
+    });
+
+    it("has no site if the zone is empty", () => {
+      assert.equal(siteWith({ zone: "" }), undefined);
+    });
+
+    it("accepts every zone that a Kubernetes label can name", () => {
+      assert.equal(siteWith({ zone: "US-ASHBURN_AD.1" }), "us-ashburn-ad-1");
+    });
+
+    it("prefers --site", () => {
+      assert.equal(siteWith({ zone: "eu-west-1a", site: "dublin" }), "dublin");
+    });
+
+    it("prefers the site of its settings", () => {
+      const settings = file("settings", '{"site":"dublin"}');
+
+      assert.equal(siteWith({ zone: "eu-west-1a", settings }), "dublin");
+    });
+  });
+
   it("applies today's settings to the stored identity, and forgets yesterday's", () => {
     const stored = newConfiguration({
       ...defaults,
