@@ -47,7 +47,7 @@ class Release {
   async helm(
     verb: string,
     flags: readonly string[],
-    chart = join(installed.folder, "cluster/helm"),
+    chart = join(packageFolder(), "cluster/helm"),
   ): Promise<string> {
     const args = [verb, "holdfast", chart, "--namespace", this.#namespace, ...flags];
     const env = { HOME: folder.path, KUBECONFIG: api.kubeconfig };
@@ -154,11 +154,12 @@ describe("the Helm chart in a cluster with zones", () => {
     for (const [at, zone] of zones.entries()) {
       pods.push(await processes.start(`holdfast-${at}`, workload, zone));
     }
-    for (const pod of pods)
+    for (const pod of pods) {
       await eventually(
         () => passes(pod, "readinessProbe"),
         () => pod.server.output,
       );
+    }
     const secretFile = join(processes.claim("secret-holdfast-0"), "cluster-secret");
     const to = join(folder.path, "admin");
     const [host = assert.fail()] = processes.addresses;

@@ -21,12 +21,7 @@ export interface InstalledPackage {
 
 const checkout = packageFolder();
 
-export const recipeFolders = [
-  "cluster/helm",
-  "cluster/monitoring",
-  "cluster/proxies",
-  "cluster/systemd",
-];
+export const recipeFolders = ["cluster/monitoring", "cluster/proxies", "cluster/systemd"];
 
 /** `npm pack` of the current build, then `npm install` of the tarball. */
 export async function installedFromTarball(): Promise<InstalledPackage> {
