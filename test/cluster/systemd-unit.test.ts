@@ -36,8 +36,9 @@ describe("the unit for systemd", () => {
       CapabilityBoundingSet: "",
       UMask: "0077",
     };
-    for (const [name, value] of Object.entries(kept))
+    for (const [name, value] of Object.entries(kept)) {
       assert.equal(readSetting("Service", name), value, name);
+    }
     assert.match(readSetting("Service", "SystemCallFilter"), /^~.*@debug\b/);
     assert.match(readSetting("Service", "RestrictAddressFamilies"), /^AF_INET AF_INET6 AF_UNIX\b/);
     assert.ok(Number(readSetting("Service", "LimitNOFILE")) >= 65_536);

@@ -30,10 +30,12 @@ export function startNginx(
     .map((kind) => `${kind}_temp_path ${join(folder, kind)};`)
     .join("\n");
   const file = join(folder, "nginx.conf");
+  // As root, conda-forge's nginx would look for the group "nobody", which Debian lacks.
+  const user = process.getuid?.() === 0 ? "user nobody nogroup;" : "";
   writeFileSync(
     file,
     `daemon off; master_process ${workers === "none" ? "off" : "on"}; pid ${join(folder, "nginx.pid")}; error_log stderr notice;
-     events {}
+     ${user} events {}
      http { access_log off; ${temporary}\n${http} }`,
   );
   // It logs its version once its ports are open.
