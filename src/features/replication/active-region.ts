@@ -39,6 +39,7 @@ export class ActiveRegion implements Activity {
   /** Separate, because a call to an unreachable region must not delay the checks. */
   readonly #confirmations: Rounds;
   #uptime: Uptime = { fromMs: -Infinity, untilMs: -Infinity, isConfirmed: false };
+  #lastVerdict = false;
 
   constructor(node: ServiceJobDeps, wire: RegionWire, electionTimeoutMs: number) {
     this.#node = node;
@@ -89,7 +90,8 @@ export class ActiveRegion implements Activity {
     if (this.#isUp()) this.#uptime.untilMs = nowMs;
     else this.#uptime = { fromMs: nowMs, untilMs: nowMs, isConfirmed: false };
     // A standby needs no confirmation: it can become active only by a later move.
-    this.#uptime.isConfirmed ||= !this.#decides() || this.#standbys().length === 0;
+    const decides = this.#decides();
+    this.#uptime.isConfirmed ||= !decides || this.#standbys().length === 0;
     if (!this.#uptime.isConfirmed) this.#confirmations.runNow();
   }
 
@@ -125,8 +127,17 @@ export class ActiveRegion implements Activity {
     return this.#node.services.clock.monotonicMs() - this.#uptime.untilMs < this.#outageMs;
   }
 
+  /**
+   * A region that is handing over keeps its last verdict until the successor has confirmed. If no
+   * region were active meanwhile, a load balancer would send writes to any node: to the successor,
+   * which does not yet know of the move and rejects them for good, or to one node of this region
+   * after another, each of whose connections it then closes. Here, the writes are told to retry.
+   */
   #decides(): boolean {
     const { group, identity } = this.#node.services;
-    return decidesHere(recordsIn(group.view), identity.region);
+    const home = identityHome(group.view);
+    const isHandingOver = home?.region === identity.region && home.givenTo !== undefined;
+    if (!isHandingOver) this.#lastVerdict = decidesHere(recordsIn(group.view), identity.region);
+    return this.#lastVerdict;
   }
 }

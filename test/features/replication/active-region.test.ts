@@ -60,6 +60,16 @@ describe("whether a node serves for the active region", () => {
     assert.equal((await start(regions.europe)).initially, "active");
   });
 
+  it("stays true during a switchover until the standby has become active", async () => {
+    const { stateAfter } = await start(regions.america);
+
+    await regions.america.call("SwitchOver", { to: regions.europe.name });
+    assert.equal(await stateAfter(0), "active");
+
+    await regions.settle();
+    assert.equal(await stateAfter(0), "inactive");
+  });
+
   it("is false while the region is on hold", async () => {
     await regions.fleet.restoreOnHold(regions.america, regions.america.keep());
     const { stateAfter } = await start(regions.america);
