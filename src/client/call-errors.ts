@@ -84,6 +84,17 @@ export function isOutage(code: CallErrorCode): boolean {
   return outages.has(code);
 }
 
+/** Whether a write had no effect because another region is the one that accepts it. */
+export function isMisdirected(code: CallErrorCode): boolean {
+  return code === "replica_read_only" || code === "region_inactive";
+}
+
+/** Whether a move between regions misdirected the write. The server then names a retry delay. */
+export function isDuringMove({ code, cause }: HoldfastError): boolean {
+  if (!isMisdirected(code) || !(cause instanceof Error)) return false;
+  return retryWishMs(cause as ServiceError) !== undefined;
+}
+
 /** Whether the caller's token is revoked, disabled, expired or unknown. */
 export function isUnauthenticated(error: unknown): boolean {
   const codes = ["unrecognized_client", "credentials_expired", "missing_authentication"];
@@ -108,7 +119,8 @@ export function failureOf(error: ServiceError, repeatability: Repeatability): Fa
     const throttle = { leastMs: retryWishMs(error) ?? 0 };
     return { error: refused, again: "retry", node: "fine", throttle };
   }
-  const isDefinite = error.code === status.UNAVAILABLE;
+  // Every node of the region would reject a misdirected write, so move-retries.ts repeats it.
+  const isDefinite = error.code === status.UNAVAILABLE && !isMisdirected(refusal);
   const mayRepeat = refusal === "outcome_unknown" && repeatability !== "once";
   return {
     error: new HoldfastError(error.details, detailsOf(error, refusal), { cause: error }),

@@ -90,6 +90,8 @@ export interface LogicalCall extends HoldChoice {
   readonly method: CallName;
   readonly request: object;
   readonly repeatability: Repeatability;
+  /** How much of its deadline the call has already spent waiting for a move between regions. */
+  readonly spentMs?: number;
 }
 
 interface BegunStream {
@@ -183,7 +185,7 @@ export class ClientCalls {
   /** Rejects with a `HoldfastError`. */
   async call(call: LogicalCall): Promise<object> {
     requireSendable(this.#token());
-    const end = this.#world.clock.monotonicMs() + this.#settings.deadlineMs;
+    const end = this.#world.clock.monotonicMs() + this.#settings.deadlineMs - (call.spentMs ?? 0);
     if (call.repeatability !== "read") this.#leaderSearch.noteWrite(this.#routes.leader);
     const failures = { all: 0, unreachable: 0, throttled: 0 };
     let error: HoldfastError | undefined;

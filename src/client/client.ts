@@ -25,6 +25,7 @@ import type { CacheEvent, CacheOptions } from "./cache-settings.ts";
 import { HoldfastError, type CallErrorCode } from "./call-errors.ts";
 import { ClientCalls, realWorld, type AnswerNote, type World } from "./client-calls.ts";
 import { optionsFromEnvironment, SettingsError } from "./environment.ts";
+import { callThroughMove, type MoveRetryDeps } from "./move-retries.ts";
 import { RegionCalls } from "./region-calls.ts";
 import type { ReadRouting } from "./routes.ts";
 import { SecretCache, type SecretSource } from "./secret-cache.ts";
@@ -110,6 +111,7 @@ export class HoldfastClient implements Disposable {
   readonly #near: ClientCalls;
   readonly #others: readonly ClientCalls[];
   readonly #regions: RegionCalls;
+  readonly #moveRetries: MoveRetryDeps;
   readonly #world: World;
   /** The key operations under their names in 0.1.0: `keys.createKey()` is `createKey()`. */
   readonly keys: Pick<OperationMethods, Uncapitalize<OperationOf<"Keys">>>;
@@ -153,6 +155,7 @@ export class HoldfastClient implements Disposable {
       callsTo(other, (note) => onAnswer?.({ ...note, isOtherRegion: true })),
     );
     this.#regions = new RegionCalls(this.#near, this.#others);
+    this.#moveRetries = { regions: this.#regions, otherRegions: this.#others, deadlineMs, world };
     const keyMethods = operationsOf("Keys").map(
       (name) => [methodName(name), (request?: object) => this.#call(name, request)] as const,
     );
@@ -210,7 +213,7 @@ export class HoldfastClient implements Disposable {
   async #call(method: CallName, given: object = {}): Promise<object> {
     const { retry } = operations[method];
     if (retry === "read" || retry === "once" || retry === "replayed") {
-      return this.#regions.call({
+      return callThroughMove(this.#moveRetries, {
         method,
         request: given,
         repeatability: retry === "replayed" ? "token" : retry,
@@ -223,7 +226,8 @@ export class HoldfastClient implements Disposable {
     // The server recognizes a token by the version that it created. Without a version, a retry
     // could undo a concurrent change.
     const isIdempotent = retry === "token" || (secretString ?? secretBinary) !== undefined;
-    return this.#regions.call({ method, request, repeatability: isIdempotent ? "token" : "once" });
+    const repeatability = isIdempotent ? "token" : "once";
+    return callThroughMove(this.#moveRetries, { method, request, repeatability });
   }
 }
 

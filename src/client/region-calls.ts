@@ -12,7 +12,15 @@ import type {
   StatusResponse,
   WatchResponse,
 } from "../generated/public-contract.ts";
-import { codeOf, finalError, HoldfastError, isOutage, type CallErrorCode } from "./call-errors.ts";
+import {
+  codeOf,
+  finalError,
+  HoldfastError,
+  isDuringMove,
+  isMisdirected,
+  isOutage,
+  type CallErrorCode,
+} from "./call-errors.ts";
 import type { ClientCalls, LogicalCall } from "./client-calls.ts";
 import type { WatchOptions } from "./watch.ts";
 
@@ -389,6 +397,11 @@ function reportedFailure(
 ): HoldfastError {
   if (last.code === "lease_unavailable") return last;
   if (earlier?.code === "lease_unavailable") return earlier;
+  // Only the region that is giving the secrets up knows of a move, and the caller must learn of it.
+  if (earlier !== undefined && isMisdirected(earlier.code) && isMisdirected(last.code)) {
+    const explained = [earlier, last].find(isDuringMove);
+    if (explained !== undefined) return explained;
+  }
   if (earlier === undefined || isOutage(last.code)) return finalError(earlier, last);
   return from === "meant" && !isOutage(earlier.code) ? last : earlier;
 }

@@ -55,6 +55,7 @@ export interface RegionOptions {
   readonly oldest?: "TLSv1.2";
   readonly onLimit?: OnLimit;
   readonly audit?: PipelineDeps["audit"];
+  readonly misdirected?: PipelineDeps["misdirected"];
 }
 
 /** A region that has nothing to back up, and in which nothing happens. */
@@ -107,7 +108,7 @@ function pipelineOf(
   onInternalError: PipelineDeps["onInternalError"],
 ): ReturnType<typeof testPipeline> {
   const { status = { members: [] }, backup = nothing, watch = nothing, onLimit } = options;
-  const { failedSignIns, isLocked, isOnHold, audit } = options;
+  const { failedSignIns, isLocked, isOnHold, audit, misdirected } = options;
   return testPipeline({
     call,
     status: options.readStatus ?? (() => Promise.resolve(status)),
@@ -116,7 +117,7 @@ function pipelineOf(
       options.authenticate ?? ((shown) => (shown === token ? administrator : undefined)),
     metrics: { countRequest: () => undefined, countLimit: onLimit ?? ignoreLimit },
     onInternalError,
-    ...definedOf({ throttle: failedSignIns, isSealed: isLocked, isOnHold, audit }),
+    ...definedOf({ throttle: failedSignIns, isSealed: isLocked, isOnHold, audit, misdirected }),
   });
 }
 

@@ -8,7 +8,6 @@ import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import {
   SecretsManager,
   type SecretsManagerServiceException,
@@ -20,10 +19,11 @@ import { ownHost } from "../release/initialized-node.ts";
 import { baseEnvironment, holdfastProgram, runHoldfast, type Run } from "../cli/run-holdfast.ts";
 import { python, shell } from "../docs/grpc-programs.ts";
 import { haproxyProgram } from "../support/haproxy-server.ts";
-import { requireProgram } from "../support/private-server.ts";
+import { requireCondaProgram, requireProgram } from "../support/private-server.ts";
 import { audience, ScriptedProvider } from "../support/scripted-provider.ts";
 import { Server } from "../support/server-machine.ts";
 import { eventually, until } from "../support/waiting.ts";
+import { startMoveWriters, writeDuring } from "./move-writers.ts";
 import { projectFolder } from "./plain-client.ts";
 import type { SdkAnswer } from "./sdk-program.ts";
 
@@ -32,7 +32,8 @@ const [balancer, us, eu] = [5, 11, 21];
 const america = [us, 12, 13];
 /** Set the variable to a multiple of 50 to measure the pause of a larger move. */
 const movedSecrets = Number(process.env["MOVED_SECRETS"] ?? 200);
-const writeIntervalMs = 100;
+/** Set the variable to repeat the switchover and the failback. */
+const moveRounds = Number(process.env["MOVE_ROUNDS"] ?? 1);
 const doubt = /has had no contact with its standby/;
 
 describe("a region and its standby behind HAProxy", function () {
@@ -175,21 +176,6 @@ describe("a region and its standby behind HAProxy", function () {
     return new Server(child).printed(/^read /m);
   }
 
-  /** Writes until the move is over, prints the longest write, and returns the errors. */
-  async function writeDuring(move: Promise<unknown>, what: string, put: () => Promise<unknown>) {
-    const isOver = move.then(() => true);
-    const errors: string[] = [];
-    let longestMs = 0;
-    do {
-      const startMs = performance.now();
-      await put().catch((error: unknown) => errors.push(String(error).slice(-400)));
-      longestMs = Math.max(longestMs, performance.now() - startMs);
-    } while (!(await Promise.race([isOver, sleep(writeIntervalMs, false)])));
-    const seconds = (longestMs / 1_000).toFixed(1);
-    console.log(`      ${what}: longest pause ${seconds} s, ${errors.length} errors`);
-    return errors;
-  }
-
   async function warningAt(node: number): Promise<string> {
     const run = operator(node, "get PORT -e shop/");
     assert.equal(await output(run), "3000");
@@ -292,6 +278,7 @@ describe("a region and its standby behind HAProxy", function () {
 
   it(`fails no write during a switchover and a failback of ${movedSecrets} secrets`, async function () {
     requireProgram(this, { places: [`${python}/python`], install: ".ci/run installs it" });
+    const boto3Python = requireCondaProgram(this, "boto3", "python");
     await output(operator(us, "access grant user/dev write bulk/"));
     await output(operator(us, "env create example/"));
     const nameOf = (at: number): string => `bulk/${Math.floor(at / 50)}/KEY_${at % 50}`;
@@ -303,10 +290,18 @@ describe("a region and its standby behind HAProxy", function () {
     await until("the standby has the secrets", async () => {
       return (await operator(eu, `get KEY_49 -e bulk/${movedSecrets / 50 - 1}/`)).exitCode === 0;
     });
+    using others = await startMoveWriters({
+      admin: readEnvFile(fileOf(us, "admin.env")),
+      caFile: bothCas(),
+      balancer: ownHost(balancer),
+      primaryHosts: america.map((node) => ownHost(node)),
+      standbyHost: ownHost(eu),
+      python: boto3Python,
+    });
     let [puts, lines] = [0, 0];
-    const bySdk = async (): Promise<void> => {
-      // The stride reaches secrets that move early and secrets that move late.
-      const SecretId = nameOf(((puts += 1) * 7_919) % movedSecrets);
+    // The stride reaches secrets that move early and secrets that move late.
+    const nextName = (): string => nameOf(((puts += 1) * 7_919) % movedSecrets);
+    const bySdk = async (SecretId: string): Promise<void> => {
       const answer = await sdkOnce("PutSecretValue", { SecretId, SecretString: "next" });
       assert.ok("reply" in answer, JSON.stringify(answer));
     };
@@ -320,18 +315,23 @@ describe("a region and its standby behind HAProxy", function () {
       assert.ok(!example.output.includes("Traceback"), example.output);
     };
 
-    const errors: string[][] = [];
-    for (const [node, command] of [
+    const writes = { "AWS SDK": bySdk, Python: byExample, ...others.writes };
+    const round = [
       [us, "switchover"],
       [eu, "failback"],
-    ] as const) {
+    ] as const;
+
+    const errors: (readonly string[])[] = [];
+    for (const [node, command] of Array.from({ length: moveRounds }, () => round).flat()) {
       proxy.output = "";
       const move = printTime(`The ${command}`, () =>
         output(operator(node, `region ${command} --yes`)),
       ).then(() =>
         proxy.printed(node === us ? /(holdfast\/us\d is DOWN[^]*){3}/ : /holdfast\/eu1 is DOWN/),
       );
-      const writers = [writeDuring(move, "AWS SDK", bySdk), writeDuring(move, "Python", byExample)];
+      const writers = Object.entries(writes).map(([what, put]) =>
+        writeDuring(move, what, () => put(nextName())),
+      );
       errors.push(...(await Promise.all(writers)));
     }
 

@@ -1,6 +1,7 @@
 // What anybody writes who has gRPC and the files in proto/: no code of holdfast is used.
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { checkServerIdentity } from "node:tls";
 import * as grpc from "@grpc/grpc-js";
 import { loadSync } from "@grpc/proto-loader";
 import { asLocalhost } from "../support/as-localhost.ts";
@@ -13,6 +14,8 @@ export interface Access {
   /** PEM. */
   readonly ca: string;
   readonly token: string;
+  /** The name that the server's certificate must have. Default: `localhost`. */
+  readonly host?: string;
 }
 
 type UnaryMethod = (
@@ -37,16 +40,19 @@ export class PlainClient implements Disposable {
   readonly #cluster: Stub;
   readonly #token: string;
 
-  constructor(endpoint: string, { ca, token }: Access) {
-    const credentials = grpc.credentials.createSsl(Buffer.from(ca));
+  constructor(
+    endpoint: string,
+    { ca, token, host = "localhost" }: Access,
+    options: grpc.ChannelOptions = {},
+  ) {
+    const credentials = grpc.credentials.createSsl(Buffer.from(ca), null, null, {
+      checkServerIdentity: (_name, certificate) => checkServerIdentity(host, certificate),
+    });
     this.endpoint = endpoint;
     this.#token = token;
-    this.#secrets = new (serviceNamed("SecretsManager"))(
-      endpoint,
-      credentials,
-      channelOptions,
-    ) as Stub;
-    this.#cluster = new (serviceNamed("Cluster"))(endpoint, credentials, channelOptions) as Stub;
+    const all = { ...channelOptions, ...options };
+    this.#secrets = new (serviceNamed("SecretsManager"))(endpoint, credentials, all) as Stub;
+    this.#cluster = new (serviceNamed("Cluster"))(endpoint, credentials, all) as Stub;
   }
 
   /** Calls a method by its name in proto/, with members in lowerCamelCase. */

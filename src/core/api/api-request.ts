@@ -9,6 +9,7 @@ import type { AuditFields } from "../audit/audit-event.ts";
 import type { Origin } from "../services/authorization/caller.ts";
 import type { Credential } from "./auth/authenticator.ts";
 import type { RequestHeaders, SignatureClaim } from "./auth/sigv4.ts";
+import type { MoveHandling } from "./misdirected-writes.ts";
 
 export type UnaryName = Exclude<CallName, StreamName>;
 
@@ -23,6 +24,8 @@ export interface RequestHead {
   readonly deadline: number | undefined;
   /** The caller has another region to try, and wants no response from a region on hold. */
   readonly unlessOnHold?: boolean;
+  /** Absent if the caller's errors are the same during a move as at other times. */
+  readonly duringMove?: MoveHandling;
   /** The caller does not reroute a write to another region, but can retry it after a move. */
   readonly waitsForMove?: boolean;
 }
@@ -47,6 +50,8 @@ export interface ApiRequest {
   readonly tokenExpiresAt: number | undefined;
   /** Whether the caller should reconnect, so that a load balancer chooses the active region. */
   readonly isMisdirected?: boolean;
+  /** Present if a move between regions is the reason why the write was rejected. */
+  readonly moveHandling?: MoveHandling | undefined;
   /** The decision ID of each denial. A successful batch has one for each secret it withholds. */
   readonly denials: readonly string[] | undefined;
   /** Changes with the CAs of the regions that share identities. */

@@ -47,6 +47,11 @@ import {
   type SignatureClaim,
 } from "./auth/sigv4.ts";
 import { countFailure } from "./count-failure.ts";
+import {
+  holdIfMisdirected,
+  type MisdirectedWrites,
+  type MoveHandling,
+} from "./misdirected-writes.ts";
 
 /** Handlers throw `RefusedError`; any other error is internal. */
 export interface Handlers {
@@ -60,13 +65,6 @@ export interface Handlers {
   readonly streams: Readonly<
     Partial<Record<StreamName, (caller: Caller, request: object) => AsyncIterable<object>>>
   >;
-}
-
-/** The writes that are rejected because a standby rule leaves them to another region. */
-export interface MisdirectedWrites {
-  includes(error: RefusedError, caller: Caller): boolean;
-  /** Around a move, it waits and returns `region_moving`. At other times, it returns `error`. */
-  hold(error: RefusedError, caller: Caller): Promise<RefusedError>;
 }
 
 export interface PipelineDeps {
@@ -135,6 +133,7 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
   index: LogIndex | undefined;
   denials: string[] | undefined;
   isMisdirected = false;
+  moveHandling: MoveHandling | undefined;
   readonly #deps: PipelineDeps;
   readonly #head: RequestHead;
   #operation: string | undefined;
@@ -306,9 +305,12 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
         const reads = record.countReads();
         if (reads) this.#limitRate(shareOf(caller.principal), "GetSecretValue", reads);
       } catch (thrown) {
-        const error = await this.#holdIfMisdirected(thrown, record.caller);
-        await record.failed(error);
-        throw error;
+        const write = { error: thrown, caller: record.caller, duringMove: this.#head.duringMove };
+        const handled = await holdIfMisdirected(this.#deps.misdirected, write);
+        this.isMisdirected = handled.isMisdirected;
+        this.moveHandling = handled.moveHandling;
+        await record.failed(handled.error);
+        throw handled.error;
       }
       await record.succeeded(response);
       metrics.countRequest(operation, "ok", this.#durationMs());
@@ -318,15 +320,6 @@ class GuardedRequest implements PendingRequest, AuthenticatedRequest {
       this.#releaseSignature(error);
       throw this.#report(error);
     }
-  }
-
-  /** Returns the error to audit and report. */
-  async #holdIfMisdirected(error: unknown, caller: Caller): Promise<unknown> {
-    const { misdirected } = this.#deps;
-    if (this.#head.waitsForMove !== true || !(error instanceof RefusedError)) return error;
-    if (misdirected?.includes(error, caller) !== true) return error;
-    this.isMisdirected = true;
-    return misdirected.hold(error, caller).catch((failure: unknown) => failure);
   }
 
   /** Clients poll it to find the leader, so only its failures are audited and counted. */

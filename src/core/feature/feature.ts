@@ -22,7 +22,7 @@ import type { AuthenticatorDeps } from "../api/auth/authenticator.ts";
 import { Pipeline } from "../api/pipeline.ts";
 import { TrustedProxies } from "../api/auth/client-address.ts";
 import type { RouteHandler } from "../transport/https/listen.ts";
-import type { MisdirectedWrites } from "../api/pipeline.ts";
+import type { MisdirectedWrites } from "../api/misdirected-writes.ts";
 import type { StoredTable } from "../storage/codecs/record-table.ts";
 import type { FindConditions } from "../services/conditions.ts";
 import type { RequirementTable, PendingRequirements } from "../services/requirements.ts";

@@ -27,6 +27,7 @@ import { requireNotOnHold } from "../../core/storage/recovery-hold.ts";
 import type { RegionServiceDeps } from "./known-regions.ts";
 import { healthSource } from "./protection/health-source.ts";
 import { proposals } from "../proposals/feature.ts";
+import type { StatusResponse } from "../../generated/public-contract.ts";
 import { StandbyWrites } from "./misdirected-writes.ts";
 import { ActiveRegion } from "./active-region.ts";
 import { shareCheck } from "./share-support.ts";
@@ -81,11 +82,7 @@ export const replication = defineFeature({
         ...listenerHandlers,
       },
       checks: replicationChecks({ list: listRegions({ service, links }), protection }),
-      status: () => ({
-        ...standbyStatus(services.group.view),
-        ...takeoverStatus(services.group.view),
-        ...(activity.isUnconfirmed() && { unconfirmed: true }),
-      }),
+      status: () => reportStatus(node, activity, misdirected),
       metrics: regionMetrics({ services, links, protection, clock }),
       isPrimaryIn: (region, name) => primaries.isPrimaryIn(services.group.view, region, name),
       shareCheck: shareCheck(wire, links.featureLevelOf.bind(links)),
@@ -180,5 +177,18 @@ function regionService({
     clusterId: configuration.clusterId,
     caller,
     authority: () => certificates.peer.ca,
+  };
+}
+
+function reportStatus(
+  { services: { group } }: Node,
+  activity: ActiveRegion,
+  misdirected: StandbyWrites,
+): Partial<StatusResponse> {
+  return {
+    ...standbyStatus(group.view),
+    ...takeoverStatus(group.view),
+    ...(misdirected.hasJustMoved() && { hasJustMoved: true }),
+    ...(activity.isUnconfirmed() && { unconfirmed: true }),
   };
 }

@@ -1,7 +1,8 @@
 // During a move both regions reject writes, and a load balancer needs a moment to follow. AWS SDKs
 // use up their retries within a second, so such a write waits before it gets an error that they
-// retry. The node never runs it again: only the client's retry can apply it.
-import type { MisdirectedWrites } from "../../core/api/pipeline.ts";
+// retry. The node never runs it again: only the client's retry can apply it. Clients of grpc-js do
+// not wait here, and are only told that a move is the cause.
+import type { MisdirectedWrites } from "../../core/api/misdirected-writes.ts";
 import { refuseCall, type RefusedError } from "../../contract/errors/errors.ts";
 import { secretNameIn } from "../../base/arn.ts";
 import { isLinkedByRule } from "../../core/secrets/placement.ts";
@@ -57,11 +58,8 @@ export class StandbyWrites implements MisdirectedWrites {
     );
   }
 
-  async hold(error: RefusedError, { deadlineMs }: Caller): Promise<RefusedError> {
+  async hold({ deadlineMs }: Caller): Promise<RefusedError> {
     const { services, later } = this.#node;
-    // The leader rejected the write, and this node may not have applied the move yet.
-    await services.group.readBarrier({ deadlineMs });
-    if (!(await this.#isMoving())) return error;
     if (this.#waiting < maxWaiting) {
       // The caller keeps half of its time for the retry.
       const ms = Math.min(waitMs, Math.max(0, deadlineMs - services.clock.monotonicMs()) / 2);
@@ -72,8 +70,10 @@ export class StandbyWrites implements MisdirectedWrites {
     return refuseCall("region_moving", {});
   }
 
-  async #isMoving(): Promise<boolean> {
-    const { group, clock } = this.#node.services;
+  async isMoving({ deadlineMs }: Caller): Promise<boolean> {
+    const { group } = this.#node.services;
+    // The leader rejected the write, and this node may not have applied the move yet.
+    await group.readBarrier({ deadlineMs });
     // Secrets are handed over before the active region changes.
     for (const region of identityHome(group.view)?.regions ?? []) {
       const range = { index: "owed", prefix: owedTerm(region), direction: "ascending" } as const;
@@ -81,7 +81,11 @@ export class StandbyWrites implements MisdirectedWrites {
       const secrets = owed.flatMap(({ name }) => group.view.secret(name) ?? []);
       if (secrets.some(nextPrimaryOf)) return true;
     }
+    return this.hasJustMoved();
+  }
+
+  hasJustMoved(): boolean {
     this.poll();
-    return clock.monotonicMs() - this.#movedMs < afterMoveMs;
+    return this.#node.services.clock.monotonicMs() - this.#movedMs < afterMoveMs;
   }
 }

@@ -28,7 +28,7 @@ async function switchOver(later: Later, prefix?: string) {
   const write = async (secretId: string, leftMs = 10_000): Promise<string> => {
     const head = { operation: undefined, origin: {}, accessKeyId: undefined, deadline: undefined };
     const request = await pipeline
-      .open({ ...head, waitsForMove: true })
+      .open({ ...head, duringMove: "wait" })
       .authenticate({ isPresent: true, token: "hft_any", certificate: undefined });
     const draft = { secretId, secretString: "new", clientRequestToken: randomUUID() };
     const time = { deadlineMs: fleet.clock.monotonicMs() + leftMs, signal: new CallEnd() };
@@ -54,6 +54,21 @@ describe("a write in the wrong region", () => {
     regions.fleet.clock.advance(30_000);
     assert.equal(await write("app/db"), "replica_read_only");
     assert.deepEqual(waits, [2_000, 500]);
+  });
+
+  it("is explained by the status for 30 seconds after the active region has changed", async () => {
+    const regions = await ProtectedFleet.open();
+    const writes = new StandbyWrites({
+      services: regions.america.parts,
+      later: () => () => undefined,
+    });
+    assert.equal(writes.hasJustMoved(), false);
+
+    await regions.america.call("SwitchOver", { to });
+
+    assert.equal(writes.hasJustMoved(), true);
+    regions.fleet.clock.advance(30_000);
+    assert.equal(writes.hasJustMoved(), false);
   });
 
   it("waits during a handover with at most 255 others, and is not applied", async () => {

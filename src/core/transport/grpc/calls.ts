@@ -43,6 +43,7 @@ import {
 import { callsPerConnection, isUnknown, messageBytes } from "./server.ts";
 import {
   trailersOf,
+  chooseMoveHandling,
   failureStatus,
   metadataOf,
   withDetails,
@@ -220,17 +221,14 @@ export class GrpcCalls {
   };
 
   #openRequest({ path, responseStream }: Method, sender: Sender, end: number): PendingRequest {
-    const operation = this.#methods.get(path)?.name;
     const { origin, unlessOnHold } = sender;
     return this.#deps.pipeline.open({
-      operation,
+      operation: this.#methods.get(path)?.name,
       origin,
       accessKeyId: undefined,
       deadline: responseStream ? undefined : end,
       unlessOnHold,
-      // Our own clients reroute on the original error. Every release sends grpc-js's user agent,
-      // and nothing else identifies all of their calls.
-      waitsForMove: !unlessOnHold && origin.userAgent?.startsWith("grpc-node-js/") !== true,
+      duringMove: chooseMoveHandling(sender),
     });
   }
 

@@ -12,7 +12,8 @@ import type { Refusal, RefusalCode } from "../../../contract/errors/errors.ts";
 import { google } from "../../../generated/rpc-status.js";
 import type { Entropy } from "../../../base/entropy.ts";
 import { internalError, wireStatus } from "../../api/wire-status.ts";
-import type { ApiRequest } from "../../api/api-request.ts";
+import type { ApiRequest, RequestHead } from "../../api/api-request.ts";
+import type { MoveHandling } from "../../api/misdirected-writes.ts";
 
 const detailsTrailer = "grpc-status-details-bin";
 
@@ -24,6 +25,8 @@ export interface FailedStatus {
   readonly requestId: string;
   /** Undefined for an internal error, or one that gRPC raised itself. */
   readonly refusal: Refusal | undefined;
+  /** Whether a move between regions caused the error, which is then worth retrying. */
+  readonly isDuringMove?: boolean;
 }
 
 const domain = "holdfast";
@@ -45,6 +48,8 @@ const retryAfterMs: Partial<Record<RefusalCode, number>> = {
   watch_ended: 100,
   watcher_too_slow: 1_000,
 };
+
+const moveRetryMs = 250;
 
 const { Status, ErrorInfo, BadRequest, RetryInfo } = google.rpc;
 
@@ -94,7 +99,7 @@ function encodeStatus(
     const fieldViolations = refusal.facts.violations.slice(0, violations).map(fieldViolation);
     details.push(packed("BadRequest", BadRequest.encode({ fieldViolations }).finish()));
   }
-  const retryMs = refusal === undefined ? undefined : retryAfterMs[refusal.code];
+  const retryMs = failed.isDuringMove ? moveRetryMs : refusal && retryAfterMs[refusal.code];
   if (retryMs !== undefined) {
     const retryDelay = { seconds: Math.floor(retryMs / 1000), nanos: (retryMs % 1000) * 1_000_000 };
     details.push(packed("RetryInfo", RetryInfo.encode({ retryDelay }).finish()));
@@ -138,15 +143,31 @@ function fitting(text: string, bytes: number): string {
   return beginningOf(wellFormed(text), bytes);
 }
 
+/**
+ * Our own library sends `unlessOnHold` when it has another region to try. Its other calls cannot be
+ * told from those of any other client of grpc-js, and programs branch on their error codes.
+ */
+export function chooseMoveHandling({
+  origin,
+  unlessOnHold,
+}: Pick<RequestHead, "origin" | "unlessOnHold">): MoveHandling {
+  if (unlessOnHold === true) return "reroute";
+  return origin.userAgent?.startsWith("grpc-node-js/") === true ? "retry" : "wait";
+}
+
 /** The trailers have no space for the denials of a whole batch. The last one ended the call. */
 const maxDenialsOfError = 3;
 
 /** Rethrows an `InvariantViolation`. */
 export function failureStatus(request: ApiRequest, error: unknown): StatusObject {
   const { refusal, message = "internal error" } = request.fail(error) ?? {};
-  const { grpc: code, awsType } = refusal === undefined ? internalError : wireStatus[refusal.code];
-  const { requestId, denials } = request;
-  const metadata = failureTrailers({ code, message, reason: awsType, requestId, refusal });
+  const { grpc, awsType: reason } =
+    refusal === undefined ? internalError : wireStatus[refusal.code];
+  const { requestId, denials, moveHandling } = request;
+  // gRPC's own retries look only at the status, and never repeat a FAILED_PRECONDITION.
+  const code = moveHandling === "retry" ? status.UNAVAILABLE : grpc;
+  const isDuringMove = moveHandling !== undefined;
+  const metadata = failureTrailers({ code, message, reason, requestId, refusal, isDuringMove });
   if (denials !== undefined) {
     metadata.set("holdfast-decision-id", denials.slice(-maxDenialsOfError).join(", "));
   }

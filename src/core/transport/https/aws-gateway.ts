@@ -112,7 +112,7 @@ export class AwsGateway {
       origin,
       accessKeyId: accessKeyIdForm.exec(headers.authorization ?? "")?.[1],
       deadline: Infinity,
-      waitsForMove: true,
+      duringMove: "wait",
     });
     await this.#withOthers();
     let result: AwsResponse;

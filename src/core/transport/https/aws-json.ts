@@ -95,6 +95,13 @@ function jsonError(status: WireStatus, message: string): AwsResponse {
  */
 const lingerBytes = 1024 * 1024;
 
+/**
+ * Current AWS SDKs make three attempts, less than 0.1 s apart unless the server names a delay. This
+ * is the longest delay that they honour. Each attempt is also held for two seconds, so the third
+ * begins after 14 seconds. Holding them longer instead would run into the callers' own timeouts.
+ */
+const moveRetryAfterMs = 5_000;
+
 /** Node.js adds the Date header, by which SDKs correct their clock. */
 export function sendResponse(
   request: IncomingMessage,
@@ -107,6 +114,7 @@ export function sendResponse(
     isOnHold,
     isUnconfirmed,
     isMisdirected,
+    moveHandling,
   }: Pick<ApiRequest, "requestId"> & Partial<ApiRequest>,
 ): void {
   const headers: OutgoingHttpHeaders = {
@@ -120,6 +128,7 @@ export function sendResponse(
   if (denials !== undefined) headers["x-holdfast-decision-id"] = denials.join(", ");
   if (isOnHold === true) headers["x-holdfast-on-hold"] = "true";
   if (isUnconfirmed === true) headers["x-holdfast-unconfirmed"] = "true";
+  if (moveHandling !== undefined) headers["x-amz-retry-after"] = String(moveRetryAfterMs);
   const mayLinger = Number(request.headers["content-length"] ?? Infinity) <= lingerBytes;
   if (isMisdirected === true || (!request.complete && !mayLinger)) headers.connection = "close";
   response.writeHead(http, headers);

@@ -51,6 +51,7 @@ export interface EndpointChoices {
   readonly readiness?: Readiness;
   readonly oldest?: "TLSv1.2";
   readonly audit?: PipelineChoices["audit"];
+  readonly misdirected?: PipelineChoices["misdirected"];
 }
 
 export const healthy: NodeHealth = {
@@ -86,7 +87,7 @@ export async function openEndpoint(choices: EndpointChoices = {}): Promise<TestE
   const internalErrors: unknown[] = [];
   const call = choices.call ?? (async () => ({}));
   const clock = choices.clock ?? stoppedClock;
-  const { deadlineMs, bodiesBytes, audit, limits } = choices;
+  const { deadlineMs, bodiesBytes, audit, limits, misdirected } = choices;
   const pipeline = testPipeline({
     call: (operation, caller, draft) => {
       calls.push({ operation, caller, draft });
@@ -101,7 +102,7 @@ export async function openEndpoint(choices: EndpointChoices = {}): Promise<TestE
     entropy: { uuid: () => "00000000-0000-4000-8000-000000000001" },
     onInternalError: (error) => internalErrors.push(error),
     metrics: { countRequest: () => undefined, countLimit: (limit) => limits?.onLimit?.(limit) },
-    ...definedOf({ audit }),
+    ...definedOf({ audit, misdirected }),
   });
   const gateway = new AwsGateway({
     pipeline,
