@@ -13,6 +13,7 @@ import { without } from "../../base/objects.ts";
 import { isWithin } from "../../core/access/policy-overlap.ts";
 import type { FoundRecord } from "../../core/machine/record-place.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { LostDefinitions } from "./lost-definitions.ts";
 import { isExempt } from "./orphans.ts";
 import { definitionsReached } from "../environments/planned-batch.ts";
 import { folderOf } from "../../contract/references.ts";
@@ -35,7 +36,9 @@ export async function undoneSettings(view: QueryView): Promise<Problem[]> {
   const all = [...undoneIn(view, found.slice(0, maxExamined))].sort(
     (one, other) => Number(other.mayBeWider) - Number(one.mayBeWider),
   );
-  const problems = await Promise.all(all.slice(0, maxNamed).map((each) => problemOf(view, each)));
+  const lost = new LostDefinitions(view);
+  const named = all.slice(0, maxNamed);
+  const problems = await Promise.all(named.map((each) => problemOf(view, lost, each)));
   if (all.length > maxNamed) {
     const message = `A failover or a restore has affected ${all.length - maxNamed} more changes of secrets.`;
     problems.push(warningOf(message, "They are named as you deal with the others."));
@@ -48,10 +51,15 @@ export async function undoneSettings(view: QueryView): Promise<Problem[]> {
 }
 
 /** Repeated alone, the deletion in a lost rename would break its environment. */
-async function problemOf(view: QueryView, undone: Undone): Promise<Problem> {
+async function problemOf(view: QueryView, lost: LostDefinitions, undone: Undone): Promise<Problem> {
   const problem = without(without(undone, "mayBeWider"), "isDeletion");
   const { secret: name = "", isDeletion } = undone;
-  if (!isDeletion || (await definitionsReached(view, [name])).length === 0) return problem;
+  if (!isDeletion) return problem;
+  const definitions = [
+    ...(await definitionsReached(view, [name])),
+    ...(await lost.findReachedBy(name)),
+  ];
+  if (definitions.length === 0) return problem;
   const prefix = folderOf(name) || name;
   const remedy = `An environment may need it. When this region is its primary, an administrator runs ${quotedCommand("region orphans adopt", { prefix })} or ${quotedCommand("region orphans delete", { prefix })} here.`;
   return { ...problem, remedy };

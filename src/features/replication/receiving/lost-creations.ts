@@ -18,12 +18,17 @@ import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { PlannedRecords } from "../../../core/services/change-records.ts";
 import { definitionsReached } from "../../environments/planned-batch.ts";
 
+/** A failover takes over all secrets of a folder, so the first few show whether there was one. */
+const maxExamined = 20;
+
 export type LostCreation = "defer" | "orphan" | "exempt";
 
 /**
  * Returns undefined unless a failover lost the creation of the item's secret. Under a standby rule
  * only the active region creates secrets, so the sender created it before it knew of a move. The
- * lineage of a definition shows whether that move was a failover.
+ * lineage of a definition shows whether that move was a failover. If the definition was lost too,
+ * the lineage of the environment's other secrets shows it. An environment of which this region has
+ * no secret at all has lost no update, and arrives whole.
  */
 export async function lostCreation(
   { view, region, from }: Pick<Receiver, "region" | "from"> & { readonly view: QueryView },
@@ -36,9 +41,27 @@ export async function lostCreation(
   const rules = origin === region ? rulesFor(view, from) : rulesFrom(view, origin);
   if (placement.home !== from || !isMatched(standbyRules(rules), secret)) return undefined;
   const definitions = await definitionsReached(view, [secret.name]);
-  if (!definitions.some((each) => wasTakenFrom(from, each, document))) return undefined;
+  const wasTaken = (each: SecretRecord): boolean => wasTakenFrom(from, each, document);
+  const parts = document.lostEnvironmentParts ?? [];
+  if (!definitions.some(wasTaken) && !(await hasSecretIn(view, parts, wasTaken))) return undefined;
   if (document.mayBeOrphaned === true) return active === region ? "orphan" : "defer";
   return active === region ? "exempt" : undefined;
+}
+
+/** Each part is a folder or the name of one secret. */
+async function hasSecretIn(
+  view: QueryView,
+  parts: readonly string[],
+  isMeant: (secret: SecretRecord) => boolean,
+): Promise<boolean> {
+  const range = { index: "name", direction: "ascending", after: undefined } as const;
+  for (const part of parts) {
+    const entries = part.endsWith("/")
+      ? await view.indexed({ ...range, prefix: part, limit: maxExamined })
+      : [{ name: part }];
+    if (entries.flatMap(({ name }) => view.secret(name, "once") ?? []).some(isMeant)) return true;
+  }
+  return false;
 }
 
 function wasTakenFrom(

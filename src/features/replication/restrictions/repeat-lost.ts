@@ -20,6 +20,7 @@ import { PlannedRecords } from "../../../core/services/change-records.ts";
 import { isOfForgottenTime } from "../forgotten-times.ts";
 import { isExempt } from "../orphans.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";
+import { LostDefinitions } from "../lost-definitions.ts";
 import { definitionsReached } from "../../environments/planned-batch.ts";
 
 /** Returns undefined if there is nothing to change. */
@@ -46,7 +47,10 @@ export async function repeatOf(
   { group: { view }, clock, limits }: ServiceDeps,
   all: readonly LostRestriction[],
 ): Promise<Repeat> {
-  const needed = await neededByEnvironments(view, all);
+  const needed = new Set([
+    ...(await neededByEnvironments(view, all, (name) => definitionsReached(view, [name]))),
+    ...(await neededByLostEnvironments(view, all)),
+  ]);
   const hasTags = all.some(({ tags }) => tags.length > 0);
   const uses = hasTags ? await identityTagUses(view) : [];
   return (secret, lost) => {
@@ -58,17 +62,27 @@ export async function repeatOf(
   };
 }
 
+/** The lost deletions that reach an environment whose definition was lost here too. */
+export function neededByLostEnvironments(
+  view: QueryView,
+  all: readonly LostRestriction[],
+): Promise<ReadonlySet<string>> {
+  const definitions = new LostDefinitions(view);
+  return neededByEnvironments(view, all, (name) => definitions.findReachedBy(name));
+}
+
 /** The secrets whose deletion a failover has lost, perhaps with the update of a reference. */
 async function neededByEnvironments(
   view: QueryView,
   all: readonly LostRestriction[],
+  findDefinitions: (name: string) => Promise<readonly SecretRecord[]>,
 ): Promise<ReadonlySet<string>> {
   const needed = new Set<string>();
   for (const { name, deletedAt: changedAt } of all) {
     const secret = view.secret(name);
     if (changedAt === undefined || secret === undefined || isExempt(secret)) continue;
     if (isOfForgottenTime({ changedAt: epochMs(changedAt) }, view.forgottenTimes())) continue;
-    if ((await definitionsReached(view, [name])).length > 0) needed.add(name);
+    if ((await findDefinitions(name)).length > 0) needed.add(name);
   }
   return needed;
 }

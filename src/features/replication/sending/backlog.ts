@@ -9,6 +9,7 @@ import { type RegionWire, reached } from "../region-wire.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
 import type { RegionCopy } from "../../../core/secrets/placement.ts";
 import { failedReplicas, maxNamedFailures } from "./failed-replicas.ts";
+import { definedFolder } from "../../../contract/environment/definition.ts";
 import { definitionsReached } from "../../environments/planned-batch.ts";
 
 /** The most pending secrets that `backlogFor` returns. */
@@ -31,6 +32,10 @@ export async function hasUnsentSecret(view: QueryView, to: string): Promise<bool
   return names.some((name) => view.secret(name, "once")?.placement?.copies.some(isUnsent));
 }
 
+async function mayBelongToEnvironment(view: QueryView, name: string): Promise<boolean> {
+  return definedFolder(name) !== undefined || (await definitionsReached(view, [name])).length > 0;
+}
+
 /**
  * A region must offer its lost creations before it becomes active again, or they would stay in
  * their environments. Returns the response of a move that must wait. Throws `region_unreachable`.
@@ -47,7 +52,7 @@ export async function awaitedBacklog(
     const names = response.backlog ?? [];
     for (const name of names) {
       const isNew = view.secret(name, "once") === undefined;
-      const mayBeLost = isNew && (await definitionsReached(view, [name])).length > 0;
+      const mayBeLost = isNew && (await mayBelongToEnvironment(view, name));
       if (mayBeLost || names.length >= maxListed) {
         return { secrets: 0, complete: false, waiting: [name].filter(nameVisibleTo(call)) };
       }

@@ -5,7 +5,9 @@ import { requireKeyring } from "../../../core/services/deps.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import { WorkSlices } from "../../../core/services/work-slices.ts";
 import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
-import { isTakeoverOpen } from "../../../core/services/regions/new-secrets.ts";
+import { activeRegion, isTakeoverOpen } from "../../../core/services/regions/new-secrets.ts";
+import type { SecretRecord } from "../../../core/secrets/secret.ts";
+import { isUnreceived, listParts, LostDefinitions } from "../lost-definitions.ts";
 import { packHistory } from "../shared-history.ts";
 import type { BatchGroup } from "./batch-groups.ts";
 import {
@@ -96,11 +98,14 @@ export async function packBatch(
     for (const item of packed.splice(first)) item?.[Symbol.dispose]();
   };
   const fill = new Fill();
+  const lost = new LostDefinitions(call.deps.group.view);
   try {
     for (const [at, secret] of secrets.slice(after).entries()) {
       if (!fill.admits(secret.group)) break;
       if (slices.isOver()) await slices.rest();
-      const item = await packOne(call, receiver, { ...secret, ...wanted[after + at] }, fill.room);
+      const lostEnvironmentParts = await listLostParts(call, lost, secret.secret, receiver.to);
+      const pending = { ...secret, ...wanted[after + at], lostEnvironmentParts };
+      const item = await packOne(call, receiver, pending, fill.room);
       packed.push(item);
       const kept = fill.add(item);
       if (kept === packed.length) continue;
@@ -124,6 +129,18 @@ export async function packBatch(
   };
 }
 
+/** An active region has lost nothing, so its usual batches cost no search for definitions. */
+async function listLostParts(
+  { deps: { group, identity } }: Call,
+  lost: LostDefinitions,
+  { name, placement }: SecretRecord,
+  to: string,
+): Promise<string[]> {
+  const isNew = placement?.copies.some((copy) => copy.region === to && isUnreceived(copy));
+  if (!isNew || (activeRegion(group.view) ?? identity.region) === identity.region) return [];
+  return listParts(await lost.findReachedBy(name));
+}
+
 async function packOne(
   { deps: services }: Call,
   receiver: Receiver,
@@ -133,14 +150,21 @@ async function packOne(
     history: read,
     versionIds,
     historyAfter,
-  }: OfferedSecret & Fields<"WantedValues">,
+    lostEnvironmentParts,
+  }: OfferedSecret & Fields<"WantedValues"> & { readonly lostEnvironmentParts: string[] },
   room: number,
 ): Promise<PackedItem | undefined> {
   const { view } = services.group;
   const history = await packHistory(view, { secret, read }, historyAfter);
   const isTakenOver = isTakeoverOpen(view, receiver.to);
   const packing = { services, keyring: requireKeyring(services.keys), ...receiver, isTakenOver };
-  const pending = { secret, policy, wanted: versionIds ?? [], history: history.update };
+  const pending = {
+    secret,
+    policy,
+    wanted: versionIds ?? [],
+    history: history.update,
+    lostEnvironmentParts,
+  };
   const item = packedItem(packing, pending, room);
   const parts = 1 + (item?.item?.document?.values?.length ?? 0);
   return item && { ...item, bytes: item.bytes + history.bytes + parts * overheadBytes };

@@ -73,6 +73,7 @@ export interface PendingSecret {
   readonly policy: string | undefined;
   readonly wanted: readonly VersionId[];
   readonly history?: Fields<"HistoryUpdate"> | undefined;
+  readonly lostEnvironmentParts?: string[];
 }
 
 /**
@@ -81,7 +82,7 @@ export interface PendingSecret {
  */
 export function packedItem(
   deps: PackingDeps,
-  { secret, policy, wanted, history }: PendingSecret,
+  { secret, policy, wanted, history, lostEnvironmentParts }: PendingSecret,
   maxBytes: number,
 ): PackedItem | undefined {
   const { placement } = secret;
@@ -121,6 +122,7 @@ export function packedItem(
         takenOver: deps.isTakenOver,
         fromBackup,
         ...ifLost(deps.services.group.view, secret),
+        lostEnvironmentParts,
         touchedAtMs: touchedAt(deps.services.group.view, secret),
         values: values.plain,
         valueless: values.valueless,

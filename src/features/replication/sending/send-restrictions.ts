@@ -9,7 +9,7 @@ import { outcomes } from "../region-wire.ts";
 import { deliverAlone } from "./deliver-batch.ts";
 import type { PushDeps } from "./push-documents.ts";
 import { replicationTables } from "../tables.ts";
-import { isAbout, repeatOf } from "../restrictions/repeat-lost.ts";
+import { isAbout, neededByLostEnvironments, repeatOf } from "../restrictions/repeat-lost.ts";
 import type { ProposingCall } from "../../../core/services/operation-call.ts";
 
 const { lostRestriction: table } = replicationTables;
@@ -62,8 +62,13 @@ async function repeatThere(
 ): Promise<readonly string[]> {
   if (pending.size === 0) return [];
   const all = [...pending.values()];
+  const restrictions = all.map(([lost]) => lost);
+  // The primary would repeat a deletion in an environment that it does not know.
+  const needed = await neededByLostEnvironments(deps.call.deps.group.view, restrictions);
   const answers = await deliverAlone(deps, to, {
-    restrictions: all.map(([lost]) => table.encode(lost)),
+    restrictions: restrictions.map((lost) =>
+      table.encode(needed.has(lost.name) ? { ...lost, deletedAt: undefined } : lost),
+    ),
   });
   return all
     .filter((_, at) => answers[at]?.outcome !== outcomes.ITEM_OUTCOME_AGAIN)
