@@ -35,6 +35,17 @@ export async function untilComplete<Response extends Moved>(
   }
 }
 
+interface Plan extends Moved {
+  readonly hasMore?: boolean;
+  /** Only the plan of a failover has it. */
+  readonly consulted?: readonly ConsultedRegion[];
+}
+
+/** Whether a dry run counted only some of the secrets. A failover waits for none of them. */
+export function isPartlyCounted({ complete, hasMore, consulted }: Plan): boolean {
+  return consulted === undefined ? hasMore === true : complete !== true;
+}
+
 export function describeTornBatch({
   token,
   appliedAt,

@@ -5,6 +5,7 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { checkEnvironments } from "../../contract/health/environments.ts";
 import {
   defaultMoveWaitSeconds,
+  isPartlyCounted,
   moveScope,
   untilComplete,
   describeConsulted,
@@ -238,10 +239,14 @@ async function move<Response extends Moved>(
   printErr(planText(flags, plan));
   if (flags.dryRun === true) return { ...plan, secrets: plan.secrets ?? 0 };
   if (to !== "") {
-    printErr(`${oneLine(to)} would take over. Secrets: ${plan.secrets ?? 0}.\n`);
+    printErr(`${oneLine(to)} would take over. Secrets: ${formatPlannedCount(plan)}.\n`);
     await confirm(flags, to);
   }
   return untilComplete(() => send(scopeOf(flags)), flags.wait);
+}
+
+function formatPlannedCount(plan: Moved): string {
+  return `${isPartlyCounted(plan) ? "at least " : ""}${plan.secrets ?? 0}`;
 }
 
 function planText({ dryRun }: MoveFlags, plan: Moved): string {
@@ -271,9 +276,11 @@ function movedText({ dryRun }: MoveFlags, response: Moved, to: string): string {
     const hasProblems = "problems" in response && response.problems.length > 0;
     return hasProblems ? "No secret was moved.\n" : "Nothing to do: no secret is left to move.\n";
   }
-  if (dryRun === true) return `Secrets that would move to ${to}: ${secrets}\n`;
   const waiting = "waiting" in response ? response.waiting : [];
   const left = waiting.map((name) => `Waiting for its replica: ${name}\n`).join("");
+  if (dryRun === true) {
+    return `Secrets that would move to ${to}: ${formatPlannedCount(response)}\n${left}`;
+  }
   const rest = complete === true ? "" : "Incomplete: run the same command again to continue.\n";
   return `Secrets moved to ${to}: ${secrets}\n${left}${rest}${left && waitingHint}`;
 }

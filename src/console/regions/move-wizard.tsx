@@ -5,7 +5,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useQuery } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
-import { moveScope } from "../../contract/region-moves.ts";
+import { isPartlyCounted, moveScope } from "../../contract/region-moves.ts";
 import type { FailOverResponse, RegionLink } from "../../generated/public-contract.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";
@@ -232,7 +232,8 @@ function Plan({
   readonly scope: string;
   readonly children: ReactNode;
 }): ReactNode {
-  const { to, secrets = 0, failover } = plan;
+  const { to, secrets = 0, waiting, failover } = plan;
+  const isPartial = isPartlyCounted(plan);
   return (
     <Panel title="Plan">
       <SpaceBetween size="l">
@@ -241,13 +242,18 @@ function Plan({
           of={{
             "New primary region": to.join(", "),
             Scope: scope,
-            "Secrets that move": secrets.toLocaleString("en"),
+            "Secrets that move": `${isPartial ? "At least " : ""}${secrets.toLocaleString("en")}`,
             "Proposals that are cancelled": failover
               ? `Those that are pending in ${failover.from}`
               : (plan.cancelledProposals ?? []).join(", ") || "None",
           }}
         />
-        {secrets === 0 && nothing}
+        {secrets === 0 && !isPartial && nothing}
+        {waiting.length > 0 && (
+          <Alert header="The move first waits for the replicas of these secrets">
+            {waiting.join(", ")}
+          </Alert>
+        )}
         <Problems {...plan} />
         {failover === undefined ? (
           <div>

@@ -8,6 +8,7 @@ export interface Moved {
   readonly to: readonly string[];
   readonly secrets?: number;
   readonly complete?: boolean;
+  readonly hasMore?: boolean;
   readonly waiting: readonly string[];
   readonly problems?: readonly string[];
   readonly cancelledProposals?: readonly string[];

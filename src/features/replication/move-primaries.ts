@@ -3,6 +3,12 @@
 import { regionOf } from "../../base/arn.ts";
 import { type EpochMs, epochMs } from "../../base/ids.ts";
 import { supports } from "../../core/machine/feature-level.ts";
+import {
+  isMatched,
+  rulesFor,
+  standbyRules,
+} from "../../core/services/authorization/protection-rules.ts";
+import { isEmptied } from "../../core/secrets/commands/delete-secret.ts";
 import { sharedSecrets } from "../../core/services/walk-secrets.ts";
 import type { PlacementChange } from "../../core/secrets/commands/place-secret.ts";
 import {
@@ -30,11 +36,16 @@ const rotatedWeight = 5;
 const workMs = 4_000;
 const maxNamed = 100;
 
-export interface PrimariesMoved {
+interface Progress {
   readonly secrets: number;
+  readonly isComplete: boolean;
+}
+
+export interface PrimariesMoved extends Progress {
   /** The names of up to `maxNamed` secrets whose move is not yet possible or confirmed. */
   readonly waiting: readonly string[];
-  readonly isComplete: boolean;
+  /** Whether a dry run ran out of time before it had counted every secret. */
+  readonly hasMore: boolean;
 }
 
 export interface MoveOptions {
@@ -76,6 +87,7 @@ export async function handOverPrimaries(
     if (waiting.length < maxNamed) waiting.push(name);
     return false;
   };
+  let movingLater = 0;
   const moved = await moveEach(call, options, {
     includes: (secret) => {
       visit?.(secret);
@@ -86,7 +98,9 @@ export async function handOverPrimaries(
       // The other region would not know that its password may be dead.
       const isInDoubt =
         secret.rotation && loginFollowUp(call.deps.group.view, secret.name)?.isUnderWay;
-      return (isInSyncAt(secret, to) && isInDoubt !== true) || wait(secret);
+      if (isInSyncAt(secret, to) && isInDoubt !== true) return true;
+      if (keepsReplicaIn(call, secret, to)) movingLater += 1;
+      return wait(secret);
     },
     requireReady: async (secret) => {
       const to = destination(secret);
@@ -108,8 +122,29 @@ export async function handOverPrimaries(
       return { kind: "placed", placement: { ...next, ...origin } };
     },
   });
-  const isConfirmed = waiting.length === 0 && (moved.secrets === 0 || options.mode === "dry_run");
-  return { ...moved, waiting, isComplete: moved.isComplete && isConfirmed };
+  const isPlan = options.mode === "dry_run";
+  const isConfirmed = waiting.length === 0 && (moved.secrets === 0 || isPlan);
+  return {
+    secrets: isPlan ? moved.secrets + movingLater : moved.secrets,
+    waiting,
+    isComplete: moved.isComplete && isConfirmed,
+    hasMore: isPlan && !moved.isComplete,
+  };
+}
+
+/** Whether a standby rule gives the secret a replica in `region`, even if it has none yet. */
+export function isForStandby(
+  { deps }: OperationCall,
+  secret: SecretRecord,
+  region: string,
+): boolean {
+  return !isEmptied(secret) && isMatched(standbyRules(rulesFor(deps.group.view, region)), secret);
+}
+
+/** A move also waits for a replica that is being removed, but that secret then stays here. */
+function keepsReplicaIn(call: OperationCall, secret: SecretRecord, region: string): boolean {
+  const copy = secret.placement?.copies.find((each) => each.region === region);
+  return copy?.task === "copy" || isForStandby(call, secret, region);
 }
 
 /** Keeps track of where a secret began, through any number of failovers and switchovers. */
@@ -144,7 +179,7 @@ export function takeOverPrimaries(
   call: OperationCall,
   { from, visit }: Takeover,
   options: MoveOptions,
-): Promise<Omit<PrimariesMoved, "waiting">> {
+): Promise<Progress> {
   const includes = (secret: SecretRecord): boolean =>
     isReplica(secret) && homeRegionOf(secret) === from;
   return moveEach(call, options, {
@@ -192,7 +227,7 @@ async function moveEach(
   call: OperationCall,
   options: MoveOptions,
   { includes, requireReady, plan }: Move,
-): Promise<Omit<PrimariesMoved, "waiting">> {
+): Promise<Progress> {
   const { clock, group } = call.deps;
   const end = workEnd(call);
   let secrets = 0;

@@ -23,11 +23,11 @@ import {
   rulesFrom,
   standbyRules,
 } from "../../../core/services/authorization/protection-rules.ts";
-import { isForStandby, isSentTo } from "./move-request.ts";
+import { isSentTo } from "./move-request.ts";
 import { borrowerOf } from "../takeover.ts";
 import { identityHome } from "../identity-source.ts";
 import { knownRegions, requireKnown } from "../known-regions.ts";
-import type { MoveOptions } from "../move-primaries.ts";
+import { isForStandby, type MoveOptions } from "../move-primaries.ts";
 import { fetchTargetStatus, isDisabledKey } from "../protection/target-status.ts";
 import { reached, type RegionWire } from "../region-wire.ts";
 import type { RequestOf } from "../../../contract/operations.ts";

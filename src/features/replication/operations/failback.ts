@@ -29,7 +29,8 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
     const lenders = isFull ? review.regions : [];
     for (const region of lenders) {
       if (await isCatchingUp(call, wire, region)) {
-        return { to: lenders, secrets: 0, complete: false };
+        const plan = options.mode === "dry_run" && { hasMore: true };
+        return { to: lenders, secrets: 0, complete: false, ...plan };
       }
       await isFollower(region);
     }
@@ -52,6 +53,7 @@ export function failBack(wire: RegionWire): Handler<"FailBack"> {
       waiting: moved.waiting.filter(nameVisibleTo(call)),
       complete,
       problems,
+      ...(moved.hasMore && { hasMore: true }),
       ...(await proposalsInPlan(call, options, { destination: review.destinationOf.bind(review) })),
     };
   };

@@ -4,12 +4,6 @@ import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { RequestOf } from "../../../contract/operations.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
-import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
-import {
-  isMatched,
-  rulesFor,
-  standbyRules,
-} from "../../../core/services/authorization/protection-rules.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { requireKnown } from "../known-regions.ts";
 import { isInScope, type Handover, type MoveOptions } from "../move-primaries.ts";
@@ -72,15 +66,6 @@ export async function proposalsInPlan(
 export function isSentTo({ placement }: SecretRecord, region: string): boolean {
   const task = placement?.copies.find((copy) => copy.region === region)?.task;
   return task === "copy" || task === "remove";
-}
-
-/** Whether a standby rule gives the secret a replica in `region`, even if it has none yet. */
-export function isForStandby(
-  { deps }: OperationCall,
-  secret: SecretRecord,
-  region: string,
-): boolean {
-  return !isEmptied(secret) && isMatched(standbyRules(rulesFor(deps.group.view, region)), secret);
 }
 
 /** A move would wait for such a secret forever, and leave its applications without it. */

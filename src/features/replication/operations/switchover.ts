@@ -3,9 +3,8 @@ import type { Handler } from "../../../core/services/operation-call.ts";
 import { handOverIdentities } from "./identity-handlers.ts";
 import type { RegionWire } from "../region-wire.ts";
 import { requireKnown } from "../known-regions.ts";
-import { handOverPrimaries, type Handover } from "../move-primaries.ts";
+import { handOverPrimaries, isForStandby, type Handover } from "../move-primaries.ts";
 import {
-  isForStandby,
   isSentTo,
   movesAll,
   optionsOf,
@@ -33,11 +32,16 @@ export function switchOver(wire: RegionWire): Handler<"SwitchOver"> {
     await requireSelection(call, options, to);
     const awaited = await awaitedBacklog(call, wire, movesAll(options) ? [to] : []);
     if (awaited) return awaited;
-    const { secrets, waiting, isComplete } = await handOverPrimaries(call, handover, options);
+    const { secrets, waiting, isComplete, hasMore } = await handOverPrimaries(
+      call,
+      handover,
+      options,
+    );
     const isConfirmed = !movesAll(options) || (await handOverIdentities(call, to, isFollower));
     const complete = isComplete && isConfirmed;
     if (complete && movesAll(options)) await endTakeover(call, to);
     const proposals = await proposalsInPlan(call, options, { ...handover, to });
-    return { secrets, waiting: waiting.filter(nameVisibleTo(call)), complete, ...proposals };
+    const plan = { ...proposals, ...(hasMore && { hasMore }) };
+    return { secrets, waiting: waiting.filter(nameVisibleTo(call)), complete, ...plan };
   };
 }
