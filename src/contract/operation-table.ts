@@ -400,7 +400,7 @@ export const publicRows: {
   CompareRegion: {
     kind: "write",
     on: "*",
-    audit: ["region", "decide"],
+    audit: ["region", "decide", "force"],
   },
   ShareIdentities: { kind: "write", on: "*", audit: ["region"] },
   FollowIdentities: { kind: "write", on: "*", audit: ["region", "force"] },

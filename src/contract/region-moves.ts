@@ -1,6 +1,11 @@
 // How a caller drives SwitchOver, FailOver and FailBack, for the command line and the console.
 import { secretNameIn } from "../base/arn.ts";
-import type { ConsultedRegion, FailBackRequest, TornBatch } from "../generated/public-contract.ts";
+import type {
+  ConsultedRegion,
+  FailBackRequest,
+  TornBatch,
+  UncheckedRegion,
+} from "../generated/public-contract.ts";
 import { quotedCommand } from "./commands/remedy.ts";
 
 /** Sends a name as the prefix too, or a release that ignores `name` would move everything. */
@@ -44,6 +49,23 @@ interface Plan extends Moved {
 /** Whether a dry run counted only some of the secrets. A failover waits for none of them. */
 export function isPartlyCounted({ complete, hasMore, consulted }: Plan): boolean {
   return consulted === undefined ? hasMore === true : complete !== true;
+}
+
+export function describeUnchecked({ region, problem }: UncheckedRegion): string {
+  return `${region} could not be checked for later writes: ${problem?.replace(/\.?$/, ".")}`;
+}
+
+/** Why, and what to do, when a comparison with `compared` took nothing over because of unchecked regions. */
+export function describeWaysToDecide(
+  compared: string,
+  unchecked: readonly UncheckedRegion[],
+): string {
+  return (
+    `${unchecked.map(describeUnchecked).join(" ")} ` +
+    "Nothing that may be newer there was taken over. Compare again once that is fixed. " +
+    `If the region is gone for good, run ${quotedCommand("region forget", "REGION")} first, or run ` +
+    `${quotedCommand("region compare", compared, { decide: true, force: true })} to go on without its later writes.`
+  );
 }
 
 export function describeTornBatch({

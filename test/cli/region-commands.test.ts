@@ -14,6 +14,9 @@ describe("holdfast region", () => {
   interface Request {
     readonly dryRun?: boolean;
     readonly decide?: boolean;
+    readonly force?: boolean;
+    readonly region?: string;
+    readonly prefix?: string;
   }
   const answers: Readonly<Record<string, (request: Request) => object>> = {
     ListRegions: () => ({
@@ -31,15 +34,21 @@ describe("holdfast region", () => {
       complete: dryRun === true || requests.filter(([name]) => name === "FailOver").length > 2,
     }),
     CheckReadiness: () => ({ findings }),
-    SwitchOver: ({ dryRun }) => ({
+    SwitchOver: ({ dryRun, prefix }) => ({
+      hasMore: prefix === "many/",
       cancelledProposals: dryRun === true ? ["p1 for shop/"] : [],
       secrets: 0,
       waiting: ["db"],
       complete: false,
     }),
     FailBack: () => ({ to: ["us-east-1"], secrets: 1, complete: true }),
-    CompareRegion: ({ decide }) =>
-      decide === true ? { repaired: 1, undecided: ["db"] } : { stranded: ["old"] },
+    CompareRegion: ({ decide, force, region: compared }) => {
+      if (compared === "restored-1") {
+        const unchecked = [{ region: "ap-south-1", problem: "It does not respond" }];
+        return force === true ? { repaired: 1, unchecked } : { undecided: ["db"], unchecked };
+      }
+      return decide === true ? { repaired: 1, undecided: ["db"] } : { stranded: ["old"] };
+    },
     ListPrincipals: () => ({ principals: [{ principal: "user/alice" }] }),
     JoinRegion: () => ({ region: "us-east-1" }),
   };
@@ -137,6 +146,31 @@ describe("holdfast region", () => {
     assert.match(stderr, /disk: full[^]*Nothing was moved/);
     await run([...words, "--force"]);
     assert.ok(moves() > 0);
+  });
+
+  it("names in a plan the secrets that must wait, and says if it has counted only some", async () => {
+    const words = ["switchover", "--to", "us-east-1", "--dry-run"];
+
+    const whole = await run(words);
+    const partial = await run([...words, "--prefix", "many/"]);
+
+    assert.match(whole.stdout, /would move to us-east-1: 0\nWaiting for its replica: db\n/);
+    assert.match(partial.stdout, /would move to us-east-1: at least 0\n/);
+  });
+
+  it("names a third region that a comparison could not check, and the ways out", async () => {
+    const { exitCode, stdout } = await run(["compare", "restored-1"]);
+
+    assert.equal(exitCode, 1);
+    assert.match(stdout, /ap-south-1 could not be checked for later writes: It does not respond/);
+    assert.match(stdout, /region forget REGION.*region compare restored-1 --decide --force/);
+  });
+
+  it("succeeds with a forced comparison, and still names the unchecked region", async () => {
+    const { exitCode, stdout } = await run(["compare", "restored-1", "--force"]);
+
+    assert.equal(exitCode, 0);
+    assert.match(stdout, /ap-south-1 could not be checked/);
   });
 
   it("gives back, joins and shows what it knows", async () => {

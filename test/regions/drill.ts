@@ -76,7 +76,7 @@ async function comeHome(far: FarRegions, secretId: string): Promise<void> {
   }
   for (const region of far.replicas) {
     const compared = await far.client(home).regions("CompareRegion", { region });
-    assert.deepEqual(compared, { repaired: 0, stranded: [], undecided: [] });
+    assert.deepEqual(compared, { repaired: 0, stranded: [], undecided: [], unchecked: [] });
   }
 }
 

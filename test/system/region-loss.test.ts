@@ -176,7 +176,7 @@ describe("a region that is lost while it is written to", () => {
 
     for (const region of [survivor, bystander]) {
       const compared = await clientOf(lost).regions("CompareRegion", { region });
-      assert.deepEqual(compared, { repaired: 0, stranded: [], undecided: [] });
+      assert.deepEqual(compared, { repaired: 0, stranded: [], undecided: [], unchecked: [] });
       const { secretString } = await clientOf(region).getSecretValue({ secretId: "app/0" });
       assert.equal(secretString, "at home");
     }

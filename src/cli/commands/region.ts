@@ -17,6 +17,7 @@ import { failoverCommands, regionTimeout } from "./region-failover.ts";
 import { forgetCommand } from "./region-forget.ts";
 import { protectionCommands } from "./region-protection.ts";
 import { followPlan, joinAsStandby, standbyInviter } from "./region-standby.ts";
+import { describeUnchecked, describeWaysToDecide } from "../../contract/region-moves.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { orphanCommands } from "./region-orphans.ts";
 import { silentLink } from "../../contract/health/links.ts";
@@ -92,8 +93,13 @@ const declared = [
   )
     .argument("<region>", "the other region")
     .option("--decide", "become the primary of secrets that no region can change")
-    .call(async (client, region: string, { decide }: { decide?: true }) => {
-      const message = await client.compareRegion({ region, decide });
+    .option("--force", "take secrets over even if a third region could not be checked")
+    .call(async (client, region: string, { decide, force }: { decide?: true; force?: true }) => {
+      const message = await client.compareRegion({ region, decide, force });
+      const { unchecked } = message;
+      // With --force, the operator has accepted what is missing, so the result is complete.
+      const isWaiting = unchecked.length > 0 && force !== true;
+      const gaps = isWaiting ? [describeWaysToDecide(region, unchecked)] : [];
       const lines = [
         `Replicas that differed: ${message.repaired ?? 0}`,
         ...(message.repaired
@@ -106,11 +112,12 @@ const declared = [
             ]
           : []),
         ...message.undecided.map((each) => `No region can change it (see --decide): ${each}`),
+        ...(force === true ? unchecked.map(describeUnchecked) : []),
       ];
       const open = message.stranded.length + message.undecided.length;
       return reply("CompareRegionResponse", message, {
         text: lines.join("\n"),
-        verdict: { findings: (message.repaired ?? 0) + open, gaps: [] },
+        verdict: { findings: (message.repaired ?? 0) + open, gaps },
         // Replicas that differed are being repaired. The others need a decision.
         isFailure: open > 0,
       });

@@ -14,6 +14,7 @@ import { Loaded } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import { linkState } from "./link-state.ts";
 import { Readiness } from "./readiness.tsx";
+import { describeWaysToDecide } from "../../contract/region-moves.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export function Replication(): ReactNode {
@@ -108,7 +109,7 @@ function LinkActions({ region }: { readonly region: string }): ReactNode {
         operation="CompareRegion"
         label="Repair"
         title={`Repair the replicas in ${region}`}
-        result={({ repaired = 0, stranded, undecided }) => (
+        result={({ repaired = 0, stranded, undecided, unchecked }) => (
           <SpaceBetween size="s">
             <div>{plural(repaired, "replica")} differed.</div>
             {stranded.length > 0 && (
@@ -118,8 +119,10 @@ function LinkActions({ region }: { readonly region: string }): ReactNode {
             )}
             {undecided.length > 0 && (
               <Alert type="warning" header="Secrets that no region can change">
-                {undecided.join(", ")}. Run{" "}
-                {quotedCommand("region compare", region, { decide: true })}.
+                {undecided.join(", ")}.{" "}
+                {unchecked.length > 0
+                  ? describeWaysToDecide(region, unchecked)
+                  : `Run ${quotedCommand("region compare", region, { decide: true })}.`}
               </Alert>
             )}
           </SpaceBetween>

@@ -200,7 +200,7 @@ export interface CommandTable {
   "region orphans show": [[Word?], never, never];
   "region orphans adopt": [[Word?], "prefix" | "label", "force" | "dryRun" | "yes"];
   "region orphans delete": [[Word?], "prefix", "dryRun" | "yes"];
-  "region compare": [[Word?], never, "decide"];
+  "region compare": [[Word?], never, "decide" | "force"];
   "region forget": [[Word?], never, "stolen" | "dryRun" | "yes"];
   "region switchover": [[], "to" | "prefix" | "secret" | "wait", "dryRun" | "yes" | "force"];
   "region invite": [[], "for", "standby"];

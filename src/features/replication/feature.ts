@@ -11,7 +11,7 @@ import { replicationTables } from "./tables.ts";
 import { laggingRegions, replicationChecks } from "./monitoring/health.ts";
 import { RegionCaller } from "./transport/region-caller.ts";
 import { RegionProtection } from "./protection/region-protection.ts";
-import { latestFetcher } from "./operations/consult-regions.ts";
+import { latestFetcher } from "./operations/fetch-latest.ts";
 import { RegionLinks } from "./sending/region-links.ts";
 import { regionHandlers, listRegions } from "./operations/region-handlers.ts";
 import { protectionHandlers } from "./operations/protection-handlers.ts";

@@ -7,7 +7,7 @@ import type { WaitOptions } from "../../core/consensus/raft-group.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import type { LinkPublicKeys, LinkKeys } from "../../core/crypto/curve-keys.ts";
 import type { KnownRegion, ReportedFinding } from "../../generated/record-types.ts";
-import type { QueryView } from "../../core/machine/state-view.ts";
+import type { QueryView, StateView } from "../../core/machine/state-view.ts";
 import { members } from "../../core/raft/configuration.ts";
 import type { Caller } from "../../core/services/authorization/caller.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
@@ -58,6 +58,14 @@ export function requireEverLinked({ deps }: Pick<OperationCall, "deps">, region:
     ({ name }) => deps.group.view.record({ table: name, id: region }) !== undefined,
   );
   if (!isKnown) requireKnown({ deps }, region);
+}
+
+/** Whether a region that is not linked once was, so that an operator has given it up. */
+export function wasForgotten(view: Pick<StateView, "record">, region: string): boolean {
+  const { "region-cursor": cursors, regionPast: pasts } = recordTables;
+  return [cursors, pasts].some(
+    ({ name }) => view.record({ table: name, id: region }) !== undefined,
+  );
 }
 
 export function publicKeysOf({ agreementKey, signingKey }: KnownRegion): LinkPublicKeys {

@@ -22,7 +22,7 @@ import {
   listRegions,
   regionHandlers,
 } from "../../../src/features/replication/operations/region-handlers.ts";
-import { latestFetcher } from "../../../src/features/replication/operations/consult-regions.ts";
+import { latestFetcher } from "../../../src/features/replication/operations/fetch-latest.ts";
 import { RegionLinks } from "../../../src/features/replication/sending/region-links.ts";
 import type { RegionServiceDeps } from "../../../src/features/replication/known-regions.ts";
 import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";

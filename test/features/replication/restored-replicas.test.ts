@@ -2,13 +2,21 @@
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
 import type { RefusedError } from "../../../src/contract/errors/errors.ts";
+import { changeRecords } from "../../../src/core/services/change-records.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 import { identityHome } from "../../../src/features/replication/identity-source.ts";
 import {
+  decodeLinkRequest,
   decodeLinkResponse,
+  encodeLinkRequest,
   encodeLinkResponse,
   RegionUnreachable,
 } from "../../../src/features/replication/region-wire.ts";
+import { ReplicaComparison } from "../../../src/features/replication/sending/replica-comparison.ts";
+import { addUser } from "../../core/services/access/known-user.ts";
+import { assertRefused } from "../../core/services/service-node.ts";
 import type { KeptState } from "../../support/kept-state.ts";
+import { until } from "../../support/waiting.ts";
 import { FleetInProcess, versionToken } from "./fleet-in-process.ts";
 import type { RegionInProcess } from "./region-in-process.ts";
 
@@ -110,6 +118,16 @@ describe("a secret whose primary is restored to before its takeover, beside a th
     return restored;
   }
 
+  /** Returns the function that ends the outage. */
+  function cutOffAsia(): () => void {
+    const calm = fleet.network;
+    fleet.network = (sent, deliver) =>
+      sent.to === asia.name ? Promise.reject(new RegionUnreachable("cut")) : calm(sent, deliver);
+    return () => {
+      fleet.network = calm;
+    };
+  }
+
   async function assertEverywhere(value: string, primary: RegionInProcess): Promise<void> {
     await fleet.settle();
     for (const region of fleet.regions) assert.equal(await region.value(secretId), value);
@@ -173,20 +191,21 @@ describe("a secret whose primary is restored to before its takeover, beside a th
   it("stays in the third region if that has taken it over", async () => {
     await asia.call("FailOver", { from: europe.name, name: secretId });
 
-    assert.deepEqual((await compare()).undecided, [secretId]);
+    assert.deepEqual((await compare()).undecided, []);
 
     await assertEverywhere("only in the third region", asia);
     assert.deepEqual((await compare()).undecided, []);
   });
 
-  it("gets the later writes of a third region that it knows as the primary", async () => {
+  it("is neither listed nor decided while its new primary has yet to reach the restored region", async () => {
     await asia.call("FailOver", { from: europe.name, name: secretId });
     await asia.push(america.name);
     await write(asia, 3, "after the failover");
 
+    assert.deepEqual((await compare()).undecided, []);
     await compare(true);
 
-    await assertEverywhere("after the failover", america);
+    await assertEverywhere("after the failover", asia);
   });
 
   it("is not taken over if the caller's deadline passes during the fetch", async () => {
@@ -206,15 +225,111 @@ describe("a secret whose primary is restored to before its takeover, beside a th
     await assertEverywhere("only in the third region", america);
   });
 
-  it("is taken over while the third region is silent, which keeps an orphan", async () => {
-    const calm = fleet.network;
-    fleet.network = (sent, deliver) =>
-      sent.to === asia.name ? Promise.reject(new RegionUnreachable("cut")) : calm(sent, deliver);
+  it("is not taken over while the third region is silent, and the result names that", async () => {
+    const reconnect = cutOffAsia();
 
+    const { undecided, unchecked = [] } = await compare(true);
+
+    assert.deepEqual(undecided, [secretId]);
+    assert.deepEqual(
+      unchecked.map(({ region }) => region),
+      [asia.name],
+    );
+    reconnect();
     await compare();
+    await assertEverywhere("only in the third region", america);
+  });
 
-    fleet.network = calm;
+  it("is not taken over by the leader's own comparison while the third region is silent", async () => {
+    cutOffAsia();
+    const { service, fetchLatest } = america;
+    const { wire } = await america.pushParts();
+    const comparison = new ReplicaComparison({
+      service,
+      wire,
+      fetchLatest,
+      onFatal: assert.ifError,
+    });
+
+    comparison.beginIfDue(america.known(europe.name) ?? assert.fail("the regions are linked"));
+    await until("it has compared", () => comparison.trouble !== undefined);
+
+    assert.match(comparison.trouble ?? "", /ap-south-1[^]*--force/);
+    assert.equal(america.group.view.secret(secretId)?.placement?.home, europe.name);
+  });
+
+  it("is not taken over if its later state could not be fetched", async () => {
+    const calm = fleet.network;
+    // The third region responds, and sends none of the secrets that were asked for.
+    fleet.network = (sent, deliver) => {
+      if (sent.call !== "fetch") return calm(sent, deliver);
+      const request = decodeLinkRequest("fetch", sent.body);
+      return deliver(encodeLinkRequest("fetch", { ...request, secrets: [] }));
+    };
+
+    const { undecided, unchecked = [] } = await compare();
+
+    assert.deepEqual(undecided, [secretId]);
+    assert.deepEqual(
+      unchecked.map(({ region }) => region),
+      [asia.name],
+    );
+  });
+
+  it("is not taken over while a region with a replica was never linked with this one", async () => {
+    await changeRecords((await america.pushParts()).call, (records) => {
+      records.remove(recordTables.region, asia.name);
+      records.remove(recordTables["region-cursor"], asia.name);
+      records.remove(recordTables.regionPast, asia.name);
+    });
+
+    const { undecided, unchecked = [] } = await compare();
+
+    assert.deepEqual(undecided, [secretId]);
+    assert.deepEqual(
+      unchecked.map(({ region }) => region),
+      [asia.name],
+    );
+  });
+
+  it("is taken over once a third region that is gone has been forgotten", async () => {
+    cutOffAsia();
+    await america.call("ForgetRegion", { region: asia.name });
+
+    assert.deepEqual((await compare()).undecided, []);
+
+    await write(america, 9, "written again");
+  });
+
+  it("is taken over by force while the third region is silent, which keeps an orphan", async () => {
+    const reconnect = cutOffAsia();
+
+    const { unchecked = [] } = await america.call("CompareRegion", {
+      region: europe.name,
+      force: true,
+    });
+
+    assert.deepEqual(
+      unchecked.map(({ region }) => region),
+      [asia.name],
+    );
+    reconnect();
     await assertEverywhere("first", america);
     assert.ok(await asia.orphanWith(secretId, "only in the third region"));
+  });
+});
+
+describe("a comparison", () => {
+  it("is forced only by a caller who may fail over", async () => {
+    await open("eu-west-1");
+    const statements = [{ Effect: "Allow", Action: "holdfast:CompareRegion", Resource: "*" }];
+    const node = { parts: america.parts, clock: fleet.clock };
+    const { principal } = await addUser(node, "monitor", { statements });
+    const region = europe.name;
+
+    await america.call("CompareRegion", { region }, principal);
+    const forced = america.call("CompareRegion", { region, force: true }, principal);
+
+    await assertRefused(forced, "access_denied");
   });
 });

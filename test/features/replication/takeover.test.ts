@@ -79,7 +79,7 @@ describe("a planned switchover", () => {
     await write(america, 2, "second");
 
     const tried = await america.call("SwitchOver", { to: "eu-west-1", dryRun: true });
-    assert.deepEqual(tried, { secrets: 1, waiting: ["db"], complete: false });
+    assert.deepEqual(tried, { secrets: 2, waiting: ["db"], complete: false });
     await write(america, 3, "third");
   });
 });
@@ -214,10 +214,10 @@ describe("copies that differ from what they are copies of", () => {
     assert.ok(known !== undefined);
 
     const deps = { ...(await america.pushParts()), fetchLatest: america.fetchLatest };
-    const found = await repairReplicas(deps, known, { undecided: "name" });
+    const found = await repairReplicas(deps, known, { undecided: "name", ifUnchecked: "wait" });
     await fleet.settle();
 
-    assert.deepEqual(found, { repaired: 1, stranded: [], undecided: [] });
+    assert.deepEqual(found, { repaired: 1, stranded: [], undecided: [], unchecked: [] });
     const isAny = () => true;
     assert.deepEqual(
       (await documentDigests(america.group.view, isAny)).map(String),

@@ -2,13 +2,14 @@
 // Otherwise a region that lags would roll back one that is current. The progress is in the leader's
 // memory: a new leader starts again, and finds less to do.
 import { setTimeout as pause } from "node:timers/promises";
+import { arnSuffix } from "../../../base/arn.ts";
 import { hasSameBytes } from "../../../base/bytes.ts";
 import { RefusedError } from "../../../contract/errors/errors.ts";
 import type { ConsultedRegion } from "../../../generated/public-contract.ts";
 import type { IdentityHome, KnownRegion } from "../../../generated/record-types.ts";
 import { compareMarks, homeRegionOf } from "../../../core/secrets/placement.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
-import { requireWaiting, type ProposingCall } from "../../../core/services/operation-call.ts";
+import type { ProposingCall } from "../../../core/services/operation-call.ts";
 import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
 import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { textOr } from "../../../core/storage/codecs/message-fields.ts";
@@ -39,7 +40,6 @@ import {
   type Deletion,
 } from "../passed-deletions.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
-import type { FetchLatest } from "../sending/repair-replicas.ts";
 import { maxFetched } from "../sending/serve-survey.ts";
 import { historyCursor } from "../shared-history.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
@@ -75,6 +75,8 @@ interface Peer {
 export class Consultation {
   /** Secrets that are newer elsewhere and did not arrive, with the region and the cause. */
   readonly failures = new Map<string, { readonly region: string; readonly cause: string }>();
+  /** The secrets of `only` that a region which responded holds as their primary. */
+  readonly writable = new Set<string>();
   readonly #deps: ConsultDeps;
   readonly #lost: string;
   readonly #options: Scope;
@@ -188,6 +190,9 @@ export class Consultation {
         ? undefined
         : counterOf(page.next, "a position");
     if (page.identityHome) peer.home = recordTables.identityHome.decode(page.identityHome);
+    for (const offered of page.secrets ?? []) {
+      if (this.#isPrimary(call, peer, offered)) this.writable.add(textOr(offered.name));
+    }
     const newer = (page.secrets ?? []).filter((offered) => this.#isNewer(call, offered));
     peer.report.newer = (peer.report.newer ?? 0) + newer.length;
     peer.report.others = (peer.report.others ?? 0) + (page.others ?? 0);
@@ -199,6 +204,17 @@ export class Consultation {
 
   #includes(name: string): boolean {
     return this.#options.only?.has(name) ?? isInScope(this.#options, name);
+  }
+
+  /** A region with an earlier mark than this one's has been replaced, and has yet to hear of it. */
+  #isPrimary({ deps }: ProposingCall, { known }: Peer, offered: Fields<"OfferedSecret">): boolean {
+    const name = textOr(offered.name);
+    if (this.#options.only?.has(name) !== true) return false;
+    const mark = markFrom(offered.mark);
+    const own = deps.group.view.secret(name, "once");
+    if (own?.placement === undefined || arnSuffix(own.arn) !== offered.suffix) return false;
+    const latest = own.placement.supersededBy ?? own.placement;
+    return mark.home === known.region && compareMarks(mark, latest) >= 0;
   }
 
   #isNewer({ deps }: ProposingCall, offered: Fields<"OfferedSecret">): boolean {
@@ -296,22 +312,6 @@ export class Consultation {
     this.#relay = undefined;
     return false;
   }
-}
-
-/** The consultation before a comparison takes secrets over. */
-export function latestFetcher(deps: ConsultDeps): FetchLatest {
-  return async (call, lost, names) => {
-    if (names.length === 0) return new Set();
-    const primaryOf = (name: string): string | undefined => {
-      const secret = call.deps.group.view.secret(name, "once");
-      return secret && homeRegionOf(secret);
-    };
-    const before = names.map(primaryOf);
-    const scope = { only: new Set(names), prefix: "", name: undefined, mode: "carry_out" } as const;
-    const consultation = new Consultation(deps, lost, scope);
-    while (!(await consultation.advance(call))) requireWaiting(call);
-    return new Set(names.filter((name, at) => (primaryOf(name) ?? before[at]) !== before[at]));
-  };
 }
 
 function isAhead(one: IdentityHome, other: IdentityHome): boolean {

@@ -32,8 +32,9 @@ import { type LinkResponse, type LinkRequest, reached } from "../region-wire.ts"
 import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
 import type { LinkState, RegionLinks } from "../sending/region-links.ts";
-import { latestFetcher } from "./consult-regions.ts";
-import { repairReplicas } from "../sending/repair-replicas.ts";
+import { without } from "../../../base/objects.ts";
+import { latestFetcher } from "./fetch-latest.ts";
+import { repairReplicas, type RepairOptions } from "../sending/repair-replicas.ts";
 import { changeRecords, PlannedRecords } from "../../../core/services/change-records.ts";
 import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
@@ -267,15 +268,23 @@ function compareRegion({ links, wire, service }: RegionHandlerDeps): Handler<"Co
     clusterId: service.clusterId,
     fetchLatest: latestFetcher({ service, wire }),
   };
-  return async (call, { region, decide = false }) => {
+  return async (call, { region, decide = false, force = false }) => {
     const known = requireKnown(call, region);
-    const undecided = decide ? "decide" : "name";
-    const found = await reached(() => repairReplicas({ ...deps, call }, known, { undecided }));
+    const options: RepairOptions = {
+      undecided: decide ? "decide" : "name",
+      ifUnchecked: force ? "take_over" : "wait",
+    };
+    const found = await reached(() => repairReplicas({ ...deps, call }, known, options));
     links.noteComparison(region, found);
     const isVisible = nameVisibleTo(call);
     const shown = (name: string): string =>
       isVisible(name) ? name : "(a secret that you may not see)";
-    return { ...found, stranded: found.stranded.map(shown), undecided: found.undecided.map(shown) };
+    return {
+      repaired: found.repaired,
+      stranded: found.stranded.map(shown),
+      undecided: found.undecided.map(shown),
+      unchecked: found.unchecked.map((each) => without(each, "secrets")),
+    };
   };
 }
 

@@ -29,9 +29,9 @@ export const regionRequirements: RequirementTable<Name> = {
     yield own({ operation: "SetStandIn", context: {} });
   },
   ForgetRegion: (scope, { stolen }) => (stolen === true ? unlimited(scope) : onRegion(scope)),
-  *CompareRegion(scope, { decide }) {
+  *CompareRegion(scope, { decide, force }) {
     yield own(scope);
-    if (decide === true) yield own({ operation: "FailOver", context: {} });
+    if (decide === true || force === true) yield own({ operation: "FailOver", context: {} });
   },
   ShareIdentities: unlimited,
   FollowIdentities: unlimited,

@@ -50,22 +50,37 @@ export interface Comparison {
    * has no later document. A third region may have one, so an operator must decide.
    */
   readonly undecided: readonly string[];
+  readonly unchecked: readonly UncheckedRegion[];
+}
+
+/** A third region that may have a later document of some secrets without a primary. */
+export interface UncheckedRegion {
+  readonly region: string;
+  readonly problem: string;
+  readonly secrets: readonly string[];
 }
 
 export interface RepairOptions {
   /** Whether secrets without a primary are only listed, or this region becomes their primary. */
   readonly undecided: "name" | "decide";
+  /** What happens to a secret of which an unchecked region may have a later document. */
+  readonly ifUnchecked: "wait" | "take_over";
 }
 
-/**
- * Takes later documents of the named secrets from the regions other than `lost` that respond.
- * Returns the names whose later document names another primary, which may well be running.
- */
+interface Consulted {
+  /** The secrets that have a primary after all: a third region, which says so itself. */
+  readonly writable: ReadonlySet<string>;
+  /** The secrets whose later document names another primary, which may well be running. */
+  readonly moved: ReadonlySet<string>;
+  readonly unchecked: readonly UncheckedRegion[];
+}
+
+/** Takes later documents of the named secrets from the regions other than `lost` that respond. */
 export type FetchLatest = (
   call: PushDeps["call"],
   lost: string,
   names: readonly string[],
-) => Promise<ReadonlySet<string>>;
+) => Promise<Consulted>;
 
 export interface RepairDeps extends Omit<PushDeps, "keys"> {
   readonly fetchLatest: FetchLatest;
@@ -88,11 +103,12 @@ export async function repairReplicas(
   const listed = new Set([...withoutPrimary, ...still.undecided]);
   const lost = await findLostHandovers(deps.call, deps.wire, to);
   const undecided = [...still.undecided, ...lost.filter((name) => !listed.has(name))];
-  const isDeciding = options.undecided === "decide";
-  const toTake = [...withoutPrimary, ...(isDeciding ? undecided : [])];
-  const moved = await deps.fetchLatest(deps.call, to.region, toTake);
-  const unmoved = toTake.filter((name) => !moved.has(name));
-  const taken = await takeOver(deps, to, unmoved);
+  const { taken, ...open } = await settlePrimaries(
+    deps,
+    to,
+    { withoutPrimary, undecided },
+    options,
+  );
   const isDifferent = (secret: SecretRecord): boolean => {
     if (hasFailed(secret, to.region)) return true;
     return isCurrent(secret) && compared.has(bucketOf(secret.name)) && !same.has(secret.order);
@@ -108,7 +124,31 @@ export async function repairReplicas(
   await noteContact(deps.call, to.region, "compared");
   if (remote.tellsReads) await fetchReads(deps.call, deps.wire, to);
   const repaired = different.length + taken + remote.stranded.length - stranded.length;
-  return { repaired, stranded, undecided: [...moved, ...(isDeciding ? [] : undecided)] };
+  return { repaired, stranded, ...open };
+}
+
+/**
+ * Takes over the secrets that it safely can, and lists the others. A takeover starts a new epoch,
+ * which replaces the document in every other region. If a silent third region had the last write of
+ * the former primary, that write would be rolled back there, although it was replicated.
+ */
+async function settlePrimaries(
+  deps: RepairDeps,
+  to: KnownRegion,
+  { withoutPrimary, undecided }: WithoutPrimary,
+  options: RepairOptions,
+): Promise<Pick<Comparison, "undecided" | "unchecked"> & { readonly taken: number }> {
+  const names = [...withoutPrimary, ...undecided];
+  const { writable, moved, unchecked } = await deps.fetchLatest(deps.call, to.region, names);
+  const held = new Set([
+    ...moved,
+    ...(options.undecided === "name" ? undecided : []),
+    ...(options.ifUnchecked === "wait" ? unchecked.flatMap(({ secrets }) => secrets) : []),
+  ]);
+  const open = names.filter((name) => !writable.has(name));
+  const toTake = open.filter((name) => !held.has(name));
+  const taken = await takeOver(deps, to, toTake);
+  return { taken, undecided: open.filter((name) => held.has(name)), unchecked };
 }
 
 interface RemoteReplicas {

@@ -6,6 +6,7 @@ import { type Comparison, type FetchLatest, repairReplicas } from "./repair-repl
 import type { KnownRegion } from "../../../generated/record-types.ts";
 import { backoffMs } from "../../../base/backoff.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import { describeWaysToDecide } from "../../../contract/region-moves.ts";
 
 interface Deps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -105,7 +106,7 @@ export class ReplicaComparison {
     };
     try {
       const deps = { call, wire, fetchLatest, clusterId: service.clusterId };
-      const found = await repairReplicas(deps, known, { undecided: "name" });
+      const found = await repairReplicas(deps, known, { undecided: "name", ifUnchecked: "wait" });
       this.#comparedAt = clock.monotonicMs();
       this.#comparedWith = known.clusterId;
       this.note(found, known.region);
@@ -123,15 +124,16 @@ export class ReplicaComparison {
 }
 
 function describeComparison(
-  { stranded, undecided }: Comparison,
+  { stranded, undecided, unchecked }: Comparison,
   region: string,
 ): string | undefined {
   const [[first], [waiting]] = [stranded, undecided];
   if (waiting !== undefined) {
-    return (
-      `${undecided.length} secrets have no primary region and cannot be changed, such as ${waiting}. ` +
-      `Run ${quotedCommand("region compare", region, { decide: true })} to make this region their primary.`
-    );
+    const remedy =
+      unchecked.length > 0
+        ? describeWaysToDecide(region, unchecked)
+        : `Run ${quotedCommand("region compare", region, { decide: true })} to make this region their primary.`;
+    return `${undecided.length} secrets have no primary region and cannot be changed, such as ${waiting}. ${remedy}`;
   }
   if (first === undefined) return undefined;
   return (
