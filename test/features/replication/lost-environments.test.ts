@@ -79,6 +79,21 @@ describe("an environment whose definition a failover has lost", () => {
     assert.match(undone?.remedy ?? "", /An environment may need it/);
   });
 
+  it("keeps that variable also if it moves back before the deletion is reported", async () => {
+    const name = `${folder}OLD`;
+    await define(folder);
+    await save({ [host]: "new", [name]: undefined });
+    await failOver();
+    await regions.america.push(to);
+    await regions.europe.push(from);
+    await regions.europe.call("SwitchOver", { to: from, name });
+    await regions.europe.push(from);
+
+    await regions.settle();
+
+    assert.equal(await resolvedIn(regions.europe, folder), "HOST=old OLD=old");
+  });
+
   it("does not arrive without the lost change of a source", async () => {
     await define("new/", "shared/");
     await save({ "shared/S": "new", "new/N": "new" });

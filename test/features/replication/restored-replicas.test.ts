@@ -208,6 +208,21 @@ describe("a secret whose primary is restored to before its takeover, beside a th
     await assertEverywhere("after the failover", asia);
   });
 
+  it("is taken over from a third region that has yet to hear that it was replaced", async () => {
+    await asia.call("FailOver", { from: europe.name, name: secretId });
+    await asia.push(america.name);
+    await america.call("FailOver", { from: asia.name, name: secretId });
+    await america.push(europe.name);
+    const early = europe.keep();
+    await europe.call("FailOver", { from: america.name, name: secretId });
+    await europe.push(america.name);
+    europe = await restore(europe, early);
+
+    await compare();
+
+    await assertEverywhere("only in the third region", america);
+  });
+
   it("is not taken over if the caller's deadline passes during the fetch", async () => {
     const calm = fleet.network;
     let fetches = 0;
@@ -294,6 +309,8 @@ describe("a secret whose primary is restored to before its takeover, beside a th
 
   it("is taken over once a third region that is gone has been forgotten", async () => {
     cutOffAsia();
+    // A stand-in goes on listing the replicas of a region that it has forgotten.
+    await america.call("SetStandIn", { region: asia.name, enabled: true });
     await america.call("ForgetRegion", { region: asia.name });
 
     assert.deepEqual((await compare()).undecided, []);
