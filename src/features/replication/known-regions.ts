@@ -60,9 +60,11 @@ export function requireEverLinked({ deps }: Pick<OperationCall, "deps">, region:
   if (!isKnown) requireKnown({ deps }, region);
 }
 
-/** Whether a region that is not linked once was, so that an operator has given it up. */
+/** Whether an operator has given the region up. A stolen one keeps a record, without a cluster. */
 export function wasForgotten(view: Pick<StateView, "record">, region: string): boolean {
-  const { "region-cursor": cursors, regionPast: pasts } = recordTables;
+  const { region: regions, "region-cursor": cursors, regionPast: pasts } = recordTables;
+  const known = readRecord(view, regions, region);
+  if (known !== undefined) return known.clusterId === "";
   return [cursors, pasts].some(
     ({ name }) => view.record({ table: name, id: region }) !== undefined,
   );

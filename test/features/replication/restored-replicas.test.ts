@@ -309,8 +309,6 @@ describe("a secret whose primary is restored to before its takeover, beside a th
 
   it("is taken over once a third region that is gone has been forgotten", async () => {
     cutOffAsia();
-    // A stand-in goes on listing the replicas of a region that it has forgotten.
-    await america.call("SetStandIn", { region: asia.name, enabled: true });
     await america.call("ForgetRegion", { region: asia.name });
 
     assert.deepEqual((await compare()).undecided, []);
@@ -337,6 +335,29 @@ describe("a secret whose primary is restored to before its takeover, beside a th
 });
 
 describe("a comparison", () => {
+  for (const stolen of [false, true]) {
+    it(`does not wait for a ${stolen ? "stolen" : "forgotten"} region that a later document still lists`, async () => {
+      await open("eu-west-1", "ap-south-1");
+      const early = europe.keep();
+      await america.call("SwitchOver", { to: europe.name });
+      await fleet.settle();
+      await america.call("ForgetRegion", { region: "ap-south-1", stolen });
+      await write(europe, 2, "second");
+      await europe.push(america.name);
+      await fleet.introduce(america, await fleet.restore(europe, early));
+      const calm = fleet.network;
+      fleet.network = (sent, deliver) =>
+        sent.to === "ap-south-1"
+          ? Promise.reject(new RegionUnreachable("gone"))
+          : calm(sent, deliver);
+
+      const { unchecked } = await america.call("CompareRegion", { region: europe.name });
+
+      assert.deepEqual(unchecked, []);
+      await write(america, 3, "third");
+    });
+  }
+
   it("is forced only by a caller who may fail over", async () => {
     await open("eu-west-1");
     const statements = [{ Effect: "Allow", Action: "holdfast:CompareRegion", Resource: "*" }];

@@ -25,7 +25,7 @@ export function latestFetcher(deps: ConsultDeps): FetchLatest {
       ...listSilent(consultation, open),
       ...listFailedFetches(consultation, open),
       ...listUnlinked(call, { lost, consultation }, open),
-    ];
+    ].filter(({ region }) => !wasForgotten(call.deps.group.view, region));
     return { writable, moved: new Set(moved), unchecked };
   };
 }
@@ -63,8 +63,7 @@ function listUnlinked(
   ]);
   return groupByRegion(names, "It has a replica, and is not linked with this region.", (name) =>
     listHolders(group.view, name).filter(
-      (region) =>
-        !asked.has(region) && !isRebuilt(group.view, region) && !wasForgotten(group.view, region),
+      (region) => !asked.has(region) && !isRebuilt(group.view, region),
     ),
   );
 }
