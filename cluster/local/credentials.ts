@@ -25,7 +25,7 @@ export function mintCredentials(userName: string): Credentials {
 export function administratorOf({
   token,
   ...kept
-}: Credentials): Required<Omit<Administrator, "until">> {
+}: Credentials): Required<Omit<Administrator, "createdAt" | "until">> {
   const tokenSha256 = createHash("sha256").update(token).digest("hex");
   return { tokenSha256, ...kept, oneTime: false };
 }

@@ -11,6 +11,8 @@ export const eventSources = {
   UnsealNode: holdfast,
   // The node's operator requested an operation that involves the region's keys.
   OperateNode: holdfast,
+  // The node's operator got a temporary administrator's token.
+  MakeAdministrator: holdfast,
   CreateKeyring: holdfast,
   // The node now presents another certificate, or trusts other CAs.
   ReplaceCertificate: holdfast,

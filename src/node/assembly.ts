@@ -27,6 +27,7 @@ import { consoleSettingsOf } from "./console-settings.ts";
 import { encodeSettings } from "./config/region-settings.ts";
 import { requireLiveJoinToken } from "../core/services/cluster/join-tokens.ts";
 import { makeRoomToStart } from "./audit-retention.ts";
+import { RecoveryToken } from "./recovery-token.ts";
 
 export interface RunningNode {
   readonly services: ServiceDeps;
@@ -61,8 +62,10 @@ export async function startNode(
   // Opened after Raft, because the lock on the data directory also protects the audit trail.
   const audit = await openNodeAudit({ ...context, raft, entropy: systemEntropy });
   if (removal !== undefined) await audit.files?.trail.recordRemoval(removal);
+  const recoveryToken = new RecoveryToken({ ...context, view: raft.view, trail: audit });
   const { keys, close: closeKeys } = await openKeyringService({
     ...context,
+    recoveryToken,
     group: raft,
     onOrder: (order, outcome) => {
       audit.recordOrder(order, outcome);
@@ -86,7 +89,7 @@ export async function startNode(
   log.notice("The node's data is verified", { reason: `applied up to ${raft.status().applied}` });
   await features.listen();
   progress.follow(poller(node, features));
-  const listeners = await openListeners({ ...node, features }, administrator);
+  const listeners = await openListeners({ ...node, features }, recoveryToken.addTo(administrator));
   progress.follow(listeners.poll);
 
   return {

@@ -17,10 +17,12 @@ import {
 import { OperatorService } from "../core/services/unsealing/operator-service.ts";
 import type { Configuration } from "./config/config.ts";
 import { listenForOperator } from "../core/transport/operator-socket.ts";
+import type { RecoveryToken } from "./recovery-token.ts";
 
 export interface KeyringServiceSetting {
   readonly configuration: Configuration;
   readonly group: RaftGroup;
+  readonly recoveryToken: RecoveryToken;
   readonly log: Log;
   readonly clock: Clock;
   readonly later: Later;
@@ -73,7 +75,9 @@ export async function openKeyringService(
   const socket = await listenForOperator({
     path: operatorSocket ?? nodeSocketOf(dataDir),
     answer: async (order) => {
-      const response = await operator.answer(order);
+      const response = await (order.kind === "make_administrator"
+        ? deps.recoveryToken.issue(keys)
+        : operator.answer(order));
       if (order.kind !== "status") {
         log.notice("Received an operator command", { operation: order.kind });
         onOrder(order.kind, response.kind === "refused" ? "refused" : "done");

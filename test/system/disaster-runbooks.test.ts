@@ -3,17 +3,16 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { after, afterEach, before, describe, it } from "mocha";
-import { packageFolder } from "../../src/base/package-folder.ts";
 import { requireCondaProgram } from "../support/private-server.ts";
 import type { Machine, Server } from "../support/server-machine.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";
 import { eventually } from "../support/waiting.ts";
 import { LoadBalancer } from "./load-balancer.ts";
 import { postgresDatabase, type Credential, type RotatedDatabase } from "./rotated-database.ts";
+import { commandsOf } from "./runbook-commands.ts";
 import { clientOf, useMachines } from "./server-machines.ts";
 
 /** Prints each value that it reads, or the error. */
@@ -27,15 +26,6 @@ while True:
         print(type(error).__name__, error, flush=True)
     time.sleep(0.1)
 `;
-
-/** The commands under a heading of the manual, each with its prompt. */
-function commandsOf(page: string, heading: string): [prompt: string, line: string][] {
-  const section = readFileSync(join(packageFolder(), "docs/operate", page), "utf8")
-    .split(/^#+ /m)
-    .find((each) => each.startsWith(`${heading}\n`));
-  const lines = [...(section ?? "").matchAll(/^ *([\w.-]+)\$ (.+)$/gm)];
-  return lines.map(([, prompt = "", line = ""]) => [prompt, line]);
-}
 
 describe("the disaster runbooks, under an unchanged boto3 program", () => {
   const { machine, pathOf } = useMachines();

@@ -21,3 +21,18 @@ export function runbookCommands(): Map<string, string[][]> {
     ]);
   return new Map(sections.filter(([, commands]) => commands.length > 0));
 }
+
+/** The commands under a heading of the manual, each with its prompt. */
+export function commandsOf(page: string, heading: string): [prompt: string, line: string][] {
+  const section = readFileSync(join(projectFolder(), "docs/operate", page), "utf8")
+    .split(/^#+ /m)
+    .find((each) => each.startsWith(`${heading}\n`));
+  const lines = [...(section ?? "").matchAll(/^ *([\w.-]+)\$ (.+)$/gm)];
+  return lines.map(([, prompt = "", line = ""]) => [prompt, line]);
+}
+
+/** Those commands as one script for one machine, which stops at the first failure. */
+export function scriptOf(page: string, ...headings: readonly string[]): string {
+  const lines = headings.flatMap((heading) => commandsOf(page, heading)).map(([, line]) => line);
+  return ["set -e", ...lines].join("\n").replaceAll("/var/lib/holdfast", "holdfast");
+}

@@ -8,6 +8,12 @@ import { optionsFromEnvironment } from "../../src/client/environment.ts";
 import { installedFromTarball } from "../support/installed-package.ts";
 import { Machine, type Server } from "../support/server-machine.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporary-folder.ts";
+import { eventually } from "../support/waiting.ts";
+
+interface JoinedNode {
+  readonly machine: Machine;
+  readonly server: Server;
+}
 
 export const init = "holdfast server init --region eu-west-1";
 export const store = "printf s3cret | holdfast secret create kept --value-stdin";
@@ -67,5 +73,22 @@ export function useMachines() {
     return { first, server };
   }
 
-  return { machine, newHost, region, pathOf: (name: string) => join(folder.path, name) };
+  /** Adds n2 and n3 to the region of `first`, and waits until they vote. */
+  async function joinTwo(first: Machine): Promise<[JoinedNode, JoinedNode]> {
+    const tokens = first.read("join-tokens").split("\n");
+    const joinWith = async (token: string | undefined): Promise<JoinedNode> => {
+      const joining = machine();
+      const server = await joining.start(`holdfast server join ${String(token)}`).ready();
+      return { machine: joining, server };
+    };
+    const joined = await Promise.all([joinWith(tokens[0]), joinWith(tokens[1])]);
+    using client = clientOf(first);
+    await eventually(async () => {
+      const { members } = await client.listMembers();
+      return members.every(({ standing }) => standing === "voter");
+    });
+    return joined;
+  }
+
+  return { machine, newHost, region, joinTwo, pathOf: (name: string) => join(folder.path, name) };
 }

@@ -21,6 +21,7 @@ import { isoDate, reply, type Output } from "../core/output.ts";
 import { seconds } from "../core/time.ts";
 import { runOffline } from "../local/subprocess.ts";
 import type { MemberSurvey, RegionSurvey } from "../../contract/health/status-checks.ts";
+import { makeAdministratorCommand } from "./cluster-administrator.ts";
 import { rotateCaCommand } from "./cluster-rotate-ca.ts";
 import { surveyRegion } from "./doctor-region.ts";
 import { exposedCommand } from "./cluster-exposed.ts";
@@ -204,16 +205,7 @@ const declared = [
         }),
     ),
 
-  command(
-    "cluster make-administrator",
-    "write a new region's administratorFile and print its token",
-    "admin.json --account 123456789012",
-  )
-    .argument("<file>", "the file to write")
-    .requiredOption("--account <digits>", "the region's 12-digit account ID")
-    .run((file: string, { account }: { account: string }, self: Command) =>
-      runOffline(self, { kind: "make_administrator", file, account }),
-    ),
+  makeAdministratorCommand,
 ];
 
 export const commands = arrangeBySituation("cluster", declared);

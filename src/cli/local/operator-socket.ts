@@ -1,6 +1,6 @@
 // Commands about one node on this machine: which node the options name, and requests on its
 // operator socket (one line each way).
-import { lstatSync, statSync } from "node:fs";
+import { lstatSync, statSync, type Stats } from "node:fs";
 import { connect } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import { Option } from "commander";
@@ -106,9 +106,15 @@ export class NodeUnreachable extends CommandError {
   override readonly name = "NodeUnreachable";
 }
 
+/** Every other order is answered with the state of the seal. */
+interface ResponseKinds {
+  readonly prepare_seal: "prepared";
+  readonly make_administrator: "administrator";
+}
+
 type ResponseTo<Order extends NodeOrder> = Extract<
   OperatorResponse,
-  { kind: Order["kind"] extends "prepare_seal" ? "prepared" : "seal" }
+  { kind: Order["kind"] extends keyof ResponseKinds ? ResponseKinds[Order["kind"]] : "seal" }
 >;
 
 /** Deriving a key from a passphrase takes a second, and other requests may be queued. */
@@ -129,12 +135,20 @@ export async function callNode<Order extends NodeOrder>(
 
 /** Another user could have created the socket in order to receive the keys. */
 function requireOwnFolder({ socket, userId }: FoundNode): void {
-  const folder = lstatSync(dirname(socket), { throwIfNoEntry: false });
-  if (folder === undefined) throw notListening(socket);
+  const folder = inspectFolder(socket);
   if ((folder.mode & 0o077) !== 0 || (userId !== undefined && folder.uid !== userId)) {
     throw new NodeUnreachable(
       `Cannot trust ${socket}: its directory belongs to another user or is accessible to others`,
     );
+  }
+}
+
+function inspectFolder(socket: string): Stats {
+  try {
+    return lstatSync(dirname(socket));
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === "ENOENT") throw notListening(socket);
+    throw new NodeUnreachable(`Cannot reach ${socket}: ${readFailure(cause)}`, { cause });
   }
 }
 

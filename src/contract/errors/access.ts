@@ -156,6 +156,10 @@ export const accessErrors = {
     ["FAILED_PRECONDITION", "InvalidRequestException"],
     "The web console is switched off on this node. Set console.enabled in its configuration.",
   ),
+  console_recovery_token: error(
+    ["FAILED_PRECONDITION", "InvalidRequestException"],
+    `A token from ${quotedCommand("cluster make-administrator")} cannot sign in to the console. Use it to create a token for a user, and sign in with that.`,
+  ),
   console_link_nested: error(
     ["FAILED_PRECONDITION", "InvalidRequestException"],
     `A console session cannot create a sign-in link. Run ${quotedCommand("console")} instead.`,

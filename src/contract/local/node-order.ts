@@ -20,7 +20,9 @@ export type NodeOrder =
       readonly proofs: readonly KeyProof[];
       readonly next: NextSeal;
     }
-  | { readonly kind: "confirm_seal"; readonly sealId: string };
+  | { readonly kind: "confirm_seal"; readonly sealId: string }
+  /** Issues a temporary administrator's token, which only this node accepts. */
+  | { readonly kind: "make_administrator" };
 
 /** Supplies the unseal key, or one share of it. */
 export type KeyProof =
@@ -49,7 +51,24 @@ export type OperatorResponse =
       /** Returned only once, and never stored. */
       readonly shares: readonly string[];
     }
+  | IssuedAdministrator
   | { readonly kind: "refused"; readonly sentence: string };
+
+export interface IssuedAdministrator {
+  readonly kind: "administrator";
+  readonly token: string;
+  /** The ARN under which the audit log records its calls. */
+  readonly principal: string;
+  /** ISO 8601. */
+  readonly expiresAt: string;
+  readonly region: string;
+  /** The node's gRPC address. */
+  readonly endpoint: string;
+  /** Absent if the operator supplies the node's server certificate. */
+  readonly caFile: string | undefined;
+  /** The region in which users and tokens can be changed: `region`, unless it follows another. */
+  readonly identityRegion: string;
+}
 
 /** Whether a node is unsealed, and which seal protects the region's keys. */
 export interface SealState {

@@ -162,6 +162,7 @@ const nodeOrder = z.discriminatedUnion("kind", [
     next: nextSeal,
   }),
   z.strictObject({ kind: kind("confirm_seal"), sealId: z.string().max(64) }),
+  z.strictObject({ kind: kind("make_administrator") }),
 ]);
 
 /** Undefined for an invalid command. No details are given, because it may contain a passphrase. */

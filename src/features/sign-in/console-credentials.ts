@@ -13,6 +13,7 @@ import {
   sessionsEndedOf,
   effectivePolicies,
 } from "../../core/services/authorization/effective-policies.ts";
+import { hasRecoveryCredential } from "../../core/services/authorization/temporary-administrators.ts";
 import { sharingRegions } from "../../core/services/authorization/shared-cas.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { OperationCall, HandlersFor } from "../../core/services/operation-call.ts";
@@ -62,13 +63,17 @@ export class ConsoleCredentials {
 
   /**
    * The principal keeps the ID of the credential that it authenticated with, so the issued
-   * credential is valid only as long as that one is. Throws `access_limit`.
+   * credential is valid only as long as that one is. Throws `access_limit` and
+   * `console_recovery_token`.
    */
   issue(
     kind: ConsoleGrant["kind"],
     principal: Principal,
     challenge?: string,
   ): { readonly token: string; readonly expiresAt: number } {
+    // Every node with the region's keys accepts a console credential. A recovery token must stay
+    // with its own node, or one from a restored copy would open the original's console.
+    if (hasRecoveryCredential(principal)) throw refuseCall("console_recovery_token", {});
     const { access, clock, entropy } = this.#deps;
     const { lifetimeMs, administrator } = this.settings;
     const now = clock.now();

@@ -126,7 +126,7 @@ export const configurationSchema = z.strictObject({
   operatorSocket: filePath
     .optional()
     .describe(
-      `The Unix socket for \`${commandLine("seal")}\`, \`unseal\` and \`rekey\`; in the data directory if unset.`,
+      `The Unix socket for \`${commandLine("seal")}\`, \`unseal\`, \`rekey\` and \`cluster make-administrator\`; in the data directory if unset.`,
     ),
   administratorFile: filePath
     .optional()
@@ -239,6 +239,8 @@ const administratorSchema = z
       .optional(),
     /** Valid only for bootstrapping the region, so that none of its credentials outlives that. */
     oneTime: z.boolean().default(true),
+    /** An administrator who took over before this time does not end a one-time administrator. */
+    createdAt: z.iso.datetime({ error: "must be a time such as 2026-01-31T12:00:00Z" }).optional(),
     /** The latest time at which a one-time administrator is valid. */
     until: z.iso.datetime({ error: "must be a time such as 2026-01-31T12:00:00Z" }).optional(),
   })

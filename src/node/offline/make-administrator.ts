@@ -1,4 +1,4 @@
-// Writes the bootstrap administrator file of a new region. It holds only the digest of a token, so
+// Writes the file that a node's `administratorFile` names. It holds only the digest of a token, so
 // no credential can be stolen from it. The token itself is shown once.
 import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
@@ -6,9 +6,8 @@ import { systemClock } from "../../base/clock.ts";
 import { systemEntropy } from "../../base/entropy.ts";
 import type { MakeAdministratorOrder } from "../../contract/local/offline-order.ts";
 import { mintToken } from "../../core/crypto/credential-text.ts";
+import { administratorLifetimeMs } from "../../core/services/authorization/temporary-administrators.ts";
 import { OfflineRefusal, type Report } from "./report.ts";
-
-const lifetimeMs = 60 * 60 * 1_000;
 
 /** Throws `OfflineRefusal`, or a system error, for example if the file already exists. */
 export async function makeAdministrator({
@@ -22,10 +21,12 @@ export async function makeAdministrator({
     throw new OfflineRefusal("Name a file to write: standard output is where the token is shown");
   }
   const { token } = mintToken(systemEntropy);
+  const now = systemClock.now();
   const content = {
     principalArn: `arn:aws:iam::${account}:user/administrator`,
     tokenSha256: createHash("sha256").update(token).digest("hex"),
-    until: new Date(systemClock.now() + lifetimeMs).toISOString(),
+    createdAt: new Date(now).toISOString(),
+    until: new Date(now + administratorLifetimeMs).toISOString(),
   };
   writeFileSync(file, `${JSON.stringify(content, undefined, 2)}\n`, { mode: 0o600, flag: "wx" });
   return {
@@ -34,7 +35,7 @@ export async function makeAdministrator({
       ["token", "HOLDFAST_TOKEN", token],
     ],
     text:
-      "Name the file in the config.json of every node. The token is shown only once, and is valid\n" +
-      "for an hour: use it to create a permanent administrator.",
+      "Name the file in the config.json of every node, and start or restart them. The token is shown\n" +
+      "only once, and is valid for an hour: use it to create a permanent administrator.",
   };
 }

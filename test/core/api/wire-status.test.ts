@@ -122,6 +122,7 @@ const awsTypes: Record<Code, string | readonly [string, number]> = {
   sso_failed: "UnrecognizedClientException",
   console_disabled: "InvalidRequestException",
   console_link_nested: "InvalidRequestException",
+  console_recovery_token: "InvalidRequestException",
   malformed_request: "SerializationException",
   unknown_operation: "UnknownOperationException",
   operation_unimplemented: "UnknownOperationException",

@@ -130,7 +130,7 @@ describe("a grant", () => {
     await assertRefused(t.grant("user/dana", "read", "shop/prod/", t.lee, 60), "grant_exceeds_own");
     await t.grant("user/dana", "list", "shop/prod/", t.lee, 60);
     await t.grant("user/dana", "read", "shop/prod/eu/", t.lee, 60);
-    assert.equal(t.node.parts.access.known.isAdministratorReplaced(), false);
+    assert.equal(t.node.parts.access.known.administratorReplacedAt(), undefined);
   });
 
   it("is revoked without those on the folders inside it", async () => {

@@ -5,11 +5,12 @@ import { utf8 } from "../../../base/bytes.ts";
 import { assert } from "../../../base/assert.ts";
 import { parsePresentedToken, readBearer, type SessionKeys } from "../../crypto/credential-text.ts";
 import { isSameSecret } from "../../../base/same-secret.ts";
+import { sessionEndReason } from "../../services/authorization/effective-policies.ts";
 import {
+  isTemporaryCredentialSpent,
   oneTimeCredential,
-  sessionEndReason,
-  isOneTimeCredentialSpent,
-} from "../../services/authorization/effective-policies.ts";
+  type OneTimeTerms,
+} from "../../services/authorization/temporary-administrators.ts";
 import type { KnownPrincipals } from "../../services/authorization/known-principals.ts";
 import { scopeText, sha256Hex, signingKey, UsedSignatures, type Scope } from "./signature.ts";
 import type { Clock } from "../../../base/clock.ts";
@@ -55,7 +56,7 @@ export interface CredentialStore {
  */
 export const decoySecretAccessKey = "0000000000000000000000000000000000000000";
 
-export interface AdministratorCredentials {
+export interface AdministratorCredentials extends OneTimeTerms {
   readonly principalArn: string;
   readonly account: string;
   /** SHA-256 of the bearer token: 64 lower-case hexadecimal digits. */
@@ -65,8 +66,6 @@ export interface AdministratorCredentials {
   readonly secretAccessKey?: string | undefined;
   /** Valid only for bootstrapping: see `oneTimeCredential`. */
   readonly oneTime?: boolean | undefined;
-  /** With `oneTime`: the latest expiry, in ISO 8601. */
-  readonly until?: string | undefined;
 }
 
 /** A store that holds only the administrator of the configuration file. */
@@ -81,7 +80,7 @@ export function administratorCredentials(
     arn: settings.principalArn,
     account: settings.account,
     kind: "administrator",
-    ...(settings.oneTime === true ? { credential: oneTimeCredential(settings.until) } : {}),
+    ...(settings.oneTime === true ? { credential: oneTimeCredential(settings) } : {}),
   };
   const ownKey = signingKeyOf(secretAccessKey ?? decoySecretAccessKey);
   const decoyKey = signingKeyOf(decoySecretAccessKey);
@@ -150,7 +149,7 @@ export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
       }
       const signer = administrator.signer(accessKeyId, scope);
       if (signer.principal !== undefined) {
-        const isOver = isOneTimeCredentialSpent(signer.principal, known, clock.now());
+        const isOver = isTemporaryCredentialSpent(signer.principal, known, clock.now());
         return isOver ? { ...signer, principal: undefined } : signer;
       }
       const key = known.accessKey(accessKeyId);
@@ -169,7 +168,7 @@ export function regionCredentials(deps: RegionCredentialDeps): CredentialStore {
       const credential = provenToken(token, known);
       const holder = credential === undefined ? undefined : holderOfCredential(credential, deps);
       if (holder !== undefined) return principalOf(holder, { account, credential });
-      return first !== undefined && isOneTimeCredentialSpent(first, known, clock.now())
+      return first !== undefined && isTemporaryCredentialSpent(first, known, clock.now())
         ? undefined
         : first;
     },

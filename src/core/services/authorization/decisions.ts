@@ -142,5 +142,5 @@ function whyUnknown(id: string, known: KnownPrincipals): string {
     "The bootstrap administrator's one-time credential stops working once another administrator takes over.";
   if (id.startsWith("one-time")) return first;
   const unknown = `This region has no access key or token ${id}: it was deleted, or belongs to another region.`;
-  return known.isAdministratorReplaced() ? `${unknown} ${first}` : unknown;
+  return known.administratorReplacedAt() === undefined ? unknown : `${unknown} ${first}`;
 }

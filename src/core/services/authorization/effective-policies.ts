@@ -21,6 +21,7 @@ import {
 } from "../../access/principal.ts";
 import type { WebIdentity } from "../../access/web-identity.ts";
 import type { KnownPrincipal, KnownPrincipals, GrantedPolicy } from "./known-principals.ts";
+import { isTemporaryCredentialSpent } from "./temporary-administrators.ts";
 
 export interface EffectivePolicies {
   /** With the grants that are in force. */
@@ -63,7 +64,7 @@ function policiesByKind(
 ): EffectivePolicies | InvalidPrincipal {
   switch (principal.kind) {
     case "administrator":
-      return isOneTimeCredentialSpent(principal, known, now)
+      return isTemporaryCredentialSpent(principal, known, now)
         ? "revoked"
         : administratorPolicies(principal, known, now);
     case "session":
@@ -270,26 +271,6 @@ function activePrincipal(
   const found = known.principal(id);
   const isSame = found?.record.uniqueId === uniqueId && !found.record.disabled;
   return isSame ? found : undefined;
-}
-
-/**
- * The ID of the administrator's bootstrap-only credential. It is valid until another administrator
- * takes over, or until `until` (ISO 8601) if that is earlier.
- */
-export function oneTimeCredential(until: string | undefined): string {
-  return until === undefined ? "one-time" : `one-time until ${until}`;
-}
-
-/** Whether the credential is bootstrap-only and has expired or been superseded. */
-export function isOneTimeCredentialSpent(
-  { credential }: Principal,
-  known: KnownPrincipals,
-  now: EpochMs,
-): boolean {
-  if (credential === undefined) return false;
-  const [isOneTime, until] = /^one-time(?: until (.+))?$/.exec(credential) ?? [];
-  if (isOneTime === undefined) return false;
-  return known.isAdministratorReplaced() || (until !== undefined && Date.parse(until) <= now);
 }
 
 function allowingAllBut(actions: readonly string[]): CompiledPolicy {

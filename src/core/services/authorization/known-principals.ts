@@ -276,9 +276,9 @@ export class KnownPrincipals {
     );
   }
 
-  /** Whether another principal has taken over from the configuration file's administrator. */
-  isAdministratorReplaced(): boolean {
-    return readRecord(this.#view(), recordTables.firstStart, administratorReplaced) !== undefined;
+  /** When another principal took over from the configuration file's administrator, if one has. */
+  administratorReplacedAt(): number | undefined {
+    return readRecord(this.#view(), recordTables.firstStart, administratorReplaced)?.at;
   }
 
   /** The other regions for which this region accepts requests, as their stand-in. */

@@ -18,6 +18,8 @@ export interface OperatorDeps extends Omit<SealChangeDeps, "wrongTries" | "keys"
   readonly nodeId: NodeId;
 }
 
+export type SealOrder = Exclude<NodeOrder, { readonly kind: "make_administrator" }>;
+
 export class OperatorService implements Disposable {
   readonly #deps: OperatorDeps;
   readonly #wrongTries: WrongTries;
@@ -34,7 +36,7 @@ export class OperatorService implements Disposable {
   }
 
   /** An `OperatorRefusal` is returned as a response; any other error is thrown. */
-  answer(order: NodeOrder): Promise<OperatorResponse> {
+  answer(order: SealOrder): Promise<OperatorResponse> {
     // Sealing takes effect immediately, without waiting for a queued passphrase derivation.
     if (order.kind === "lock") this.#deps.keys.lock();
     const responded = this.#turn.then(() => this.#serve(order));
@@ -47,7 +49,7 @@ export class OperatorService implements Disposable {
     this.#change[Symbol.dispose]();
   }
 
-  async #serve(order: NodeOrder): Promise<OperatorResponse> {
+  async #serve(order: SealOrder): Promise<OperatorResponse> {
     try {
       if (order.kind === "prepare_seal") {
         const prepared = await this.#change.prepare(order.next, order.proofs);

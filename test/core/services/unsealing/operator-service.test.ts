@@ -7,14 +7,16 @@ import type {
   KeyProof,
   NextSeal,
   OperatorResponse,
-  NodeOrder,
 } from "../../../../src/contract/local/node-order.ts";
 import { KeyringService } from "../../../../src/core/services/unsealing/keyring-service.ts";
 import {
   keyFileSource,
   type UnsealKeySource,
 } from "../../../../src/core/services/unsealing/unseal-key-sources.ts";
-import { OperatorService } from "../../../../src/core/services/unsealing/operator-service.ts";
+import {
+  OperatorService,
+  type SealOrder,
+} from "../../../../src/core/services/unsealing/operator-service.ts";
 import { serveSealProposal } from "../../../../src/core/services/unsealing/seal-change.ts";
 import { encodeEnvelope } from "../../../../src/core/storage/codecs/command-codec.ts";
 import { numberedEntropy } from "../../../support/numbered-entropy.ts";
@@ -104,8 +106,8 @@ describe("a node that waits for shares", () => {
 
   it("takes five wrong ones a minute, and then not even a right one", async () => {
     const { shares, node } = await waiting();
-    const wrong: NodeOrder = { kind: "unlock", proof: { kind: "share", share: "garbage" } };
-    const right: NodeOrder = { kind: "unlock", proof: { kind: "share", share: shares[0] ?? "" } };
+    const wrong: SealOrder = { kind: "unlock", proof: { kind: "share", share: "garbage" } };
+    const right: SealOrder = { kind: "unlock", proof: { kind: "share", share: shares[0] ?? "" } };
     for (let tries = 0; tries < 5; tries += 1) {
       assert.match(await node.refusal(wrong), /^The share is malformed/);
     }
@@ -144,7 +146,7 @@ describe("a new seal for the root key", () => {
     const before = node.group.view.keyring();
 
     for (const proofs of [[], [own], two, [...two, ...two]]) {
-      const order: NodeOrder = { kind: "prepare_seal", proofs, next: threeOfFive };
+      const order: SealOrder = { kind: "prepare_seal", proofs, next: threeOfFive };
       await node.refusal(order);
     }
 
@@ -214,7 +216,7 @@ describe("a new seal for the root key", () => {
     const node = operated();
     node.group.follow();
 
-    const order: NodeOrder = { kind: "prepare_seal", proofs: [], next: threeOfFive };
+    const order: SealOrder = { kind: "prepare_seal", proofs: [], next: threeOfFive };
 
     assert.match(await node.refusal(order), /^The region has no leader at the moment/);
   });
@@ -278,8 +280,8 @@ function operated({ peer, sources = [] }: Choices = {}) {
     nodeId: nodeId("n1"),
     passphraseCostLog2: 15,
   });
-  const ask = (order: NodeOrder): Promise<OperatorResponse> => operator.answer(order);
-  const state = async (order: NodeOrder = { kind: "status" }) => {
+  const ask = (order: SealOrder): Promise<OperatorResponse> => operator.answer(order);
+  const state = async (order: SealOrder = { kind: "status" }) => {
     const answer = await ask(order);
     assert.ok(answer.kind === "seal", JSON.stringify(answer));
     return answer.seal;
@@ -292,7 +294,7 @@ function operated({ peer, sources = [] }: Choices = {}) {
     ask,
     state,
     unlock: (proof: KeyProof) => state({ kind: "unlock", proof }),
-    refusal: async (order: NodeOrder): Promise<string> => {
+    refusal: async (order: SealOrder): Promise<string> => {
       const answer = await ask(order);
       assert.ok(answer.kind === "refused", JSON.stringify(answer));
       return answer.sentence;
