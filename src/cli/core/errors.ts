@@ -218,6 +218,9 @@ function hintFor({ code, decisionId }: HoldfastError, command: Command): string 
     const why = `Run ${quotedCommand("access explain", decisionId)} as an administrator to see why.`;
     return [hints[code], why].filter(Boolean).join(" ");
   }
+  if (code === "unknown_node" && ["replace", "promote"].includes(command.name())) {
+    return `${members} the members. A new node must join first: ${quotedCommand("cluster add", { learner: true })} prints its command.`;
+  }
   return code === "outcome_unknown" ? outcomeHint(command) : (hints[code] ?? helpHint(command));
 }
 

@@ -112,6 +112,15 @@ async function closestDeleted(client: HoldfastClient, typed: string): Promise<st
   );
 }
 
+/**
+ * Node IDs differ by one digit, so `eu-west-1-n4` is another node than `eu-west-1-n1` and not a
+ * misspelling of it. A user who took that suggestion would remove or replace a healthy member.
+ */
+function withSameNumbers(typed: string, nodeIds: readonly string[]): string[] {
+  const numbersIn = (id: string): string | undefined => id.match(/\d+/g)?.join();
+  return nodeIds.filter((id) => numbersIn(id) === numbersIn(typed));
+}
+
 /** The existing name that is most like `typed`, which may be `typed` itself. */
 async function closestName(
   client: HoldfastClient,
@@ -125,7 +134,8 @@ async function closestName(
     }
     const names = ((await sources[kind]?.(client)) ?? []).filter((name) => name !== undefined);
     const forms = [typed, `alias/${typed}`];
-    return names.find((name) => forms.includes(name)) ?? closestWord(typed, names);
+    const candidates = sources[kind] === nodes ? withSameNumbers(typed, names) : names;
+    return names.find((name) => forms.includes(name)) ?? closestWord(typed, candidates);
   } catch (error) {
     if (!isCallError(error)) throw error;
     return undefined;
