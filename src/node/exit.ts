@@ -4,6 +4,7 @@ import { ConfigurationError } from "../base/configuration-error.ts";
 import { NodeRemovedError } from "../core/consensus/membership/region-membership.ts";
 import { UnsealKeyFileError } from "../core/crypto/unseal-key-file.ts";
 import { UnsupportedDataError } from "../core/machine/feature-level.ts";
+import { NodeAbandonedError } from "../core/storage/abandonment-file.ts";
 import { CorruptionError } from "../core/storage/codecs/corruption.ts";
 import { DiskError } from "../core/storage/leveldb/database.ts";
 import { StorageWriteError } from "../core/storage/node-store.ts";
@@ -24,7 +25,7 @@ const exitCodes = {
   storage: 74,
   /** A port is taken or the region is unreachable: a later start may succeed. */
   temporary: 75,
-  /** The node was removed from its region: its ID cannot be reused. */
+  /** The node was removed from its region, or its cluster was abandoned for a recovered one. */
   removed: 77,
   /** The configuration is invalid: an operator must change it. */
   configuration: 78,
@@ -37,7 +38,9 @@ export function exitCodeFor(error: unknown): number {
   if (error instanceof CorruptionError) return exitCodes.corrupt;
   if (isOfDisk(error)) return exitCodes.storage;
   if (error instanceof TemporaryFailure) return exitCodes.temporary;
-  if (error instanceof NodeRemovedError) return exitCodes.removed;
+  if (error instanceof NodeRemovedError || error instanceof NodeAbandonedError) {
+    return exitCodes.removed;
+  }
   const isConfiguration =
     error instanceof ConfigurationError ||
     error instanceof IdentityMismatchError ||

@@ -360,7 +360,7 @@ describe("the Helm chart", function () {
     );
     await start(...all);
 
-    await assertRegion(["n1", "n2", "n3-2"]);
+    await assertRegion(["n1-4", "n2-2", "n3-2"]);
   });
 
   it("founds nothing after all volumes are lost, and restores a backup on request", async () => {

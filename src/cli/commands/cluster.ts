@@ -29,6 +29,7 @@ import { initCommand, statusCommand } from "./seal.ts";
 import { hostAndBasePort, joinCommand } from "./server-flags.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { arrangeBySituation } from "./situations.ts";
+import { oldNodesWarning } from "../../contract/old-nodes-warning.ts";
 
 interface ForceOptions {
   readonly dataDir: string;
@@ -181,6 +182,16 @@ const declared = [
     .addOptions(planOptions)
     .call(resume, { deadlineMs: 60_000 }),
 
+  command(
+    "cluster reinstate",
+    "let a node start again that stopped because its cluster was abandoned",
+    "--data-dir /var/lib/holdfast",
+  )
+    .requiredOption("--data-dir <dir>", "the stopped node's data directory")
+    .run(({ dataDir }: { dataDir: string }, self: Command) =>
+      runOffline(self, { kind: "reinstate", dataDir }),
+    ),
+
   exposedCommand,
 
   command(
@@ -310,7 +321,7 @@ async function resume(client: HoldfastClient, options: PlanOptions): Promise<Out
   await confirmPlan(text, options);
   const resumed = await onceIndexed(client, {});
   const left = await followUpsText(client);
-  return output(resumed, `The cluster is no longer on hold.\n${left}`);
+  return output(resumed, `The cluster is no longer on hold.\n\n${oldNodesWarning}\n${left}`);
 }
 
 async function followUpsText(client: HoldfastClient): Promise<string> {
@@ -363,6 +374,7 @@ function planText(
     `Replication with: ${regions.join(", ") || "no other region"}`,
     ...webhooks.map((name) => `Events to the webhook: ${name}`),
     `Scheduled backups to: ${backup?.destination ?? "not configured"}`,
+    "Stopping the old cluster's nodes: each that reaches this one at a former member's address",
   ];
   return `${lines.map(oneLine).join("\n")}\n`;
 }

@@ -88,7 +88,7 @@ const declared = [
 
   command(
     "region compare",
-    "compare a region's replicas with their primaries and repair them",
+    "repair a region's replicas; can take over a restored region's secrets",
     "eu-west-1",
   )
     .argument("<region>", "the other region")

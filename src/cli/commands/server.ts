@@ -37,6 +37,7 @@ import {
   words,
 } from "./server-flags.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
+import { oldNodesWarning } from "../../contract/old-nodes-warning.ts";
 
 type SealFlags = Pick<NextOptions, "shares" | "threshold" | "passphrase" | "passphraseFile"> & {
   readonly unsealFile?: string;
@@ -337,7 +338,9 @@ For that, use --passphrase, --shares or --key-program (${quotedCommand("rekey")}
 }
 
 const restoreNote = `The region is as it was when the backup was taken, and it is on hold: it rotates and purges
-nothing and contacts no other region until you run ${quotedCommand("cluster resume")}.`;
+nothing and contacts no other region until you run ${quotedCommand("cluster resume")}.
+
+${oldNodesWarning}`;
 
 function newKeysNote(dataDir: string): string {
   const file = sharesFile(dataDir);

@@ -36,6 +36,7 @@ const effects: Readonly<Record<OperatorPath, "reads" | "changes">> = {
   "cluster inspect": "reads",
   "cluster force-new-cluster": "changes",
   "cluster resume": "changes",
+  "cluster reinstate": "changes",
   "cluster make-administrator": "changes",
   "cluster exposed": "reads",
   "cluster transfer": "changes",
@@ -66,7 +67,7 @@ const situations = {
   },
   cluster: {
     "When a node is down:": ["members", "add", "replace", "remove"],
-    "When most nodes are lost:": ["inspect", "force-new-cluster", "resume"],
+    "When most nodes are lost:": ["inspect", "force-new-cluster", "resume", "reinstate"],
     "When credentials are lost or stolen:": ["make-administrator", "exposed"],
     "For planned maintenance:": [
       "wait",

@@ -173,7 +173,8 @@ export interface CommandTable {
   "cluster inspect": [[], "dataDir", never];
   "cluster force-new-cluster": [[], "dataDir" | "peerDataDir" | "clusterId" | "yesITyped", never];
   "cluster resume": [[], never, "dryRun" | "yes"];
-  "cluster make-administrator": [[Word?], "account", never];
+  "cluster reinstate": [[], "dataDir", never];
+  "cluster make-administrator": [[Word?], "dataDir" | "config" | "socket" | "node" | "account", never];
   "cluster exposed": [[], "limit" | "accept" | "acceptFile", "failIfAny" | "strict" | "includePlain"];
   "cluster wait": [[], "timeout", never];
   "cluster transfer": [[Word?], never, never];

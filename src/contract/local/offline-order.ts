@@ -14,6 +14,7 @@ export type OfflineOrder =
   | InspectDataOrder
   | MakeAdministratorOrder
   | ForceNewClusterOrder
+  | ReinstateOrder
   | VerifyAuditOrder
   | SearchAuditOrder
   | SummarizeArchiveOrder
@@ -153,6 +154,11 @@ export interface ForceNewClusterOrder {
   readonly clusterId?: string | undefined;
   /** The old cluster's ID, as confirmation. If absent, the operator is prompted for it. */
   readonly typedClusterId?: string | undefined;
+}
+
+export interface ReinstateOrder {
+  readonly kind: "reinstate";
+  readonly dataDir: string;
 }
 
 export interface MakeAdministratorOrder {

@@ -1,12 +1,12 @@
 // Turns a surviving node's data into a new cluster after the other members are permanently lost.
 // Its whole log is treated as committed, as in HashiCorp's RecoverCluster. Unlike there, the
 // cluster gets a new ID, so that no old member can communicate with it again.
-import { logIndex, term, type ClusterId, type EpochMs } from "../../base/ids.ts";
-import { applyCommand } from "../machine/apply.ts";
-import { votersOnly } from "../raft/configuration.ts";
+import { logIndex, term, type ClusterId, type EpochMs, type NodeId } from "../../base/ids.ts";
+import type { RemovedNode } from "../machine/member-record.ts";
+import { members, votersOnly } from "../raft/configuration.ts";
 import type { LogPosition } from "../raft/log-terms.ts";
 import { encodeApplied, encodeHead } from "./codecs/meta-rows.ts";
-import { decodeEnvelope } from "./codecs/command-codec.ts";
+import { forgetAbandonment } from "./abandonment-file.ts";
 import { closeAtRest, openAtRest, type DataAtRest } from "./data-at-rest.ts";
 import { type Database, PendingBatch } from "./leveldb/database.ts";
 import { frame, unframe } from "./codecs/frame.ts";
@@ -18,31 +18,35 @@ import {
   headKey,
   identityKey,
   keyAfter,
-  rowKindOf,
+  keyBytes,
+  removedRowKey,
   rowOfStateKey,
   stateKey,
   stateRowsOfKind,
   keyText,
 } from "./codecs/keys.ts";
 import type { LineageStep } from "./codecs/lineage-row.ts";
+import { encodeRemovedNode } from "./codecs/member-fields.ts";
 import { LogStore } from "./log-store.ts";
 import {
-  addedRows,
   chainInNewCluster,
   changingKinds,
   holdRowKey,
   positionInNewCluster,
-  rowInNewCluster,
+  rowsInNewCluster,
 } from "./new-cluster.ts";
 import type { NodeIdentity, RecoveredData } from "./recovery.ts";
 import type { SnapshotRow } from "./snapshots/snapshot-rows.ts";
 import { withoutRow, withRow } from "./codecs/state-digest.ts";
+import { applyEntry } from "./state/apply-entry.ts";
 import { StateStore } from "./state/state-store.ts";
 
 /** The survivor's identity and log position in the new cluster. */
 export interface ForcedCluster {
   readonly identity: NodeIdentity;
   readonly position: LogPosition;
+  /** The old cluster's other members, which now count as removed. */
+  readonly lostNodes: readonly NodeId[];
 }
 
 /**
@@ -55,7 +59,9 @@ export async function forceNewCluster(
 ): Promise<ForcedCluster> {
   const opened = await openAtRest(directory);
   try {
-    return await forceOpened(opened, { cluster, now });
+    const forced = await forceOpened(opened, { cluster, now });
+    forgetAbandonment(directory);
+    return forced;
   } finally {
     await closeAtRest(opened);
   }
@@ -69,6 +75,9 @@ export async function forceOpened(
   const { database, floor, head, generation } = recovered;
   const pending = new PendingBatch();
   const state = applyWholeLog(recovered);
+  const lostNodes = [...members(state.configuration())].filter((node) => node !== before.nodeId);
+  const earlier = (await state.removedNodes()).filter((node) => node.nodeId !== before.nodeId);
+  const removals = [...earlier, ...lostNodes.map((nodeId) => ({ nodeId, removedAt: now }))];
   state.writeTo(pending);
   const lastPosition = state.applied.position;
   const step: LineageStep = {
@@ -78,7 +87,7 @@ export async function forceOpened(
     at: now,
     backupAt: undefined,
   };
-  const sums = await moveRows(recovered, { pending, state, step });
+  const sums = await moveRows(recovered, { pending, state, step, removals });
   const newest = { ...lastPosition, term: term(Math.max(lastPosition.term, head.hardState.term)) };
   const position = positionInNewCluster(newest);
   const chain = chainInNewCluster(cluster, head.lastChain);
@@ -108,19 +117,16 @@ export async function forceOpened(
   pending.del(addressBookKey);
   await database.write(pending.changes());
   floor.write(batch);
-  return { identity, position };
+  return { identity, position, lostNodes };
 }
 
-/** Membership entries change no rows here: the old membership is irrelevant to the new cluster. */
+/** Membership entries count too: a node that joined in the last entries is lost like any other. */
 function applyWholeLog({ database, head, log, generation, ...rest }: RecoveredData): StateStore {
   const onCorruption = (): void => undefined;
   const state = new StateStore(database, { generation, applied: rest.applied, onCorruption });
   const entries = new LogStore(database, { ...head, entrySizes: rest.entrySizes });
   for (let index = state.applied.position.index + 1; index <= log.lastIndex; index += 1) {
-    const entry = entries.entry(logIndex(index));
-    const changes =
-      entry.kind === "command" ? applyCommand(state, decodeEnvelope(entry.payload)).changes : [];
-    state.absorb(changes, { index: entry.index, term: entry.term });
+    applyEntry(state, entries.entry(logIndex(index)));
   }
   return state;
 }
@@ -129,12 +135,14 @@ interface MovingRows {
   readonly pending: PendingBatch;
   readonly state: StateStore;
   readonly step: LineageStep;
+  /** The nodes whose IDs the new cluster must never use. */
+  readonly removals: readonly RemovedNode[];
 }
 
 /** Adds the new cluster's row changes to the batch. Returns the new digest and row count. */
 async function moveRows(
   { database, generation }: RecoveredData,
-  { pending, state, step }: MovingRows,
+  { pending, state, step, removals }: MovingRows,
 ): Promise<{ readonly digest: bigint; readonly rowCount: number }> {
   let { digest, rowCount } = state.applied;
   const rows = await changingRows(database, generation, pending);
@@ -143,10 +151,12 @@ async function moveRows(
     rowCount -= 1;
     pending.del(stateKey(generation, row.key));
   }
-  const moved = rows.map((row) => rowInNewCluster(row, step));
-  const hasLineage = rows.some(({ key }) => rowKindOf(key) === "lineage");
-  for (const row of [...moved, ...addedRows(step, hasLineage ? "present" : "absent")]) {
-    if (row === undefined) continue;
+  const newRows = removals.map((node) => ({
+    key: keyBytes(removedRowKey(node.nodeId)),
+    payload: encodeRemovedNode(node),
+  }));
+  for await (const row of rowsInNewCluster(rows, step)) newRows.push(row);
+  for (const row of newRows) {
     digest = withRow(digest, row.key, row.payload);
     rowCount += 1;
     const key = stateKey(generation, row.key);

@@ -9,6 +9,7 @@ import type { LogPosition } from "../raft/log-terms.ts";
 import { chainLength } from "./codecs/entry-codec.ts";
 import { keyBytes, lineageRowKey, recordRowKey, rowKindOf, type RowKind } from "./codecs/keys.ts";
 import { decodeLineage, encodeLineage, type LineageStep } from "./codecs/lineage-row.ts";
+import { decodeMember } from "./codecs/member-fields.ts";
 import { decodeKeyring, encodeKeyring, encodeRecord } from "./codecs/row-codec.ts";
 import type { SnapshotRow } from "./snapshots/snapshot-rows.ts";
 import { recordTables } from "./codecs/record-tables.ts";
@@ -18,7 +19,9 @@ const indexLeap = 1_000_000_000;
 
 /**
  * Rows about the old cluster's nodes, which are dropped: those nodes are not members of the new
- * cluster, node IDs are unique only within a cluster, and old join tokens must not admit a node.
+ * cluster, and old join tokens must not admit a node. A restored region numbers its nodes from the
+ * start, and reports all earlier audit records as missing. A survivor keeps its own ID and audit
+ * log, so `force-new-cluster.ts` adds a removal for each other node.
  */
 const membershipKinds: readonly RowKind[] = ["member", "removed", "joinTokens"];
 
@@ -52,40 +55,31 @@ export function chainInNewCluster(cluster: ClusterId, before: Uint8Array): Uint8
   return new Uint8Array(hash.update(before).digest().subarray(0, chainLength));
 }
 
-/** Converts a row for the new cluster; `undefined` drops it. Throws `MalformedBytesError`. */
-export function rowInNewCluster(row: SnapshotRow, step: LineageStep): SnapshotRow | undefined {
-  const kind = rowKindOf(row.key);
-  if (kind === "keyring") return { key: row.key, payload: keyringFrom(row.payload, step) };
-  if (kind === "lineage") return lineageWith(decodeLineage(row.payload), step);
-  // Drop the hold of an earlier recovery: `addedRows` supplies the new one.
-  if (kind === "record" && hasSameBytes(row.key, holdRowKey)) return undefined;
-  return kind !== undefined && membershipKinds.includes(kind) ? undefined : row;
-}
-
 /**
- * The rows to add in the new cluster. `lineage` says whether the state already has a lineage row.
+ * Converts the rows of a state for the new cluster, and adds its lineage and its hold. `rows` must
+ * include those of `changingKinds` and any earlier hold. Throws `MalformedBytesError`.
  */
-export function addedRows(step: LineageStep, lineage: "present" | "absent"): SnapshotRow[] {
-  const hold = { key: holdRowKey, payload: encodeRecord(holdRecord(step)) };
-  return lineage === "present" ? [hold] : [lineageWith([], step), hold];
-}
-
-function lineageWith(before: readonly LineageStep[], step: LineageStep): SnapshotRow {
-  return { key: keyBytes(lineageRowKey), payload: encodeLineage([...before, step]) };
-}
-
-/** Converts all rows of a state for the new cluster. Throws `MalformedBytesError`. */
 export async function* rowsInNewCluster(
-  rows: AsyncIterable<SnapshotRow>,
+  rows: AsyncIterable<SnapshotRow> | Iterable<SnapshotRow>,
   step: LineageStep,
 ): AsyncGenerator<SnapshotRow> {
-  let hasLineage = false;
+  let earlierSteps: readonly LineageStep[] = [];
+  const peerAddresses: string[] = [];
   for await (const row of rows) {
-    hasLineage ||= rowKindOf(row.key) === "lineage";
-    const changed = rowInNewCluster(row, step);
-    if (changed !== undefined) yield changed;
+    const kind = rowKindOf(row.key);
+    if (kind === "lineage") earlierSteps = decodeLineage(row.payload);
+    else if (kind === "member") peerAddresses.push(decodeMember(row.payload).addresses.peer);
+    else if (kind === "keyring") yield { key: row.key, payload: keyringFrom(row.payload, step) };
+    else if (!isDropped(row, kind)) yield row;
   }
-  yield* addedRows(step, hasLineage ? "present" : "absent");
+  const lineage = encodeLineage([...earlierSteps, { ...step, peerAddresses }]);
+  yield { key: keyBytes(lineageRowKey), payload: lineage };
+  yield { key: holdRowKey, payload: encodeRecord(holdRecord(step)) };
+}
+
+function isDropped(row: SnapshotRow, kind: RowKind | undefined): boolean {
+  if (kind === "record") return hasSameBytes(row.key, holdRowKey);
+  return kind !== undefined && membershipKinds.includes(kind);
 }
 
 /** Nothing is re-encrypted, so the keyring records the cluster ID that decryption needs. */

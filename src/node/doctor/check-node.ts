@@ -40,6 +40,12 @@ import { parseAddress } from "../../base/host-and-port.ts";
 import { describeRenewal, listChain, needsWarning } from "../certificates/certificate-chain.ts";
 import { auditDirectory } from "../audit-retention.ts";
 import { filesOfNode } from "../../core/audit/trail-files.ts";
+import {
+  abandonmentRemedy,
+  describeAbandonment,
+  readAbandonment,
+} from "../../core/storage/abandonment-file.ts";
+import { CorruptionError } from "../../core/storage/codecs/corruption.ts";
 
 const mebibyte = 1_048_576;
 /** Free space below this multiple of the node's own threshold is worth a warning. */
@@ -56,7 +62,7 @@ export async function checkNode(
   const findings: Readonly<Record<Exclude<CheckOf<"node">, "node">, readonly Finding[]>> = {
     configuration: findingsOf(
       "configuration",
-      [],
+      [abandonmentProblem(dataDir)],
       `${file} configures node ${nodeId} of ${region}.`,
     ),
     certificates: checkCertificates(configuration, now),
@@ -66,6 +72,16 @@ export async function checkNode(
     ports: isRunning ? [] : await checkPorts(configuration),
   };
   return { findings: Object.values(findings).flat(), node: { clusterId, isRunning } };
+}
+
+function abandonmentProblem(dataDir: string): Problem | undefined {
+  try {
+    const { successor } = readAbandonment(dataDir);
+    return successor && errorOf(describeAbandonment(successor), abandonmentRemedy);
+  } catch (error) {
+    if (error instanceof CorruptionError) return errorOf(error.message);
+    throw error;
+  }
 }
 
 function auditDirectoryOf(configuration: Configuration): string[] {

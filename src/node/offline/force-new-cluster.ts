@@ -20,6 +20,7 @@ import { hex } from "../../base/bytes.ts";
 import type { LogPosition } from "../../core/raft/log-terms.ts";
 import { holdsData } from "../../core/storage/watermark-file.ts";
 import { digestBytes } from "../../core/storage/codecs/state-digest.ts";
+import { oldNodesWarning } from "../../contract/old-nodes-warning.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 
 /**
@@ -46,6 +47,7 @@ export async function forceCluster(
       ["formerClusterId", "Old cluster", identity.clusterId],
       ["newClusterId", "New cluster", forced.identity.clusterId],
       ["nodeId", "Only node", forced.identity.nodeId],
+      ["removedNodes", "Removed nodes", forced.lostNodes.join(", ")],
       ["dataDir", "Data", dataDir],
       ["lastIndex", "Last log entry", summary.lastPosition.index],
       ["newIndex", "Continues after entry", forced.position.index],
@@ -82,11 +84,12 @@ function nextSteps(first: readonly string[]): string {
   const steps = [
     ...first,
     "Start it. It is the only voter, so it becomes the leader immediately.",
-    `Never start a node of the old cluster again. Each machine may join the new one with an empty
-     data directory: ${commandLine("cluster add", "NODE-ID")}`,
+    `Keep the old cluster's nodes stopped. Each machine may join the new one with an empty data
+     directory and a new ID: ${commandLine("cluster add")}`,
     `It is on hold: no rotation, purge or contact with other regions before ${commandLine("cluster resume")}`,
   ];
-  return ["Next:", ...steps.map((step, index) => `  ${index + 1}. ${step}`)].join("\n");
+  const numbered = steps.map((step, index) => `  ${index + 1}. ${step}`);
+  return ["Next:", ...numbered, "", oldNodesWarning].join("\n");
 }
 
 /** Throws if another survivor's log is more up to date, or belongs to a different cluster. */
@@ -156,7 +159,7 @@ async function prompt(question: string): Promise<string> {
 // Inspects the data directories of stopped nodes, and finds the most up-to-date one.
 
 /** The `--data-dir` of `holdfast server init` stands for the store inside it. */
-function storeIn(dataDir: string): string {
+export function storeIn(dataDir: string): string {
   const { store } = nodeDirectory(dataDir);
   return !holdsData(dataDir) && holdsData(store) ? store : dataDir;
 }

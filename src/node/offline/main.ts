@@ -13,6 +13,7 @@ import { fetchCredentials } from "./fetch-credentials.ts";
 import { lintPolicies } from "./lint-policies.ts";
 import { makeAdministrator } from "./make-administrator.ts";
 import { extractSecret, listBackup } from "./read-secrets.ts";
+import { reinstateNode } from "./reinstate.ts";
 import { OfflineRefusal, reportIn, type Report } from "./report.ts";
 import { restoreBackup, verifyBackup } from "./restore-backup.ts";
 import { DataAtRestError } from "../../core/storage/data-at-rest.ts";
@@ -49,6 +50,8 @@ function carryOut(order: OfflineOrder, form: string): Promise<Report | undefined
       return fetchCredentials(order);
     case "force_new_cluster":
       return forceCluster(order);
+    case "reinstate":
+      return reinstateNode(order);
   }
 }
 

@@ -30,6 +30,7 @@ import { showProgress } from "../../base/progress.ts";
 import type { SnapshotRow } from "../../core/storage/snapshots/snapshot-rows.ts";
 import type { NodeStore } from "../../core/storage/node-store.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
+import { oldNodesWarning } from "../../contract/old-nodes-warning.ts";
 
 /** The target node of a restore, as far as it is known before the backup is read. */
 interface Place {
@@ -167,7 +168,9 @@ function nextSteps(place: Place, identity: NodeIdentity, { header }: CheckedBack
   4. Add the other nodes, each with an empty data directory: ${commandLine("cluster add", "NODE-ID")}
   5. It is on hold: no rotation, purge or contact with other regions before ${commandLine("cluster resume")}
 The region is as it was at ${time(header.createdAt)}. What was written after that is not in it:
-a password that was changed since is the old one here.`;
+a password that was changed since is the old one here.
+
+${oldNodesWarning}`;
 }
 
 // Verifies a backup by restoring it into a temporary directory, opening that with all of a node's

@@ -315,6 +315,7 @@ export const uses: Readonly<Record<CommandPath, Row>> = {
   "cluster rotate-ca": use(["status", "prepare --skip-region eu-west-1"]),
   "cluster inspect": onMachine,
   "cluster force-new-cluster": onMachine,
+  "cluster reinstate": onMachine,
   "cluster resume": use("--yes"),
   "cluster exposed": use("", { cannotSucceed: "the keys were never replaced" }),
   "cluster credentials": onMachine,

@@ -19,7 +19,8 @@ import {
 import { nodeUri, type PeerCertificates } from "../../../src/core/consensus/peers/peer-identity.ts";
 import type { PromotionSettings } from "../../../src/core/consensus/membership/membership-maintenance.ts";
 import type { ForwardedResponse, ReceivedRequest } from "../../../src/core/consensus/raft-group.ts";
-import { RaftNode, type RaftNodeDeps } from "../../../src/core/consensus/runtime/raft-node.ts";
+import { RaftNode } from "../../../src/core/consensus/runtime/raft-node.ts";
+import type { RaftNodeDeps } from "../../../src/core/consensus/runtime/raft-node-deps.ts";
 import { usualWatch, type WatchSettings } from "../../../src/core/consensus/runtime/self-watch.ts";
 import type { MemberAddresses } from "../../../src/core/machine/member-record.ts";
 import { votersOnly } from "../../../src/core/raft/configuration.ts";
@@ -63,6 +64,8 @@ export class RunningRegion implements AsyncDisposable {
   /** How nodes that start from now on are configured, and who found whom to be otherwise. */
   settingsOf: (node: NodeId) => Uint8Array | undefined = () => undefined;
   siteOf: (node: NodeId) => Pick<RaftNodeDeps, "site" | "preferLeader"> = () => ({});
+  /** The cluster of nodes that start from now on, which differs after a recovery. */
+  clusterOf: (node: NodeId) => NodeIdentity["clusterId"] = () => cluster;
   clockOf: (node: NodeId) => Clock = () => systemClock;
   /** Which node has warned of whose clock. */
   readonly skewed = new Set<string>();
@@ -197,7 +200,11 @@ export class RunningRegion implements AsyncDisposable {
   }
 
   certificatesOf(node: NodeId): Promise<PeerCertificates> {
-    return this.authority.issue([nodeUri(identityOf(node), node)]);
+    return this.authority.issue([nodeUri(this.#identityOf(node), node)]);
+  }
+
+  #identityOf(node: NodeId): NodeIdentity {
+    return { ...identityOf(node), clusterId: this.clusterOf(node) };
   }
 
   folderOf(node: NodeId): string {
@@ -214,7 +221,7 @@ export class RunningRegion implements AsyncDisposable {
     const node = await RaftNode.start({
       storage: {
         directory: join(this.#folder.path, self),
-        identity: identityOf(self),
+        identity: this.#identityOf(self),
         founders: votersOnly(isFounder ? this.#founders : []),
         now: systemClock.now(),
         walkedAtStart: this.walkedAtStart,

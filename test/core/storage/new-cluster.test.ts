@@ -9,6 +9,8 @@ import { holdOf } from "../../../src/core/services/cluster/resume-cluster.ts";
 import { readBackup } from "../../../src/core/storage/backups/backup-reader.ts";
 import { BackupError } from "../../../src/core/storage/backups/backup-format.ts";
 import { BackupWriter } from "../../../src/core/storage/backups/backup-writer.ts";
+import type { MembershipChange } from "../../../src/core/raft/membership-change.ts";
+import { encodeEnvelope } from "../../../src/core/storage/codecs/command-codec.ts";
 import { CorruptionError } from "../../../src/core/storage/codecs/corruption.ts";
 import { DataAtRestError, summarizeData } from "../../../src/core/storage/data-at-rest.ts";
 import { forceNewCluster } from "../../../src/core/storage/force-new-cluster.ts";
@@ -29,7 +31,16 @@ import {
 import type { SnapshotRow } from "../../../src/core/storage/snapshots/snapshot-rows.ts";
 import { folderInMemory } from "../../support/temporary-folder.ts";
 import { bytesAsFile } from "./backups/backup-bytes.ts";
-import { entryOf, flush, identity, live, nameOf, openStore, optionsFor } from "./example-data.ts";
+import {
+  apply,
+  entryOf,
+  flush,
+  identity,
+  live,
+  nameOf,
+  openStore,
+  optionsFor,
+} from "./example-data.ts";
 
 const reborn: NodeIdentity = {
   clusterId: clusterId("deadbeef"),
@@ -102,7 +113,7 @@ describe("data restored from a backup", () => {
     assert.equal(store.state.keyring()?.sealedIn, identity.clusterId);
   });
 
-  it("has no members, burned ids or tickets of the old cluster", async () => {
+  it("has no members or tickets of the old cluster, and records where its members were", async () => {
     await using folder = await folderInMemory();
     const [old, fresh] = [join(folder.path, "old"), join(folder.path, "fresh")];
     const addresses = { peer: "h:1", grpc: "h:2", https: "h:3" };
@@ -135,7 +146,9 @@ describe("data restored from a backup", () => {
       await using store = await openAs(directory, as);
       const { state } = store;
       assert.equal(state.member(member), undefined);
-      assert.equal(state.removedNode(gone), undefined);
+      assert.deepEqual(state.lineage()[0]?.peerAddresses, [addresses.peer]);
+      // A restored node may have any ID, but a survivor keeps its cluster's numbering.
+      assert.equal(state.removedNode(gone)?.removedAt, directory === old ? later : undefined);
       assert.deepEqual(state.joinTokens(), []);
       assert.equal(state.counters().secretCount, 5);
     }
@@ -317,6 +330,59 @@ describe("a survivor's data forced into a new cluster", () => {
     assert.deepEqual(store.state.applied.position, forced.position);
     assert.equal(store.log.start.index, forced.position.index);
     assert.deepEqual(store.recoveredHardState, { term: 2, votedFor: undefined });
+  });
+
+  it("counts the other members as removed at the time of the recovery", async () => {
+    await using folder = await folderInMemory();
+    const directory = join(folder.path, "data");
+    await survivor(directory);
+
+    const forced = await forceNewCluster(directory, { cluster: reborn.clusterId, now: later });
+
+    await using store = await openAs(directory, forced.identity);
+    assert.deepEqual(await store.state.removedNodes(), [
+      { nodeId: "n2", removedAt: later },
+      { nodeId: "n3", removedAt: later },
+    ]);
+  });
+
+  /** Forces a survivor whose last entries, which it has not applied, make this change. */
+  async function removedAfter(change: Partial<MembershipChange>): Promise<readonly string[]> {
+    await using folder = await folderInMemory();
+    const directory = join(folder.path, "data");
+    const [digest, addresses] = [new Uint8Array(32), { peer: "h:1", grpc: "h:2", https: "h:3" }];
+    const whole = { addLearners: [], promote: [], remove: [], ...change };
+    const newcomers = whole.addLearners.map((id) => ({
+      nodeId: id,
+      addresses,
+      tokenDigest: digest,
+    }));
+    {
+      await using store = await openStore(directory);
+      const token = { digest, nodeId: nodeId("n4"), lifetimeMs: 1, intendedRole: "voter" } as const;
+      apply(store, { at: later, command: { kind: "create_join_token", ...token } });
+      const command = { kind: "change_membership", change: whole, newcomers } as const;
+      store.log.append([
+        { ...entryOf(2), kind: "membership", payload: encodeEnvelope({ at: later, command }) },
+        { ...entryOf(3), kind: "leave_joint", payload: new Uint8Array() },
+      ]);
+      await flush(store);
+    }
+    const forced = await forceNewCluster(directory, { cluster: reborn.clusterId, now: later });
+    await using store = await openAs(directory, forced.identity);
+    return (await store.state.removedNodes()).map((node) => node.nodeId);
+  }
+
+  it("counts a node that joined in its last entries as removed", async () => {
+    assert.deepEqual(await removedAfter({ addLearners: [nodeId("n4")] }), ["n2", "n3", "n4"]);
+  });
+
+  it("keeps a removal that is in its last entries", async () => {
+    assert.deepEqual(await removedAfter({ remove: [nodeId("n3")] }), ["n2", "n3"]);
+  });
+
+  it("does not count itself as removed, even if the old cluster did", async () => {
+    assert.deepEqual(await removedAfter({ remove: [identity.nodeId] }), ["n2", "n3"]);
   });
 
   it("is no data of the old cluster any more", async () => {

@@ -206,6 +206,7 @@ describe("certificates that are replaced while the node runs", () => {
       Exchange: () => undefined,
       SendSnapshot: () => undefined,
       Join: () => undefined,
+      Succession: () => undefined,
       HandOver: (_call, answer) => {
         answer(null, { body: Buffer.from(caller ?? "nobody") });
       },

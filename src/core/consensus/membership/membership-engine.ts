@@ -1,6 +1,6 @@
 // Everything in a running node that follows from the membership: connections to peers, which
 // callers are accepted, the leader's membership work, leadership transfer at shutdown, and stopping
-// after removal.
+// after removal or abandonment.
 import { setTimeout as pause } from "node:timers/promises";
 import type { Clock } from "../../../base/clock.ts";
 import type { Entropy } from "../../../base/entropy.ts";
@@ -23,7 +23,9 @@ import {
 import type { CallerStanding, PeerHandshake } from "../peers/peer-handshake.ts";
 import type { PeerCertificates } from "../peers/peer-identity.ts";
 import { PeerLinks } from "../peers/peer-links.ts";
-import type { JoinReply } from "../peers/peer-service.ts";
+import type { JoinReply, SuccessionReply, SuccessionRequest } from "../peers/peer-service.ts";
+import { answerSuccession, SuccessorWatch } from "../peers/succession.ts";
+import { isOnHold } from "../../storage/recovery-hold.ts";
 import type { WaitOptions } from "../raft-group.ts";
 import type { JoinAttempt } from "../peers/peer-listener.ts";
 import { Dismissals } from "../peers/peer-link.ts";
@@ -52,6 +54,8 @@ export interface EngineDeps extends Pick<AdmissionDeps, "requireLiveToken"> {
   /** Peer addresses from the configuration or the join, as a fallback. */
   readonly given: ReadonlyMap<NodeId, string>;
   readonly store: NodeStore;
+  /** The data directory. */
+  readonly directory: string;
   readonly clock: Clock;
   readonly entropy: Entropy;
   readonly pause: (ms: number) => Promise<void>;
@@ -78,6 +82,7 @@ export class MembershipEngine {
   readonly changes: MembershipChanges;
   readonly preference: LeaderPreference;
   readonly roundTrips: RoundTrips;
+  readonly successors: SuccessorWatch;
   readonly #deps: EngineDeps;
   readonly #upkeep: MembershipMaintenance;
   readonly #dismissals = new Dismissals();
@@ -131,6 +136,11 @@ export class MembershipEngine {
       },
       successor: () => furthestFollower(deps.state()),
     });
+    this.successors = new SuccessorWatch({
+      ...deps,
+      monotonicMs,
+      silentAddresses: () => this.#silentAddresses(),
+    });
     this.#upkeep = new MembershipMaintenance({
       ...deps,
       view,
@@ -158,6 +168,7 @@ export class MembershipEngine {
   onTick(): void {
     for (const peer of this.links.gone()) this.#deps.give({ kind: "peer_gone", peer });
     this.#upkeep.onTick();
+    this.successors.onTick();
     const to = this.preference.successor();
     if (to !== undefined) this.#deps.give({ kind: "transfer", to });
   }
@@ -215,8 +226,20 @@ export class MembershipEngine {
     return admit(deps, attempt);
   }
 
+  answerSuccession(request: SuccessionRequest): SuccessionReply {
+    const { identity, ownAddresses } = this.#deps;
+    const own = {
+      clusterId: identity.clusterId,
+      address: ownAddresses?.peer,
+      lineage: this.#view.lineage(),
+      isOnHold: isOnHold(this.#view),
+    };
+    return answerSuccession(own, request);
+  }
+
   close(): void {
     this.links.close();
+    this.successors.close();
     this.changes.close();
   }
 
@@ -232,6 +255,14 @@ export class MembershipEngine {
     const { identity, ownAddresses } = this.#deps;
     const own = node === identity.nodeId ? ownAddresses : undefined;
     return own ?? this.links.addressesOf(node);
+  }
+
+  #silentAddresses(): readonly string[] {
+    const { identity, reports } = this.#deps;
+    const reporting = reports();
+    return [...members(this.#view.configuration())]
+      .filter((node) => node !== identity.nodeId && !reporting.has(node))
+      .flatMap((node) => this.links.addressesOf(node)?.peer ?? []);
   }
 
   #roundTripOf(node: NodeId): number | undefined {

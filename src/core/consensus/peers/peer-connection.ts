@@ -56,7 +56,7 @@ const statusOfEnding = {
 } as const;
 
 /** A call ended without a reply. */
-class PeerCallError extends Error {
+export class PeerCallError extends Error {
   override readonly name = "PeerCallError";
   /** A gRPC status code. */
   readonly code: number;

@@ -69,6 +69,23 @@ export function trustInNode(
   );
 }
 
+/** TLS options that accept only a node of another cluster of this region, under this node's CA. */
+export function trustInOtherCluster(
+  certificates: PeerCertificates,
+  { clusterId, region }: NodeIdentity,
+): PeerTrust {
+  const nodeName =
+    /^URI:spiffe:\/\/holdfast\/cluster\/([\w.-]+)\/region\/([\w.-]+)\/node\/[\w.-]+$/;
+  return {
+    secureContext: contextInUse(certificates),
+    checkServerIdentity: (_host: string, { subjectaltname }: PeerCertificate) => {
+      const name = subjectaltname === undefined ? null : nodeName.exec(subjectaltname);
+      if (name !== null && name[1] !== clusterId && name[2] === region) return undefined;
+      return new Error("Cannot trust this peer: it is not a node of another cluster of the region");
+    },
+  };
+}
+
 /** Credentials that accept any node of this cluster as the server, and nothing else. */
 export function anyNodeCredentials(
   certificates: PeerCertificates,

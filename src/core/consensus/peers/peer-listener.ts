@@ -33,6 +33,8 @@ import {
   type PeerFrame,
   type PeerHandlers,
   type PeerReply,
+  type SuccessionReply,
+  type SuccessionRequest,
 } from "./peer-service.ts";
 import type { ForwardedResponse, ReceivedRequest } from "../raft-group.ts";
 import { receiveSnapshot, type SnapshotReceiver } from "./snapshot-receiver.ts";
@@ -64,6 +66,8 @@ export interface PeerListenerDeps extends PeerPortDeps {
   readonly onForwarded: (request: ReceivedRequest) => Promise<ForwardedResponse>;
   /** Admits a new node. Throws `RefusedError`. */
   readonly onJoin: (request: JoinAttempt) => Promise<JoinReply>;
+  /** Tells a node of a former cluster whether this cluster has replaced it. */
+  readonly onSuccession: (request: SuccessionRequest) => SuccessionReply;
   /** Receives the reason why a peer was rejected, for logging. */
   readonly onRefused: (reason: string) => void;
   readonly onInternalError: (error: unknown) => void;
@@ -103,6 +107,10 @@ function handlersFor(
       const attempt = joinAttempt(deps, caller, call.request);
       const reply = typeof attempt === "string" ? attempt : () => serveJoin(deps, attempt);
       respond(deps, callback, reply);
+    },
+    // The caller is no member, but TLS has verified that its certificate is from this node's CA.
+    Succession: (call, callback) => {
+      callback(null, deps.onSuccession(call.request));
     },
   };
 }
@@ -165,7 +173,18 @@ function exchange(
         refuse(`node "${caller}" is already connected from another process: stop the duplicate`);
         return;
       }
-      reply({ hello: { protocol: peerProtocol, incarnation: deps.incarnation } });
+      // Only now may the handshake count. A cloned disk would otherwise redirect its original's
+      // traffic to the clone's address.
+      const rejection = deps.onHandshake(
+        caller,
+        frame.hello ? handshakeFrom(frame.hello) : undefined,
+      );
+      if (rejection === undefined) {
+        reply({ hello: { protocol: peerProtocol, incarnation: deps.incarnation } });
+      } else {
+        speaker.end();
+        refuse(rejection);
+      }
     }
   };
   call.start({
@@ -189,7 +208,7 @@ interface TurnAway {
   readonly tellRemoved: (node: NodeId) => void;
 }
 
-/** Returns whether the handshake is accepted; rejects the call if it is not. */
+/** Returns whether the caller and its handshake are valid; rejects the call if it is not. */
 function acceptHandshake(
   deps: PeerListenerDeps,
   caller: NodeId,
@@ -207,9 +226,7 @@ function acceptHandshake(
     tellRemoved(caller);
     return false;
   }
-  const rejection = deps.onHandshake(caller, hello ? handshakeFrom(hello) : undefined);
-  if (rejection !== undefined) refuse(rejection);
-  return rejection === undefined;
+  return true;
 }
 
 function takeMessage(

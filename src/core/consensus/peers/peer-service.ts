@@ -41,6 +41,8 @@ export type HandOverRequest = Fields<"HandOverRequest">;
 export type HandOverReply = Fields<"HandOverReply">;
 export type JoinRequest = Fields<"JoinRequest">;
 export type JoinReply = Fields<"JoinReply">;
+export type SuccessionRequest = Fields<"SuccessionRequest">;
+export type SuccessionReply = Fields<"SuccessionReply">;
 
 const path = "/holdfast.internal.v1.Peer";
 
@@ -68,6 +70,11 @@ export const peerService = {
     { request: internal.JoinRequest, reply: internal.JoinReply },
     "unary",
   ),
+  Succession: method<SuccessionRequest, SuccessionReply>(
+    "Succession",
+    { request: internal.SuccessionRequest, reply: internal.SuccessionReply },
+    "unary",
+  ),
 };
 
 /** The raw call of `PeerFrame`s and `PeerReply`s: a Node.js stream costs more than a message. */
@@ -81,6 +88,7 @@ export interface PeerHandlers {
   SendSnapshot: handleBidiStreamingCall<SnapshotFrame, SnapshotReply>;
   HandOver: handleUnaryCall<HandOverRequest, HandOverReply>;
   Join: handleUnaryCall<JoinRequest, JoinReply>;
+  Succession: handleUnaryCall<SuccessionRequest, SuccessionReply>;
 }
 
 /** The client that `makeGenericClientConstructor` makes of `peerService`. */

@@ -1,39 +1,30 @@
 // A running node of a region's Raft group: its store, driver, peers and clock. The rest of the
 // process uses it through the interface in raft-group.ts.
 import { setTimeout as pause } from "node:timers/promises";
-import { later, type Clock } from "../../../base/clock.ts";
-import type { Entropy } from "../../../base/entropy.ts";
+import { later } from "../../../base/clock.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import type { EpochMs, LogIndex, NodeId } from "../../../base/ids.ts";
 import type { Command, CommandOutcome, ReplyTo } from "../../machine/command.ts";
 import { historyStamp } from "../../machine/history.ts";
 import { ownFeatureLevel } from "../../machine/feature-level.ts";
 import type { Entry } from "../../raft/input.ts";
-import type { MemberAddresses } from "../../machine/member-record.ts";
 import type { QueryView } from "../../machine/state-view.ts";
 import { knownLeader } from "../../raft/state.ts";
-import { DiskSpace, type DiskSpaceDeps } from "../../storage/disk-space.ts";
+import { requireNotAbandoned } from "../../storage/abandonment-file.ts";
+import { DiskSpace } from "../../storage/disk-space.ts";
 import { DiskError } from "../../storage/leveldb/database.ts";
 import { NodeStore } from "../../storage/node-store.ts";
-import type { OpenOptions } from "../../storage/recovery.ts";
 import type { SnapshotSource } from "../../storage/snapshots/snapshot-source.ts";
 import type { StateDigest } from "../../storage/codecs/state-digest.ts";
 import { AppliedListeners } from "./applier.ts";
 import { DataMaintenance } from "./data-maintenance.ts";
 import { RaftDriver } from "./driver.ts";
-import { endForGood, SelfWatch, walkedAtStart, type WatchedNode } from "./self-watch.ts";
+import { endForGood, SelfWatch, walkedAtStart } from "./self-watch.ts";
 import { LeaderNews, forwardToLeader, sendToMember, type ForwardDeps } from "../peers/forward.ts";
-import type { CompactionLimits } from "./compaction.ts";
 import { encodeMessage, encodeReport, type PeerReport } from "../peers/peer-codec.ts";
-import {
-  furthestFollower,
-  MembershipEngine,
-  resign,
-  type EngineDeps,
-} from "../membership/membership-engine.ts";
-import type { PeerCertificates } from "../peers/peer-identity.ts";
+import { furthestFollower, MembershipEngine, resign } from "../membership/membership-engine.ts";
 import { listenForPeers } from "../peers/peer-listener.ts";
-import { promotionSettings, type PromotionSettings } from "../membership/membership-maintenance.ts";
+import { promotionSettings } from "../membership/membership-maintenance.ts";
 import { leadershipOf, Proposals, Proposer } from "./proposals.ts";
 import type {
   AppliedOutcome,
@@ -45,60 +36,17 @@ import type {
   RaftGroup,
   NodeStatus,
 } from "../raft-group.ts";
+import type { RaftNodeDeps } from "./raft-node-deps.ts";
 import { isReadPredictable, readRoundsOfALife, type ReadRounds } from "./read-rounds.ts";
 import { recoveredState } from "./recovered-state.ts";
 import { type RegionClock, StateClock } from "./region-clock.ts";
 import type { RegionMembership } from "../membership/region-membership.ts";
 import { NodeSnapshots } from "./node-snapshots.ts";
 
-export interface RaftNodeDeps
-  extends Omit<WatchedNode, "storage" | "clock">, Pick<EngineDeps, "site" | "preferLeader"> {
-  readonly storage: OpenOptions;
-  /** Peer addresses (`host:port`) of other nodes, as a fallback for those in the state. */
-  readonly peers: readonly { readonly id: NodeId; readonly address: string }[];
-  readonly listenAddress: string;
-  /** The addresses that this node advertises. */
-  readonly addresses?: MemberAddresses | undefined;
-  /** Overrides the feature level that this node announces, by default that of its release. */
-  readonly featureLevel?: number | undefined;
-  /** When a learner is automatically promoted to voter. */
-  readonly promotion?: PromotionSettings | undefined;
-  readonly certificates: PeerCertificates;
-  readonly timing: RaftTiming;
-  readonly compaction: CompactionLimits;
-  /** The interval between checks for purged values. Set only by tests, to shorten it. */
-  readonly shredEveryMs?: number | undefined;
-  /** The free disk space to reserve; absent if the disk is not monitored. */
-  readonly space?: Omit<DiskSpaceDeps, "directory"> | undefined;
-  readonly clock: Clock;
-  readonly entropy: Entropy;
-  /** Serves a request that another node forwarded. */
-  readonly onForwarded: ForwardDeps["answerHere"];
-  /** The role, term or leader changed, or entries were applied. Called often, so keep it fast. */
-  readonly onProgress: () => void;
-  readonly requireLiveToken?: EngineDeps["requireLiveToken"];
-  /** Receives the duration of each batch's write to disk. */
-  readonly onSynced?: (ms: number) => void;
-  /** This node is the leader, and the state's time is `ms` ahead of its wall clock. */
-  readonly onClockBehind?: (ms: number) => void;
-  readonly onPeerRefused: (reason: string) => void;
-  readonly onHandshakeFailure?: (reason: string) => void;
-  /** A message from a peer exceeded the size limit. */
-  readonly onPeerTooLong?: () => void;
-  readonly onInternalError: (error: unknown) => void;
-  /** The node must stop. Called once. */
-  readonly onFatal: (error: unknown) => void;
-}
-
 /** The storage that is opened before the node is constructed. */
 interface Opened {
   readonly store: NodeStore;
   readonly disk: DiskSpace | undefined;
-}
-
-export interface RaftTiming {
-  readonly tickMs: number;
-  readonly electionTicks: number;
 }
 
 const proposalLimits = { count: 1024, sizeBytes: 16 * 1024 * 1024 };
@@ -201,9 +149,13 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     });
   }
 
-  /** Throws `CorruptionError` or `IdentityMismatchError` for bad data, or the listener's error. */
+  /**
+   * Throws `CorruptionError` or `IdentityMismatchError` for bad data, `NodeAbandonedError`, or the
+   * listener's error.
+   */
   static async start(deps: RaftNodeDeps): Promise<RaftNode> {
     const { directory } = deps.storage;
+    requireNotAbandoned(directory);
     const onFatal = endForGood(directory, deps.onFatal);
     // Prepare the disk first: the store cannot be opened on a full one.
     const disk = deps.space && (await DiskSpace.prepare({ ...deps.space, directory }));
@@ -211,6 +163,8 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
     const node = new RaftNode(deps, { store, disk }, onFatal);
     try {
       await node.#connect();
+      // Two abandoned nodes can elect a leader sooner than they reach a distant successor.
+      await node.#engine.successors.check();
     } catch (error) {
       await node[Symbol.asyncDispose]();
       throw error;
@@ -338,6 +292,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       votersOnDisk: () => engine.votersOnDisk(this.#driver.appliedDurably),
       onHandshake: engine.onHandshake.bind(engine),
       onJoin: (attempt) => engine.admit(attempt),
+      onSuccession: (request) => engine.answerSuccession(request),
       incarnation: this.#incarnation,
       address: listenAddress,
       monotonicMs: () => this.#deps.clock.monotonicMs(),
@@ -448,6 +403,7 @@ export class RaftNode implements RaftGroup, AsyncDisposable {
       ...parts,
       featureLevel: parts.featureLevel ?? ownFeatureLevel,
       identity: storage.identity,
+      directory: storage.directory,
       incarnation: this.#incarnation,
       ownAddresses: addresses,
       given: new Map(peers.map(({ id, address }) => [id, address])),

@@ -30,6 +30,8 @@ export interface LineageStep {
   readonly at: EpochMs;
   /** When the backup was made, if there was one. */
   readonly backupAt: EpochMs | undefined;
+  /** Where that cluster's members were. Absent if none is known, as in a step from 0.7.0. */
+  readonly peerAddresses?: readonly string[];
 }
 
 const { LINEAGE_KIND_RESTORED: restored, LINEAGE_KIND_FORCED: forced } = internal.LineageKind;
@@ -37,14 +39,17 @@ const { LINEAGE_KIND_RESTORED: restored, LINEAGE_KIND_FORCED: forced } = interna
 /** Oldest first. */
 export function encodeLineage(steps: readonly LineageStep[]): Uint8Array {
   return encodeAs(internal.LineageRow, {
-    steps: steps.map(({ kind, clusterId: cluster, position, at, backupAt }) => ({
-      kind: kind === "restored" ? restored : forced,
-      clusterId: cluster,
-      index: position.index,
-      term: position.term,
-      atMs: at,
-      backupAtMs: backupAt ?? 0,
-    })),
+    steps: steps.map(
+      ({ kind, clusterId: cluster, position, at, backupAt, peerAddresses = [] }) => ({
+        kind: kind === "restored" ? restored : forced,
+        clusterId: cluster,
+        index: position.index,
+        term: position.term,
+        atMs: at,
+        backupAtMs: backupAt ?? 0,
+        peerAddresses: [...peerAddresses],
+      }),
+    ),
   });
 }
 
@@ -55,6 +60,7 @@ export function decodeLineage(bytes: Uint8Array): readonly LineageStep[] {
       throw new MalformedBytesError("Cannot read the lineage: a step has an unknown kind");
     }
     const backupAtMs = counterOf(step.backupAtMs, "the time of a backup");
+    const peerAddresses = step.peerAddresses ?? [];
     return {
       kind: step.kind === restored ? "restored" : "forced",
       clusterId: clusterId(idOf(step.clusterId, "a former cluster")),
@@ -64,6 +70,7 @@ export function decodeLineage(bytes: Uint8Array): readonly LineageStep[] {
       },
       at: epochMs(counterOf(step.atMs, "the time of a step")),
       backupAt: backupAtMs === 0 ? undefined : epochMs(backupAtMs),
+      ...(peerAddresses.length > 0 && { peerAddresses }),
     };
   });
 }

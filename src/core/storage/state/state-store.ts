@@ -29,7 +29,7 @@ import type { Configuration } from "../../raft/configuration.ts";
 import type { LogPosition } from "../../raft/log-terms.ts";
 import type { SealedValue, SecretRecord, VersionId } from "../../secrets/secret.ts";
 import { encodeApplied, type Applied } from "../codecs/meta-rows.ts";
-import { decodeLineage } from "../codecs/lineage-row.ts";
+import { decodeLineage, type LineageStep } from "../codecs/lineage-row.ts";
 import { CorruptionError } from "../codecs/corruption.ts";
 import type { Database, PendingBatch } from "../leveldb/database.ts";
 import { DerivedRows, type DerivedChange } from "./derived-rows.ts";
@@ -238,8 +238,13 @@ export class StateStore implements QueryView {
     return page.map((row) => rows.checked(() => orderedName(row)));
   }
 
+  /** The clusters that this state belonged to before, oldest first. */
+  lineage(): readonly LineageStep[] {
+    return this.#read(lineageRowKey, decodeLineage) ?? [];
+  }
+
   forgottenTimes(): readonly ForgottenTime[] {
-    return (this.#read(lineageRowKey, decodeLineage) ?? []).flatMap(({ backupAt, at }) =>
+    return this.lineage().flatMap(({ backupAt, at }) =>
       backupAt === undefined ? [] : [{ after: backupAt, until: at }],
     );
   }

@@ -327,6 +327,27 @@ describe("the peer port", () => {
     await region.stopNode(n2);
   });
 
+  it("does not learn the address of a second process in the name of a node", async () => {
+    const certificates = await region.certificatesOf(n2);
+    const first = clientTo(target, certificates);
+    const stream = first.Exchange(new Metadata());
+    stream.on("error", () => undefined);
+    stream.write(goodHello);
+    await once(stream, "data");
+    const addresses = { peer: "127.0.0.1:1", grpc: "127.0.0.1:2", https: "127.0.0.1:3" };
+    const copy = { ...goodHello.hello, incarnation: "copy", addresses, featureLevel: 17 };
+
+    await exchange(certificates, [{ hello: copy }]);
+
+    const known = region.running.get(n1)?.membership.members().members;
+    assert.notEqual(known?.find((member) => member.nodeId === n2)?.addresses?.peer, addresses.peer);
+    first.close();
+    stream.cancel();
+    await region.startNode(n2);
+    await region.leader();
+    await region.stopNode(n2);
+  });
+
   it("hears the next process of a node that was turned away for what it said", async () => {
     const certificates = await region.certificatesOf(n2);
     const wrong = { message: { term: 1_000_000 } };

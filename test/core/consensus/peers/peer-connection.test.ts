@@ -103,7 +103,13 @@ describe("a connection between nodes", () => {
       });
       call.startRead();
     };
-    const handlers = { Exchange, HandOver, Join: nothing, SendSnapshot: nothing };
+    const handlers = {
+      Exchange,
+      HandOver,
+      Join: nothing,
+      SendSnapshot: nothing,
+      Succession: nothing,
+    };
     const server = await openPeerPort(parts, () => handlers);
     opened.push(server);
     return `127.0.0.1:${server.port}`;
