@@ -17,7 +17,14 @@ export const ampleLimits: NonNullable<ConfigurationFile["limits"]> = {
 export type NodeSettings = Partial<
   Pick<
     ConfigurationFile,
-    "audit" | "compactAudit" | "backup" | "limits" | "grpcServer" | "console" | "maxFeatureLevel"
+    | "audit"
+    | "compactAudit"
+    | "backup"
+    | "limits"
+    | "grpcServer"
+    | "console"
+    | "maxFeatureLevel"
+    | "preferLeader"
   >
 >;
 

@@ -190,12 +190,13 @@ describeConsole(
       await screenshot(page, "overview-node-down");
       await page.getByRole("link", { name: `${lost} does not respond.` }).click();
       await shown(page.getByRole("row", { name: lost }), "Unreachable");
+      await shown(page.getByRole("row", { name: lost }), "Preferred leader");
       await checkAccessibility(page);
       await screenshot(page, "nodes");
     });
   },
   {
     shape: { regions: ["ap-south-1"], nodesPerRegion: 3 },
-    settings: { backup: { to: backups, every: "1h" } },
+    settings: { backup: { to: backups, every: "1h" }, preferLeader: true },
   },
 );

@@ -53,6 +53,7 @@ const declared = [
     async (client) => {
       const response = await client.listMembers();
       const sites = response.members.some(({ site }) => site) ? ["Site", "RoundTripMs"] : [];
+      const hasPreferred = response.members.some(({ preferredLeader }) => preferredLeader);
       return reply("ListMembersResponse", response, {
         columns: [
           "Members",
@@ -63,6 +64,7 @@ const declared = [
           "Mode",
           "GrpcAddress",
           ...sites,
+          ...(hasPreferred ? ["PreferredLeader"] : []),
         ],
       });
     },

@@ -29,7 +29,12 @@ export function Nodes(): ReactNode {
             ),
             ...(members.some(({ site }) => site) && { Site: siteCell }),
             State: (member) => <NodeState member={member} leader={leader} />,
-            Membership: ({ standing }) => standing,
+            Membership: ({ standing, preferredLeader }) => (
+              <>
+                {standing}
+                {preferredLeader === true && <Secondary>Preferred leader</Secondary>}
+              </>
+            ),
             Version: ({ version }) => version,
             "Clock offset": ({ clockSkewMs }) =>
               clockSkewMs === undefined ? "–" : `${clockSkewMs} ms`,

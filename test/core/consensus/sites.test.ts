@@ -9,6 +9,7 @@ import {
 import { RoundTrips } from "../../../src/core/consensus/peers/round-trips.ts";
 import { usualWatch } from "../../../src/core/consensus/runtime/self-watch.ts";
 import type { RaftState } from "../../../src/core/raft/state.ts";
+import { memberView } from "../../../src/core/services/cluster/change-members.ts";
 import { shippingChecks } from "../../../src/features/audit-shipping/health.ts";
 import { until } from "../../support/waiting.ts";
 import { follower, leader, n1, n2, n3, settledLeader } from "../raft/one-node.ts";
@@ -102,6 +103,21 @@ describe("the preference for a leader", () => {
     assert.deepEqual([informed(n3, 1), informed(n3, 2), informed(n2, 1)], [[], [10], [10]]);
   });
 
+  it("is known of a peer that is unable to lead, until that peer drops it", () => {
+    const subject = preference();
+    subject.notePreference(n2, { prefersLead: true });
+    assert.equal(subject.isPreferred(n2), true);
+
+    subject.notePreference(n2, {});
+    assert.equal(subject.isPreferred(n2), false);
+  });
+
+  it("is known of a peer on release 0.7.0 from its claim", () => {
+    const subject = preference();
+    subject.notePreference(n2, { wantsLead: true });
+    assert.equal(subject.isPreferred(n2), true);
+  });
+
   it("is not claimed without a quorum, or for ten minutes after a slow disk", () => {
     const subject = preference({ isPreferred: true });
     const alone = preference({ isPreferred: true, reports: () => new Map() });
@@ -132,6 +148,13 @@ describe("running nodes at three sites", () => {
         .members.map(({ site, roundTripMs }) => `${site} ${typeof roundTripMs}`)
         .join();
     await until("n3 leads", () => seen() === "site-n1 number,site-n2 number,site-n3 undefined");
+    const preferred = (by: NodeId) =>
+      node(by)
+        .membership.members()
+        .members.filter((member) => memberView(member).preferredLeader)
+        .map((member) => member.nodeId);
+    assert.deepEqual(preferred(n3), [n3]);
+    await until("n2 has n3's report", () => node(n2).peerReports().get(n3)?.prefersLead === true);
     await until("its site is stored", () => node(n1).view.member(n3)?.site !== undefined);
 
     await until("n2 is told that it was chosen", async () => {
@@ -145,6 +168,7 @@ describe("running nodes at three sites", () => {
 
     await until("n1 has dropped its label", () => node(n2).view.member(n1)?.site === undefined);
     assert.match(seen(), /site-n3 undefined$/);
+    assert.deepEqual(preferred(n2), [n3]);
   });
 
   it("store no site below feature level 17", async () => {

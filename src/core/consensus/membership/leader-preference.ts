@@ -24,6 +24,8 @@ export interface PreferenceDeps {
 export class LeaderPreference {
   readonly #deps: PreferenceDeps;
   #claimedSinceMs = new Map<NodeId, number>();
+  /** A peer stays in this set while it is down, which is when an operator looks for it. */
+  readonly #preferredPeers = new Set<NodeId>();
   #restUntilMs = 0;
   /** The term in which this node leads by an operator's choice. */
   #heldTerm = 0;
@@ -41,6 +43,18 @@ export class LeaderPreference {
 
   take({ chosenInTerm = 0 }: Claim): void {
     this.#heldTerm = Math.max(this.#heldTerm, chosenInTerm);
+  }
+
+  /** Release 0.7.0 reports only its claim, which it drops while it is unable to lead. */
+  notePreference(peer: NodeId, report: Pick<PeerReport, "prefersLead" | "wantsLead">): void {
+    if (report.prefersLead === true || report.wantsLead === true) this.#preferredPeers.add(peer);
+    else this.#preferredPeers.delete(peer);
+  }
+
+  /** Whether the node is configured as a preferred leader, according to its last report. */
+  isPreferred(node: NodeId): boolean {
+    const { state, isPreferred } = this.#deps;
+    return node === state().self ? isPreferred : this.#preferredPeers.has(node);
   }
 
   /** Called on the leader before an operator's transfer, which may name the leader itself. */

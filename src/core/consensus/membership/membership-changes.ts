@@ -46,6 +46,7 @@ export interface MembershipDeps {
   readonly addressesOf: (node: NodeId) => MemberAddresses | undefined;
   readonly siteOf: (node: NodeId) => string | undefined;
   readonly roundTripOf: (node: NodeId) => number | undefined;
+  readonly isPreferred: (node: NodeId) => boolean;
   /** Called with the leader that an operator has chosen, before any transfer begins. */
   readonly onChosen: (node: NodeId) => void;
   readonly readBarrier: (options: WaitOptions) => Promise<unknown>;
@@ -169,6 +170,7 @@ export class MembershipChanges implements RegionMembership {
       addresses: addressesOf(node),
       site: siteOf(node),
       roundTripMs: roundTripOf(node),
+      ...(this.#deps.isPreferred(node) && { isPreferredLeader: true }),
       progress: node === identity.nodeId ? ownProgress(state) : this.#progressOf(state, node),
     };
   }

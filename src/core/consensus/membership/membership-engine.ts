@@ -127,6 +127,7 @@ export class MembershipEngine {
       addressesOf: (node) => this.#addressesOf(node),
       siteOf: (node) => (announcedBy(node) ?? view.member(node))?.site,
       roundTripOf: (node) => this.#roundTripOf(node),
+      isPreferred: (node) => this.preference.isPreferred(node),
       onChosen: (node) => {
         this.preference.choose(node);
         deps.reportTo([node]);
@@ -180,12 +181,14 @@ export class MembershipEngine {
       leaderRoundTripMs,
       ...this.roundTrips.stampsFor(peer),
       ...this.preference.claimFor(peer),
+      prefersLead: this.#deps.preferLeader === true,
     };
   }
 
   onReport(from: NodeId, report: PeerReport): void {
     this.roundTrips.take(from, report);
     this.preference.take(report);
+    this.preference.notePreference(from, report);
   }
 
   /** Returns the reason if the node is rejected. */

@@ -20,6 +20,7 @@ export interface Member {
   readonly site?: string | undefined;
   /** The round trip to the leader, if the member is a follower that is reachable. */
   readonly roundTripMs?: number | undefined;
+  readonly isPreferredLeader?: true;
   /** Every node knows its own progress; only the leader knows that of other members. */
   readonly progress:
     | { readonly matchIndex: LogIndex; readonly isActive: boolean; readonly mode: string }

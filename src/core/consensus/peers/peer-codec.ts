@@ -209,6 +209,7 @@ export interface PeerReport {
   readonly echoMs?: number | undefined;
   readonly leaderRoundTripMs?: number | undefined;
   readonly wantsLead?: boolean;
+  readonly prefersLead?: boolean;
   readonly chosenInTerm?: number | undefined;
 }
 
@@ -240,6 +241,7 @@ export function decodeReport(report: Fields<"PeerReport">): PeerReport {
   return {
     ...Object.fromEntries(numbers.filter(([, value]) => Number.isFinite(value))),
     ...(report.wantsLead === true && { wantsLead: true }),
+    ...(report.prefersLead === true && { prefersLead: true }),
     ...(certificateExpiresAt > 0 && { certificateExpiresAt }),
     ...(wallClockMs > 0 && { wallClockMs }),
     ...(version !== "" && { version }),

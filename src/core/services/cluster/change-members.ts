@@ -27,6 +27,7 @@ export function memberView({
   progress,
   site,
   roundTripMs,
+  isPreferredLeader,
 }: Member): Omit<ClusterMember, "certificateExpiresAt"> {
   return {
     nodeId: id,
@@ -40,6 +41,7 @@ export function memberView({
     standing,
     ...(site !== undefined && { site }),
     ...(roundTripMs !== undefined && { roundTripMs }),
+    ...(isPreferredLeader && { preferredLeader: true }),
     ...(progress === undefined
       ? {}
       : { matchIndex: progress.matchIndex, active: progress.isActive, mode: progress.mode }),
