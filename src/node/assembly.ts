@@ -49,19 +49,18 @@ export async function startNode(
   host: NodeHost,
   list: readonly Feature<AssembledNode>[] = allFeatures,
 ): Promise<RunningNode> {
-  const { log, clock } = host;
+  const { log } = host;
   checkKeyFiles(configuration);
   const administrator = followedAdministrator(configuration, log);
-  const certificates = nodeCertificates(configuration, { log, clock });
+  const certificates = nodeCertificates(configuration, host);
   requirePeerIdentity(configuration, certificates.peer);
   const metrics = new NodeMetrics();
   const context: NodeContext = { ...host, configuration, certificates, metrics, jobs: [] };
   const progress = new Progress();
-  const removal = await makeRoomToStart(context);
+  await makeRoomToStart(context);
   const { raft, attach } = await startRaft(context, progress.notify);
   // Opened after Raft, because the lock on the data directory also protects the audit trail.
   const audit = await openNodeAudit({ ...context, raft, entropy: systemEntropy });
-  if (removal !== undefined) await audit.files?.trail.recordRemoval(removal);
   const recoveryToken = new RecoveryToken({ ...context, view: raft.view, trail: audit });
   const { keys, close: closeKeys } = await openKeyringService({
     ...context,

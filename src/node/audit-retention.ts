@@ -1,6 +1,6 @@
 // Keeps a node's audit log within its limits: before the node starts, and while it runs.
 import { existsSync } from "node:fs";
-import type { AuditTrail, Removal } from "../core/audit/audit-trail.ts";
+import type { AuditTrail } from "../core/audit/audit-trail.ts";
 import { TrailRetention } from "../core/audit/trail-retention.ts";
 import { trailFolderAt } from "../core/audit/trail-writer.ts";
 import type { Log } from "../core/observability/log.ts";
@@ -41,15 +41,14 @@ export function createRetention({ configuration, log }: Deps): TrailRetention {
   });
 }
 
-/** Returns what it has deleted from a full disk. Opening the log reports an unusable directory. */
-export async function makeRoomToStart(deps: Deps): Promise<Removal | undefined> {
+/** Ignores errors of the file system, because opening the log reports them later. */
+export async function makeRoomToStart(deps: Deps): Promise<void> {
   const { configuration } = deps;
-  if (!configuration.audit.enabled || !existsSync(auditDirectory(configuration))) return undefined;
+  if (!configuration.audit.enabled || !existsSync(auditDirectory(configuration))) return;
   try {
-    return await createRetention(deps).makeRoomToStart();
+    await createRetention(deps).makeRoomToStart();
   } catch (error) {
-    if (isSystemError(error)) return undefined;
-    throw error;
+    if (!isSystemError(error)) throw error;
   }
 }
 

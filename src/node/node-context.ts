@@ -21,6 +21,8 @@ export interface NodeHost {
   readonly later: Later;
   /** Called once if the running node must stop. */
   readonly onFatal: (error: unknown) => void;
+  /** The `--tls-ca` of `holdfast server`: the CA of a server certificate of the operator's own. */
+  readonly serverCaFile?: string | undefined;
   /** Set by `holdfast server auto`. Returns undefined for a call that is not its own. */
   readonly serveDiscovery?:
     | ((services: ServiceDeps, received: LinkCallReceived) => ReturnType<PortRoute>)

@@ -24,7 +24,7 @@ import { readRecord } from "../core/storage/codecs/record-table.ts";
 import { identityHomeId, recordTables } from "../core/storage/codecs/record-tables.ts";
 import type { NodeContext } from "./node-context.ts";
 
-interface RecoveryTokenDeps extends Pick<NodeContext, "configuration" | "clock"> {
+interface RecoveryTokenDeps extends Pick<NodeContext, "configuration" | "clock" | "serverCaFile"> {
   readonly view: StateView;
   readonly trail: Pick<NodeTrail, "recordFirst">;
 }
@@ -65,7 +65,7 @@ export class RecoveryToken {
       expiresAt,
       region,
       endpoint: advertise.grpc,
-      caFile: tls.server.managed === true ? tls.peer.ca : undefined,
+      caFile: tls.server.managed === true ? tls.peer.ca : this.#deps.serverCaFile,
       identityRegion: this.#identityRegion(),
     };
   }

@@ -69,8 +69,9 @@ export function planRetention(state: RetentionState): RetentionPlan {
 }
 
 /**
- * Two files are always kept, so a file must be small beside the limit and beside the space that the
- * log can use. Otherwise two files of the default 64 MiB would fill a small disk by themselves.
+ * A file takes at most a quarter of `keptBytes` and 1/32 of the space that the log can use, because
+ * two files are never deleted. Otherwise two files of the default 64 MiB would fill a small disk by
+ * themselves.
  */
 function fittingFileBytes({ files, limits, disk }: RetentionState): number {
   const usableBytes = totalBytes(files) + disk.freeBytes;

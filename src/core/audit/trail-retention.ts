@@ -19,7 +19,10 @@ export interface TrailRetentionDeps {
   readonly onRemoved: (files: readonly string[]) => void;
 }
 
-type Trail = Pick<AuditTrail, "limitFileBytes" | "recordRemoval">;
+type Trail = Pick<AuditTrail, "isWritable" | "limitFileBytes" | "recordRemoval">;
+
+/** It holds the removal that made room for a start, until that is in the log. */
+const unrecordedFile = "unrecorded-removal.json";
 
 export class TrailRetention {
   readonly #deps: TrailRetentionDeps;
@@ -34,9 +37,7 @@ export class TrailRetention {
     this.#deps = deps;
   }
 
-  /**
-   * Spares files for a destination. `firstAwaited` returns the number of the oldest that it needs.
-   */
+  /** Registers an archive or a collector. `firstAwaited` returns the oldest file that it needs. */
   spareFor(firstAwaited: () => number): void {
     this.#destinations.push(firstAwaited);
   }
@@ -50,6 +51,7 @@ export class TrailRetention {
   async apply(trail: Trail): Promise<void> {
     const { limits, measureDisk } = this.#deps;
     if (this.#unfinished !== undefined) await this.#remove(this.#unfinished);
+    await this.#recordRemovalBeforeStart(trail);
     const files = await this.#listFiles();
     const firstAwaited = Math.min(...this.#destinations.map((awaited) => awaited()));
     const disk = await measureDisk();
@@ -66,18 +68,53 @@ export class TrailRetention {
 
   /**
    * The database cannot open on a full disk, and the log opens only after the database. So this
-   * deletes the files that the log needs to continue, and the caller records the returned removal
-   * later. It deletes no others, because no destination has said yet which ones it awaits.
+   * deletes the files that the log needs to continue. It deletes no others, because no destination
+   * has said yet which ones it awaits.
+   *
+   * The start may still fail, and files that are missing without a record look like tampering. So
+   * the removal is saved in the space that it has freed, and the next `apply` records it.
    */
-  async makeRoomToStart(): Promise<Removal | undefined> {
+  async makeRoomToStart(): Promise<void> {
     const files = await this.#listFiles();
     const limits = { ...this.#deps.limits, keptBytes: Infinity };
     const disk = await this.#deps.measureDisk();
     const { surplus } = planRetention({ files, limits, disk, firstAwaited: 0 });
-    if (surplus.length === 0) return undefined;
+    if (surplus.length === 0) return;
+    const earlier = await this.#readUnrecorded();
     const removal = await this.#describeRemoval(surplus, files.slice(surplus.length));
     await this.#remove(removal);
-    return removal;
+    await this.#saveUnrecorded({
+      ...removal,
+      files: [...(earlier?.files ?? []), ...removal.files],
+    });
+  }
+
+  async #recordRemovalBeforeStart(trail: Trail): Promise<void> {
+    const removal = await this.#readUnrecorded();
+    if (removal === undefined || !trail.isWritable) return;
+    await trail.recordRemoval(removal);
+    await this.#deps.folder.remove(unrecordedFile);
+  }
+
+  async #saveUnrecorded(removal: Removal): Promise<void> {
+    const file = await this.#deps.folder.open(unrecordedFile, 0);
+    try {
+      await file.append(Buffer.from(JSON.stringify(removal)));
+    } finally {
+      await file.close();
+    }
+  }
+
+  async #readUnrecorded(): Promise<Removal | undefined> {
+    const { folder } = this.#deps;
+    if (!(await folder.names()).includes(unrecordedFile)) return undefined;
+    const text = Buffer.from(await folder.read(unrecordedFile)).toString();
+    try {
+      return JSON.parse(text) as Removal;
+    } catch {
+      // A crash cut the file short. The log then shows the missing files as unexplained.
+      return undefined;
+    }
   }
 
   async #listFiles(): Promise<StoredFile[]> {

@@ -18,6 +18,7 @@ export function listChain(
   use: ChainCertificate["use"],
   texts: CertificateTexts,
   tls: Configuration["tls"],
+  caFile: string = tls.peer.ca,
 ): ChainCertificate[] {
   const presented = certificatesIn(texts.cert);
   const isManaged = tls[use].managed === true;
@@ -35,7 +36,7 @@ export function listChain(
     .filter((ca) => presented.some((certificate) => hasIssued(ca, certificate)))
     .sort((one, other) => validityOf(other).until - validityOf(one).until);
   if (issuer === undefined) return chain;
-  return [...chain.filter(({ role }) => role !== "ca"), describe(issuer, "ca", tls.peer.ca)];
+  return [...chain.filter(({ role }) => role !== "ca"), describe(issuer, "ca", caFile)];
 }
 
 export function needsWarning({ role, from, until }: ChainCertificate, now: number): boolean {
@@ -54,6 +55,9 @@ export function describeRenewal({ use, role, file, isManaged }: ChainCertificate
   }
   if (role === "ca" && use === "peer") {
     return `Add a new CA to ${file} on every node, and then replace their peer certificates with ones from that CA.`;
+  }
+  if (role === "ca") {
+    return `Give every client a new CA, and add it to ${file}. Then replace the server certificate with one from that CA.`;
   }
   return `Replace ${file} with a renewed certificate and its chain. A running node picks it up within 10 seconds.`;
 }

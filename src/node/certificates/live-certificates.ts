@@ -21,6 +21,7 @@ import type { Configuration } from "../config/config.ts";
 import type { ServerIdentity } from "../../core/transport/tls-connections.ts";
 import type { ChainCertificate } from "../../contract/health/finding.ts";
 import { listChain } from "./certificate-chain.ts";
+import { authoritiesIn } from "../../core/crypto/certificate-text.ts";
 
 /** What the certificate is for: `server` for callers, `peer` for nodes and other regions. */
 export type CertificateUse = "server" | "peer";
@@ -161,6 +162,8 @@ interface CheckDeps {
   readonly log: Log;
   readonly clock: Pick<Clock, "now">;
   readonly lookMs?: number;
+  /** Only the date of this CA is used. The node trusts no client because of it. */
+  readonly serverCaFile?: string | undefined;
 }
 
 const defaultPollMs = 10_000;
@@ -168,7 +171,7 @@ const defaultPollMs = 10_000;
 /** Throws `ConfigurationError` if a certificate is unusable. */
 export function nodeCertificates(
   { tls }: Pick<Configuration, "tls">,
-  { log, clock, lookMs = defaultPollMs }: CheckDeps,
+  { log, clock, lookMs = defaultPollMs, serverCaFile }: CheckDeps,
 ): NodeCertificates {
   const server = new LiveCertificates({ use: "server", files: tls.server, log, clock });
   const peer = new LiveCertificates({ use: "peer", files: tls.peer, log, clock });
@@ -179,7 +182,11 @@ export function nodeCertificates(
   // Every status needs the chains, and parsing them is slow.
   let chains: readonly ChainCertificate[] = [];
   const parseChains = (): void => {
-    chains = [...listChain("server", server.current, tls), ...listChain("peer", peer.current, tls)];
+    const serverTexts = { ...server.current, ...readServerCa(serverCaFile) };
+    chains = [
+      ...listChain("server", serverTexts, tls, serverCaFile),
+      ...listChain("peer", peer.current, tls),
+    ];
   };
   parseChains();
   for (const each of all) each.onReplaced(parseChains);
@@ -196,6 +203,17 @@ export function nodeCertificates(
       clearInterval(timer);
     },
   };
+}
+
+/** The node does not need this file, so it runs on without the CA's date if it cannot read it. */
+function readServerCa(file: string | undefined): Pick<CertificateTexts, "ca"> {
+  if (file === undefined) return {};
+  try {
+    const ca = readTextFile(file, maxFileBytes.certificates);
+    return authoritiesIn(ca).length > 0 ? { ca } : {};
+  } catch {
+    return {};
+  }
 }
 
 /** Throws `ConfigurationError` for a peer certificate that the other nodes would reject. */

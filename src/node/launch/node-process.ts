@@ -71,7 +71,10 @@ function exitNow(): never {
 async function run(
   configuration: Configuration,
   log: Log,
-  member?: AutoMember,
+  {
+    member,
+    serverCaFile,
+  }: { member?: AutoMember | undefined; serverCaFile?: string | undefined } = {},
 ): Promise<RunningNode> {
   process.on("uncaughtException", endWith);
   process.on("unhandledRejection", endWith);
@@ -80,6 +83,7 @@ async function run(
     clock: systemClock,
     later,
     onFatal: endWith,
+    serverCaFile,
     serveDiscovery: member?.answer.bind(member),
   });
   nodeLog = log;
@@ -128,7 +132,7 @@ async function launch(): Promise<void> {
   });
   const { configuration, log } = configured(directory.config);
   const member = order.kind === "auto" ? new AutoMember(order, configuration, log) : undefined;
-  const node = await run(configuration, log, member);
+  const node = await run(configuration, log, { member, serverCaFile: order.tlsCa });
   member?.replaceLostMembers(node.services).catch(endWith);
   await bringUp({ order, directory, configuration, node, report });
 }

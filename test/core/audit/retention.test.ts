@@ -145,20 +145,25 @@ describe("the retention of audit files", () => {
     assert.equal(retention.coveredSince, home.clock.now());
   });
 
-  it("makes room on a full disk before the log is open", async () => {
+  it("makes room on a full disk before the log is open, and records that at a later start", async () => {
     const { folder, trail } = await filledTrail();
     await trail.close();
+    const [oldest = ""] = await folder.names();
 
-    const removal = await retentionOf(folder, { measureDisk: fullDisk }).makeRoomToStart();
+    await retentionOf(folder, { measureDisk: fullDisk }).makeRoomToStart();
+    assert.ok(!(await folder.names()).includes(oldest));
+    await retentionOf(folder).apply(await openTrail(folder));
 
-    assert.ok(removal !== undefined);
-    await (await openTrail(folder)).recordRemoval(removal);
     assert.equal((await verify(folder)).problem, undefined);
+    assert.ok((await folder.names()).every((name) => name.startsWith("audit-")));
   });
 
   it("deletes nothing before the log is open if the disk has room", async () => {
     const { folder } = await filledTrail();
+    const names = await folder.names();
 
-    assert.equal(await retentionOf(folder).makeRoomToStart(), undefined);
+    await retentionOf(folder).makeRoomToStart();
+
+    assert.deepEqual(await folder.names(), names);
   });
 });

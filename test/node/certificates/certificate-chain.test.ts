@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { before, describe, it } from "mocha";
 import {
   createAuthority,
@@ -8,6 +10,10 @@ import {
 } from "../../../src/core/crypto/certificate-authority.ts";
 import { listChain } from "../../../src/node/certificates/certificate-chain.ts";
 import type { Configuration } from "../../../src/node/config/config.ts";
+import { nodeCertificates } from "../../../src/node/certificates/live-certificates.ts";
+import { createLog } from "../../../src/core/observability/log.ts";
+import { temporaryFolder } from "../../support/temporary-folder.ts";
+import { systemClock } from "../../../src/base/clock.ts";
 
 describe("the chain of a node's certificate", () => {
   const tls = { peer: { cert: "peer.pem", ca: "ca.pem" }, server: { cert: "server.pem" } };
@@ -40,5 +46,26 @@ describe("the chain of a node's certificate", () => {
     const cert = `${leaf.cert}${ca.cert}`;
 
     assert.deepEqual(rolesOf("server", { cert }), ["own in server.pem", "ca in server.pem"]);
+  });
+
+  it("has the CA of a server certificate that the operator names with --tls-ca", async () => {
+    await using folder = await temporaryFolder();
+    const save = (name: string, text: string) => {
+      writeFileSync(join(folder.path, name), text, { mode: 0o600 });
+      return join(folder.path, name);
+    };
+    const server = { cert: save("server.pem", leaf.cert), key: save("key.pem", leaf.key) };
+    const peer = { ...server, ca: save("peers.pem", otherCa.cert) };
+    const serverCaFile = save("own-ca.pem", ca.cert);
+    const deps = { log: createLog("silent", {}), clock: systemClock, serverCaFile };
+
+    const certificates = nodeCertificates({ tls: { server, peer } } as Configuration, deps);
+    certificates.close();
+
+    const authorities = certificates.chains().filter(({ role }) => role === "ca");
+    assert.deepEqual(
+      authorities.map(({ file }) => file),
+      [serverCaFile],
+    );
   });
 });
