@@ -17,6 +17,8 @@ export interface MoveRetryDeps {
 const pauseMs = { least: 200, jitter: 200 };
 /** With less time than this, an attempt could end as `outcome_unknown` instead of a clear error. */
 const leastAttemptMs = 1_000;
+/** A region that does not respond must not hold up an error that is already known. */
+const maxStatusMs = 1_000;
 
 /** Rejects with the `HoldfastError` of the last attempt. */
 export async function callThroughMove(deps: MoveRetryDeps, call: LogicalCall): Promise<object> {
@@ -27,6 +29,8 @@ export async function callThroughMove(deps: MoveRetryDeps, call: LogicalCall): P
     try {
       return await regions.call(attempt);
     } catch (error) {
+      const elapsedMs = world.clock.monotonicMs() - startMs;
+      if (deadlineMs - elapsedMs < leastAttemptMs) throw error;
       if (!(await isCausedByMove(deps, error))) throw error;
       const waitMs = pauseMs.least + world.entropy.below(pauseMs.jitter);
       const spentMs = world.clock.monotonicMs() - startMs + waitMs;
@@ -39,19 +43,21 @@ export async function callThroughMove(deps: MoveRetryDeps, call: LogicalCall): P
 
 /**
  * The error itself does not always show the move. In a failback, the standby stops being active
- * before the nearest region hears of it. The nearest region then rejects a new secret as it does on
- * any day, and the standby is not tried because it is not active. Only its status shows the move.
+ * before the nearest region hears of it. The nearest region then rejects a new secret with its
+ * ordinary error, which names no retry delay, and the standby is not tried because it is not
+ * active. Only its status shows the move.
  */
-async function isCausedByMove({ otherRegions }: MoveRetryDeps, error: unknown): Promise<boolean> {
+async function isCausedByMove(deps: MoveRetryDeps, error: unknown): Promise<boolean> {
   if (!(error instanceof HoldfastError) || !isMisdirected(error.code)) return false;
   if (isDuringMove(error)) return true;
-  const moved = await Promise.all(otherRegions.map(hasJustMoved));
+  const spentMs = deps.deadlineMs - maxStatusMs;
+  const call = { method: "Status", request: {}, repeatability: "read", spentMs } as const;
+  const moved = await Promise.all(deps.otherRegions.map((region) => hasJustMoved(region, call)));
   return moved.includes(true);
 }
 
-async function hasJustMoved(region: Calls): Promise<boolean> {
+async function hasJustMoved(region: Calls, call: LogicalCall): Promise<boolean> {
   try {
-    const call = { method: "Status", request: {}, repeatability: "read" } as const;
     const status: Partial<StatusResponse> = await region.call(call);
     return status.hasJustMoved === true;
   } catch (error) {

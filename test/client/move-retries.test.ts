@@ -9,6 +9,7 @@ import type { StatusResponse } from "../../src/generated/public-contract.ts";
 import { bearer, PlainCalls } from "../core/transport/grpc/plain-call.ts";
 import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
 import { SetClock } from "../support/set-clock.ts";
+import { callThroughMove } from "../../src/client/move-retries.ts";
 
 const put = { secretId: "db", secretString: "next" };
 const putMethod = ["SecretsManager", "PutSecretValue"] as const;
@@ -125,4 +126,32 @@ describe("a write of the library", () => {
 
     assert.deepEqual([near.seen.writes, other.seen.writes], [2, 0]);
   });
+
+  for (const [deadlineMs, allowedMs] of [
+    [10_000, [1_000]],
+    [900, []],
+  ] as const) {
+    it(`waits at most a second for another region's status, within a deadline of ${deadlineMs} ms`, async () => {
+      await using near = await serveRejecting({ count: 1, isMoving: false });
+      using client = connect(near);
+      const given: number[] = [];
+      const other = {
+        call: async ({ spentMs = 0 }) => {
+          given.push(deadlineMs - spentMs);
+          return {};
+        },
+      };
+      const deps = {
+        regions: { call: () => client.putSecretValue(put) },
+        otherRegions: [other],
+        deadlineMs,
+        world: { clock: new SetClock(), entropy: systemEntropy, wait: async () => undefined },
+      };
+      const call = { method: "PutSecretValue", request: put, repeatability: "read" } as const;
+
+      await assert.rejects(callThroughMove(deps, call), { code: "replica_read_only" });
+
+      assert.deepEqual(given, allowedMs);
+    });
+  }
 });

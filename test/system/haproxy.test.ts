@@ -325,7 +325,7 @@ describe("a region and its standby behind HAProxy", function () {
     for (const [node, command] of Array.from({ length: moveRounds }, () => round).flat()) {
       proxy.output = "";
       const move = printTime(`The ${command}`, () =>
-        output(operator(node, `region ${command} --yes`)),
+        output(operator(balancer, `region ${command} --yes`)),
       ).then(() =>
         proxy.printed(node === us ? /(holdfast\/us\d is DOWN[^]*){3}/ : /holdfast\/eu1 is DOWN/),
       );

@@ -26,6 +26,7 @@ import { seconds } from "../core/time.ts";
 import { findingLines } from "./doctor-region.ts";
 import { findingsText, onlyLinked } from "./region-protection.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
+import { MoveSource } from "./region-move-source.ts";
 
 interface MoveFlags extends PlanOptions {
   readonly prefix?: string;
@@ -69,7 +70,13 @@ export const failoverCommands = [
         to,
         flags.force === true || flags.dryRun === true ? "warn" : "fail",
       );
-      const send = (scope: FailBackRequest) => client.switchOver({ to, ...scope });
+      using source = await MoveSource.open({ client, self, ...regionTimeout });
+      // The successor rejects a switchover to itself, so every response is the source's.
+      const send = (scope: FailBackRequest) =>
+        source.send(
+          (each) => each.switchOver({ to, ...scope }),
+          () => true,
+        );
       const plan = await send({ ...scopeOf(flags), dryRun: true });
       const moved = await move(flags, { to, plan, send });
       const hint = flags.to === undefined && !moved.secrets ? await alreadyActive(client, to) : "";
@@ -123,7 +130,13 @@ export const failoverCommands = [
       ).hideHelp(),
     ])
     .call(async (client, { keepNew, takeNew, ...flags }: FailbackFlags, self: Command) => {
-      const send = (scope: FailBackRequest) => client.failBack({ ...scope, keepNew, takeNew });
+      using source = await MoveSource.open({ client, self, ...regionTimeout });
+      // The successor has nothing to return, and would report the failback as complete.
+      const send = (scope: FailBackRequest) =>
+        source.send(
+          (each) => each.failBack({ ...scope, keepNew, takeNew }),
+          (response) => response.to.length > 0,
+        );
       const plan = await send({ ...scopeOf(flags), dryRun: true });
       const [{ to }, back] = [plan, plan.to.join(", ")];
       const moved = await move(flags, { to: back, plan, send });

@@ -1,5 +1,6 @@
 // Chooses the region in which a command sees an environment. Its listing, its reads and its batch
 // all go to that one, because another region may have only some of the secrets.
+import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import { isOutage } from "../../client/call-errors.ts";
 import { definitionName } from "../../contract/environment/definition.ts";
@@ -16,12 +17,14 @@ import { Session } from "./session.ts";
  * written in any other would never reach that.
  */
 export const openEnvironment: typeof choose = async (environment, purpose, self) => {
-  const session = await choose(environment, purpose, self).catch(async (error: unknown) => {
-    if (isCallError(error) && ["access_denied", "unrecognized_client"].includes(error.code)) {
-      await deleteOfflineCopies(environment, self);
-    }
-    throw error;
-  });
+  const session = await chooseAfterMove(environment, purpose, self).catch(
+    async (error: unknown) => {
+      if (isCallError(error) && ["access_denied", "unrecognized_client"].includes(error.code)) {
+        await deleteOfflineCopies(environment, self);
+      }
+      throw error;
+    },
+  );
   session.onOutside = (warning) => {
     printWarning(warning, self);
   };
@@ -39,6 +42,22 @@ const passedOver: Record<"read" | "write", typeof isOutage> = {
   read: isOutage,
   // A new definition may not have been replicated yet.
   write: (code) => isOutage(code) || code === "secret_not_found",
+};
+
+const chooseAfterMove: typeof choose = async (environment, purpose, self) => {
+  const startMs = performance.now();
+  for (;;) {
+    try {
+      return await choose(environment, purpose, self);
+    } catch (error) {
+      if (!(error instanceof OnlyReplicas) || performance.now() - startMs >= error.waitMs) {
+        throw error;
+      }
+      // A token that came through a pipe cannot be read again.
+      if (attempt(() => clientOptionsOf(self)) === undefined) throw error;
+      await pause(moveWaitMs.betweenTries);
+    }
+  }
 };
 
 async function choose(
@@ -70,11 +89,27 @@ async function choose(
   }
   if (nearest === undefined) throw failures[0];
   if (primary !== undefined) {
-    nearest.client.close();
-    throw onlyReplicas(nearest.home, primary, failures);
+    const waitMs = await timeForMove(nearest, primary).finally(() => {
+      nearest.client.close();
+    });
+    throw new OnlyReplicas(nearest.home, { primary, failures, waitMs });
   }
   await warnOfStandby(nearest, self);
   return nearest;
+}
+
+const moveWaitMs = { afterChange: 15_000, beforeChange: 5_000, betweenTries: 300 };
+
+/**
+ * How long a write waits for a planned move. During one, the secrets are replicas in both regions
+ * for a moment, and a load balancer needs some seconds to follow. Secrets are handed over shortly
+ * before the active region changes, so replicas in the active region may also mean a move.
+ */
+async function timeForMove({ client }: Session, primary: string): Promise<number> {
+  const { region, standby, hasJustMoved } = await client.status();
+  if (hasJustMoved === true) return moveWaitMs.afterChange;
+  if (standby === undefined || standby.activeRegion !== region) return 0;
+  return standby.otherRegions.includes(primary) ? moveWaitMs.beforeChange : 0;
 }
 
 /** Undefined if the region does not serve. */
@@ -143,16 +178,25 @@ async function primariesOf({ client, folders, home }: Session): Promise<(string 
   }
 }
 
-function onlyReplicas(
-  folder: string,
-  primary: string,
-  failures: readonly unknown[],
-): CommandFailure {
-  return new CommandFailure(
-    "replica_read_only",
-    `Nothing was changed: this region has only replicas of ${folder}`,
-    failures.length > 0
-      ? `Its primary region is ${primary}, and one of HOLDFAST_OTHER_REGIONS does not respond: try again, or ask for a failover.`
-      : `Change it in its primary region, ${primary}: log in there, or add it to HOLDFAST_OTHER_REGIONS, a list of files that each set HOLDFAST_ENDPOINT, HOLDFAST_TOKEN and HOLDFAST_CA_FILE.`,
-  );
+interface ReplicaFacts {
+  readonly primary: string;
+  /** The errors of the other regions that were tried. */
+  readonly failures: readonly unknown[];
+  readonly waitMs: number;
+}
+
+class OnlyReplicas extends CommandFailure {
+  /** For how long to try again, because a move may be the cause. */
+  readonly waitMs: number;
+
+  constructor(folder: string, { primary, failures, waitMs }: ReplicaFacts) {
+    super(
+      "replica_read_only",
+      `Nothing was changed: this region has only replicas of ${folder}`,
+      failures.length > 0
+        ? `Its primary region is ${primary}, and one of HOLDFAST_OTHER_REGIONS does not respond: try again, or ask for a failover.`
+        : `Change it in its primary region, ${primary}: log in there, or add it to HOLDFAST_OTHER_REGIONS, a list of files that each set HOLDFAST_ENDPOINT, HOLDFAST_TOKEN and HOLDFAST_CA_FILE.`,
+    );
+    this.waitMs = waitMs;
+  }
 }

@@ -1,0 +1,83 @@
+// A planned move whose load balancer follows it after the first request, against scripted
+// responses. test/system/haproxy.test.ts uses the real HAProxy.
+import assert from "node:assert/strict";
+import { describe, it } from "mocha";
+import { refuseCall } from "../../src/contract/errors/errors.ts";
+import { CommandBench } from "./command-bench.ts";
+
+const isMove = (operation: string) => operation === "SwitchOver" || operation === "FailBack";
+
+async function move(line: string, { isSourceReachable = true } = {}) {
+  const rest = { to: ["far"], secrets: 2, complete: true };
+  await using source = await CommandBench.open(async () => rest);
+  const members = isSourceReachable ? [{ nodeId: "n1", grpcAddress: source.region.endpoint }] : [];
+  const status = { region: "here", members };
+  await using balancer = await CommandBench.open(
+    async (operation, request) => {
+      if (!isMove(operation)) return {};
+      if (status.region === "far") {
+        if (operation === "FailBack") return { to: [], complete: true };
+        throw refuseCall("region_unknown", { region: "far", isOwn: true });
+      }
+      if (!("dryRun" in request)) status.region = "far";
+      return { to: ["far"], secrets: 1, complete: false };
+    },
+    { status },
+  );
+  return await balancer.holdfast(`region ${line} --yes`);
+}
+
+describe("a move that the load balancer follows before its end", () => {
+  for (const line of ["switchover --to far", "failback"]) {
+    it(`${line} moves the rest through the nodes of the first region`, async () => {
+      const { exitCode, stdout, stderr } = await move(line);
+
+      assert.equal(exitCode, 0, stderr);
+      assert.match(stdout, /Secrets moved to far: 3/);
+    });
+
+    it(`${line} says how to finish if it cannot reach those nodes`, async () => {
+      const { exitCode, stderr } = await move(line, { isSourceReachable: false });
+
+      assert.equal(exitCode, 1);
+      assert.match(stderr, /secrets may be left in here[^]*--endpoint set to a node of here/);
+    });
+  }
+});
+
+describe("a change of an environment during a move", () => {
+  /** The region has only a replica at the first listing, and is its primary at the next. */
+  async function set(status: object) {
+    let listings = 0;
+    await using bench = await CommandBench.open(
+      async (operation) => {
+        if (operation === "DescribeSecret" || operation === "GetSecretValue") {
+          throw refuseCall("secret_not_found", {});
+        }
+        if (operation !== "ListSecrets") return {};
+        listings += 1;
+        const primaryRegion = listings === 1 ? "far" : "here";
+        return { secretList: [{ name: "shop/prod/PORT", primaryRegion }] };
+      },
+      { status: { members: [], region: "here", ...status } },
+    );
+    const { stderr } = await bench.holdfast("set -e shop/prod/ NEW=1 --dry-run");
+    return stderr;
+  }
+
+  it("waits for its secrets in a region that has just become active", async () => {
+    assert.doesNotMatch(await set({ hasJustMoved: true }), /only replicas/);
+  });
+
+  it("waits in an active region that has begun to hand its secrets over", async () => {
+    const standby = { activeRegion: "here", otherRegions: ["far"] };
+
+    assert.doesNotMatch(await set({ standby }), /only replicas/);
+  });
+
+  it("is rejected immediately in a standby at other times", async () => {
+    const standby = { activeRegion: "far", otherRegions: ["far"] };
+
+    assert.match(await set({ standby }), /only replicas/);
+  });
+});
