@@ -304,6 +304,13 @@ const health: readonly Case[] = [
     firing: ["HoldfastNoLeader critical"],
   },
   { title: "an election has just begun", history: quorumFindings(changing(0, 1, 0)), firing: [] },
+  {
+    title: "a token in use expires soon",
+    history: {
+      [`holdfast_health_findings{${us},check="expiry",status="warning",kind="token"}`]: steady(1),
+    },
+    firing: ["HoldfastExpiring warning"],
+  },
 ];
 
 const cases = [availability, requests, nodes, jobs, regions, health].flat();

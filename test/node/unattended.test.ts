@@ -38,23 +38,6 @@ describe("an unattended node", () => {
   const unsealing = async () =>
     (await node.client.checkHealth()).findings.find(({ check }) => check === "unsealing")?.status;
 
-  async function warningFor(lifetime: string): Promise<string> {
-    const created = await node.holdfast(`access token create user/admin --for ${lifetime} -o json`);
-    const { Token } = JSON.parse(created) as { Token: string };
-    const environment = { ...node.environment, HOLDFAST_TOKEN: Token };
-    const { exitCode, stderr } = await runHoldfast(["status"], { environment });
-    assert.equal(exitCode, 0);
-    return stderr;
-  }
-
-  it("has a command say once that its token has less than seven days left", async () => {
-    assert.equal((await warningFor("6d")).match(/The token in use expires at/g)?.length, 1);
-  });
-
-  it("has a command say nothing of a token with eight days left", async () => {
-    assert.doesNotMatch(await warningFor("8d"), /expires/);
-  });
-
   it("does not run its key program for each look at its health", async () => {
     await until("it has been tested", async () => (await unsealing()) === "ok");
     clock.advance(600_000);
@@ -103,6 +86,28 @@ describe("an unattended node", () => {
     clock.advance(5_000);
 
     await until("one is deleted", () => readdirSync(directory).length === 2);
+  });
+
+  async function warningFor(lifetime: string, ageDays = 0): Promise<string> {
+    const created = await node.holdfast(`access token create user/admin --for ${lifetime} -o json`);
+    const { Token } = JSON.parse(created) as { Token: string };
+    const environment = { ...node.environment, HOLDFAST_TOKEN: Token };
+    clock.advance(ageDays * 86_400_000);
+    const { exitCode, stderr } = await runHoldfast(["status"], { environment });
+    assert.equal(exitCode, 0);
+    return stderr;
+  }
+
+  it("has a command say once that its token has less than seven days left", async () => {
+    assert.equal((await warningFor("32d", 25.5)).match(/The token in use expires at/g)?.length, 1);
+  });
+
+  it("has a command say nothing of a token with more than seven days left", async () => {
+    assert.doesNotMatch(await warningFor("32d", 24.5), /expires/);
+  });
+
+  it("has a command say nothing of a new token that lasts an hour", async () => {
+    assert.doesNotMatch(await warningFor("1h"), /expires/);
   });
 });
 

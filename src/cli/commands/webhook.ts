@@ -29,9 +29,9 @@ export const commands = [
     .details(
       `Event types: secret.created, secret.changed, secret.metadata_changed, secret.deleted,
 secret.restored, secret.purged, secret.expiring, rotation.succeeded, rotation.failed,
-rotation.overdue, certificate.expiring, region.lagging, backup.failed,
-lease.stuck, lease.failing, access.requested, access.decided, access.break_glass,
-change.proposed, change.decided.
+rotation.overdue, certificate.expiring, credential.expiring, region.lagging,
+backup.failed, lease.stuck, lease.failing, access.requested, access.decided,
+access.break_glass, change.proposed, change.decided.
 Slack gets one message for each batch of changes, with its author.
 The webhook receives only what you are allowed to see.`,
     )

@@ -14,15 +14,18 @@ import { nameVisibleTo } from "../services/listing/visible-secrets.ts";
 import { ofMembers } from "./member-reports.ts";
 import type { RecentExpiries } from "./recent-expiries.ts";
 
-/** Of each kind. The rest share one finding. */
-const maxNamed = 20;
+/** Further entries of a kind are only counted. */
+const maxNamedPerKind = 20;
 
 export async function checkExpiries(evidence: Evidence, recent: RecentExpiries): Promise<Verdict> {
   const unreported = ofMembers(evidence.reports, ({ certificates }) =>
     certificates === undefined ? olderRelease : undefined,
   );
   const problems = await findProblems(evidence, recent);
-  return [[...problems, ...unreported], "No token in use, certificate or secret expires soon."];
+  return [
+    [...problems, ...unreported],
+    "No token that is used in this region, and none of its certificates or secrets, expires soon.",
+  ];
 }
 
 async function findProblems(evidence: Evidence, recent: RecentExpiries): Promise<Problem[]> {
@@ -39,7 +42,7 @@ async function findProblems(evidence: Evidence, recent: RecentExpiries): Promise
   return [...new Set(all.map(({ kind }) => kind))].flatMap((kind) => {
     const entries = all.filter((entry) => entry.kind === kind);
     const visible = entries.filter(isVisible);
-    const problems = visible.slice(0, maxNamed).map((entry) => toProblem(entry, now));
+    const problems = visible.slice(0, maxNamedPerKind).map((entry) => toProblem(entry, now));
     const unnamed = visible.length - problems.length;
     const hidden = entries.length - visible.length;
     const count = (message: string, remedy: string): void => {

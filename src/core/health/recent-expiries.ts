@@ -11,7 +11,8 @@ const reuseMsPerRow = 2;
 const minRowsToReuse = 500;
 /** A caller does not wait longer for a scan, but takes the result of the previous one. */
 const maxWaitMs = 1_000;
-const maxAgeMs = 3_600_000;
+/** A result counts for this long after it was due for renewal. Later, the check has not run. */
+const graceMs = 120_000;
 
 export class RecentExpiries {
   #last: { entries: readonly Expiry[]; atMs: number; examined: number } | undefined;
@@ -21,13 +22,14 @@ export class RecentExpiries {
   async list({ deps, reports }: Evidence): Promise<readonly Expiry[] | undefined> {
     const ageMs = (): number => deps.clock.monotonicMs() - (this.#last?.atMs ?? -Infinity);
     const examined = this.#last?.examined ?? 0;
-    if (examined < minRowsToReuse || ageMs() >= examined * reuseMsPerRow) {
+    const reuseMs = examined * reuseMsPerRow;
+    if (examined < minRowsToReuse || ageMs() >= reuseMs) {
       this.#scanning ??= this.#scan(deps, reports).finally(() => {
         this.#scanning = undefined;
       });
       await Promise.race([this.#scanning, pause(maxWaitMs, undefined, { ref: false })]);
     }
-    return ageMs() <= maxAgeMs ? this.#last?.entries : undefined;
+    return ageMs() <= reuseMs + graceMs ? this.#last?.entries : undefined;
   }
 
   async #scan({ group, clock, extensions }: ServiceDeps, reports: Evidence["reports"]) {

@@ -11,7 +11,9 @@ export interface Expiry {
   readonly kind: string;
   /** The beginning of a sentence, such as "The token 4711 of user/ci". */
   readonly subject: string;
-  /** In epoch milliseconds. A string instead completes the sentence with why there is no date. */
+  /**
+   * In epoch milliseconds. If the date is unreadable, a text that says so and follows `subject`.
+   */
   readonly expiresAt: number | string;
   /** What to do, with the commands. */
   readonly renewal: string;
@@ -55,7 +57,7 @@ export async function collectNearest(
   now: number,
 ): Promise<readonly Expiry[]> {
   const distance = ({ expiresAt }: Expiry): number =>
-    typeof expiresAt === "string" ? now : Math.abs(expiresAt - now);
+    typeof expiresAt === "string" ? Number.MAX_SAFE_INTEGER : Math.abs(expiresAt - now);
   const kept: Expiry[] = [];
   const trim = (): void => {
     kept.sort((one, other) => distance(one) - distance(other));

@@ -7,7 +7,10 @@ import { isoTime, type Condition } from "../../core/services/conditions.ts";
 import { describeExpiry, type Expiry, type ExpiryScan } from "../../core/services/expiries.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
-/** A stage begins this many days before the expiry. Only a CA is on the list for the last two. */
+/**
+ * A stage begins this many days before the expiry. Only a CA is listed early enough for the stages
+ * of 90 and 365 days.
+ */
 const stageDays = [0, 1, 7, 30, 90, 365];
 
 export function announceExpiry(entry: Expiry, now: number): Condition {

@@ -64,6 +64,8 @@ export class Subscription {
     if (type.startsWith("webhook.")) return true;
     if (eventTypes.length > 0 && !eventTypes.some((each) => isOfType(type, each))) return false;
     if (secretPrefixes.length === 0) return true;
+    // A webhook for one team's folder is not told of other teams' tokens, unless it asks for them.
+    if (type === "credential.expiring") return eventTypes.length > 0;
     if (folder !== undefined) return secretPrefixes.some((prefix) => overlaps(prefix, folder));
     if (secret === undefined || this.#covers(secret.name)) return true;
     return this.#reached.has(secret.name);

@@ -61,6 +61,9 @@ describe("the check expiry", () => {
     ["is silent 31 days ahead of a long life's end", { lifeDays: 365, ageDays: 334 }, "ok"],
     ["warns in the last quarter of a short life", { lifeDays: 8, ageDays: 6.1 }, "warning"],
     ["is silent before the last quarter of a short life", { lifeDays: 8, ageDays: 5.9 }, "ok"],
+    ["warns 12 hours ahead of a day's end", { lifeDays: 1, ageDays: 0.51 }, "warning"],
+    ["is silent in the first half of a day", { lifeDays: 1, ageDays: 0.49 }, "ok"],
+    ["is silent in the middle of a life of six hours", { lifeDays: 0.25, ageDays: 0.125 }, "ok"],
     ["warns of a token that was used 30 days ago", { unusedDays: 30 }, "warning"],
     ["is silent about a token that was last used 31 days ago", { unusedDays: 31 }, "ok"],
     ["warns of a token that has just expired", { ageDays: 91 }, "warning"],
@@ -131,6 +134,13 @@ describe("the check expiry", () => {
 
     assert.match(lines[0] ?? "", /Secret in-1 /);
     assert.match(lines.slice(20).join(), /^warning: More secrets that expire soon: 2\./);
+  });
+
+  it("names the token that the reader has presented", async () => {
+    const id = await token({});
+    const reader = { ...(await site.regions.user("guest")), credential: id };
+
+    assert.match(await shown(reader), new RegExp(`^warning: The token ${id}`));
   });
 
   it("only counts what a reader may not describe", async () => {

@@ -12,7 +12,7 @@ import { deliver } from "./shop-delivery.ts";
 
 describe("the event credential.expiring", () => {
   /** The events of a webhook whose creator has these actions, for a token on its last day. */
-  async function eventsFor(Action: readonly string[]) {
+  async function eventsFor(Action: readonly string[], filters = {}) {
     const shop = await openShop();
     await using receiver = await WebhookReceiver.start();
     const principal = "user/ci";
@@ -32,7 +32,11 @@ describe("the event credential.expiring", () => {
     await shop.call("CreateSecret", { name: "last", tags, clientRequestToken: randomUUID() });
     const statements = [{ Effect: "Allow", Action, Resource: "*" }];
     const creator = await addUser(shop, "alice", { statements });
-    await shop.call("CreateWebhook", { name: "hook", url: receiver.url }, creator.principal);
+    await shop.call(
+      "CreateWebhook",
+      { name: "hook", url: receiver.url, ...filters },
+      creator.principal,
+    );
 
     const delivery = deliver(shop, []);
     const hasEnded = () => receiver.seen().includes("secret.expiring last");
@@ -54,5 +58,14 @@ describe("the event credential.expiring", () => {
 
   it("is not sent to a webhook whose creator may not list the token", async () => {
     assert.deepEqual(await eventsFor(usual), []);
+  });
+
+  it("is sent to a webhook with a prefix only if that names the event", async () => {
+    const actions = [...usual, "holdfast:ListCredentials"];
+    const secretPrefixes = ["last"];
+    const eventTypes = ["credential.expiring", "secret.expiring"];
+
+    assert.deepEqual(await eventsFor(actions, { secretPrefixes }), []);
+    assert.equal((await eventsFor(actions, { secretPrefixes, eventTypes })).length, 1);
   });
 });

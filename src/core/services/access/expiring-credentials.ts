@@ -14,6 +14,10 @@ type Credential = AccessKeyRecord | AccessTokenRecord;
 type EndingCredential = Credential & { readonly expiresAt: number };
 
 const maxWarningMs = 30 * dayMs;
+/**
+ * A shorter warning could pass in one night. A credential with a shorter life ends with its job.
+ */
+const overnightMs = dayMs / 2;
 /** A credential that has been unused for longer is probably meant to run out. */
 const inUseDays = 30;
 
@@ -21,15 +25,22 @@ export function findExpiringCredentials(scan: ExpiryScan): Promise<readonly Expi
   return collectNearest(scanCredentials(scan), scan.now);
 }
 
-/** When the token that a caller has presented ends, if that is within a week. */
+/**
+ * When the token that a caller has presented ends, if its warning has begun and that is within a
+ * week.
+ */
 export function findNearTokenEnd(
   known: Pick<KnownPrincipals, "accessToken">,
   { kind, credential }: Principal,
   now: number,
 ): number | undefined {
   if (kind !== "user" || credential === undefined) return undefined;
-  const expiresAt = known.accessToken(credential)?.expiresAt;
-  return expiresAt !== undefined && expiresAt - now < 7 * dayMs ? expiresAt : undefined;
+  const token = known.accessToken(credential);
+  if (token?.expiresAt === undefined) return undefined;
+  const { createdAt, expiresAt } = token;
+  const leftMs = expiresAt - now;
+  const isNear = leftMs < 7 * dayMs && leftMs <= warningAheadMs(expiresAt - createdAt);
+  return isNear ? expiresAt : undefined;
 }
 
 async function* scanCredentials(scan: ExpiryScan): AsyncGenerator<Expiry> {
@@ -55,9 +66,19 @@ function needsWarning<Kind extends Credential>(
   const { active, createdAt, expiresAt, lastUsedDay, principal } = credential;
   if (!active || expiresAt === undefined || lastUsedDay === undefined) return false;
   if (Math.floor(now / dayMs) - lastUsedDay > inUseDays) return false;
-  const warningMs = Math.min(maxWarningMs, (expiresAt - createdAt) / 4);
-  if (Math.abs(expiresAt - now) > warningMs) return false;
+  const lifeMs = expiresAt - createdAt;
+  if (now < expiresAt - warningAheadMs(lifeMs)) return false;
+  if (now > expiresAt + usualWarningMs(lifeMs)) return false;
   return readRecord(view, recordTables.principal, principal)?.disabled === false;
+}
+
+function usualWarningMs(lifeMs: number): number {
+  return Math.min(maxWarningMs, lifeMs / 4);
+}
+
+function warningAheadMs(lifeMs: number): number {
+  const usualMs = usualWarningMs(lifeMs);
+  return lifeMs >= overnightMs ? Math.max(usualMs, overnightMs) : usualMs;
 }
 
 function describeCredential(
@@ -72,6 +93,7 @@ function describeCredential(
     renewal,
     event: { type: "credential.expiring", key: id, detail: { kind, credentialId: id, principal } },
     isVisibleTo: (reader) =>
+      reader.caller.principal.credential === id ||
       isMet(
         reader,
         required(
