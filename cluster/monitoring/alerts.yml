@@ -180,7 +180,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The disk of {{ $labels.member }} is nearly full, and writes are about to be rejected."
+          summary: "The disk of {{ $labels.member }} is nearly full, so as the leader it rejects writes."
           runbook: "Enlarge the volume, or move other programs' files off it. If an audit archive or collector fails, repair it, and the node deletes the audit files that it kept for it. Delete nothing in the data directory."
       - alert: HoldfastCertificateExpired
         expr: holdfast_health_findings{check="certificates",status="error"} > 0
@@ -237,7 +237,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Something of the kind {{ $labels.kind }} expires soon, or has expired."
-          runbook: "Run `holdfast doctor`, which names each with the command that renews it."
+          runbook: "Run `holdfast doctor`, which names each that you may see, with the command that renews it. Tokens need an administrator."
       - alert: HoldfastCaRotationUnfinished
         expr: holdfast_health_findings{check="ca-rotation"} > 0
         for: 7d

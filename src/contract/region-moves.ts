@@ -55,7 +55,7 @@ export function describeUnchecked({ region, problem }: UncheckedRegion): string 
   return `${region} could not be checked for later writes: ${problem?.replace(/\.?$/, ".")}`;
 }
 
-/** Why, and what to do, when a comparison with `compared` took nothing over because of unchecked regions. */
+/** Says why a comparison with `compared` took nothing over, and how the operator can go on. */
 export function describeWaysToDecide(
   compared: string,
   unchecked: readonly UncheckedRegion[],

@@ -53,7 +53,11 @@ describe("the doctor's checks of a region", () => {
       /^warning members: n3 is up.*\nerror seal: n3 is sealed/,
     ],
     ["a slow clock", { third: { clockSkewMs: -90_000 } }, /^error clocks: .* n3 is 90 s behind/],
-    ["a full disk", { third: { lowSpace: true } }, /^error disk: .* n3 is nearly full\.$/],
+    [
+      "a full disk",
+      { third: { lowSpace: true } },
+      /^error disk: .* n3 is nearly full, so as the leader it rejects writes\.$/,
+    ],
     ["an expiring certificate", { status: { certificateExpiresAt: inDays(3) } }, /^warning cert/],
     ["an expired one", { status: { certificateExpiresAt: inDays(-1) } }, /^error cert.* expired/],
     [

@@ -83,7 +83,7 @@ function signInText(active: string, profile: string, self: Command): string {
   const trust = caFile === undefined ? "" : ` --ca-file ${shellWord(caFile)}`;
   return (
     `To sign in, run these lines, and enter a token that works in ${active}, such as the HOLDFAST_TOKEN that created the invitation:\n` +
-    "  unset HOLDFAST_TOKEN HOLDFAST_ENDPOINT AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY\n" +
+    "  unset HOLDFAST_TOKEN HOLDFAST_ENDPOINT HOLDFAST_CA_FILE HOLDFAST_REGION AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY\n" +
     `  export HOLDFAST_PROFILE=${shellWord(profile)}\n` +
     `  ${commandLine("login", { tokenStdin: true })} --endpoint ${shellWord(endpoint)}${trust}\n`
   );

@@ -32,9 +32,12 @@ const declared = [
         const { message, remedy = "" } = silentLink(links.region ?? "", region, silentSince);
         printWarning(`${message} ${remedy}`, self);
       }
+      // Any contact counts for HeardAt, so by itself it makes a one-way link look healthy.
+      const isAnySilent = links.regions.some(({ silentSince }) => silentSince !== undefined);
+      const contact = isAnySilent ? ["HeardAt", "SilentSince"] : ["HeardAt"];
       const progress = ["Owed", "Failed", "Changes", "BehindSeconds"];
       return reply("ListRegionsResponse", links, {
-        columns: ["Regions", "Region", "HeardAt", ...progress, "HasOrphans", "Trouble"],
+        columns: ["Regions", "Region", ...contact, ...progress, "HasOrphans", "Trouble"],
       });
     },
   ),

@@ -51,10 +51,10 @@ const effects: Readonly<Record<OperatorPath, "reads" | "changes">> = {
 /** By heading, the subcommands in the order in which an operator needs them. */
 const situations = {
   region: {
-    "When a region is down:": ["status", "readiness", "failover"],
+    "When a region is down:": ["status", "failover"],
     "When it has returned:": ["failback", "orphans"],
     "After a restore, a loss or a theft:": ["compare", "forget"],
-    "For planned maintenance:": ["switchover"],
+    "For planned maintenance:": ["readiness", "switchover"],
     "To set up replication:": [
       "invite",
       "join",

@@ -100,7 +100,7 @@ const hints: Partial<Record<CallErrorCode, string>> = {
   quorum_at_risk: `${members} which members are active, or use --force to remove it anyway.`,
   transfer_failed: `${members} the leader and the active members.`,
   missing_authentication: "Provide an access token in HOLDFAST_TOKEN or --token-file.",
-  unrecognized_client: `Sign in again with ${quotedCommand("login")}, or provide a valid token in HOLDFAST_TOKEN or --token-file.`,
+  unrecognized_client: `The token may have expired or been revoked. Sign in again with ${quotedCommand("login")}, or provide a valid token in HOLDFAST_TOKEN or --token-file.`,
   credentials_expired: `Sign in again with ${quotedCommand("login")}, or get a new token.`,
   unreachable:
     "Check HOLDFAST_ENDPOINT or --endpoint, and HOLDFAST_CA_FILE. After a failover, sign in to the region that took over. To outlast the loss of a node, list all nodes, separated by commas.",

@@ -161,6 +161,7 @@ const headings: Readonly<Record<string, string>> = {
   Locked: "Sealed",
   Owed: "Pending",
   Sentence: "Message",
+  SilentSince: "NothingArrivedSince",
   Standing: "Membership",
   Trouble: "Error",
 };

@@ -194,7 +194,6 @@ export interface CommandTable {
   "backup extract": [[Word?, Word?], "unsealFile" | "rootKeyFile" | "keyFile" | "keyProgram" | "config" | "versionId" | "stage", "unseal" | "valueOnly"];
   "backup restore-secret": [[Word?, Word?], "unsealFile" | "rootKeyFile" | "keyFile" | "keyProgram" | "config" | "kmsKey", "unseal" | "dryRun" | "yes" | "noPolicy"];
   "region status": [[], never, never];
-  "region readiness": [[], "to" | "maxLag", never];
   "region failover": [[], "to" | "from" | "prefix" | "secret" | "wait", "dryRun" | "yes"];
   "region failback": [[], "prefix" | "secret" | "wait", "dryRun" | "yes" | "takeNew" | "keepNew"];
   "region orphans list": [[], "prefix" | "nextToken", never];
@@ -203,6 +202,7 @@ export interface CommandTable {
   "region orphans delete": [[Word?], "prefix", "dryRun" | "yes"];
   "region compare": [[Word?], never, "decide" | "force"];
   "region forget": [[Word?], never, "stolen" | "dryRun" | "yes"];
+  "region readiness": [[], "to" | "maxLag", never];
   "region switchover": [[], "to" | "prefix" | "secret" | "wait", "dryRun" | "yes" | "force"];
   "region invite": [[], "for", "standby"];
   "region join": [[Word?], never, "follow" | "yes"];

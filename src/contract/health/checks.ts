@@ -113,7 +113,7 @@ const status = {
       name: "HoldfastDiskLow",
       severity: "critical",
       after: "1m",
-      summary: "The disk of MEMBER is nearly full, and writes are about to be rejected.",
+      summary: "The disk of MEMBER is nearly full, so as the leader it rejects writes.",
       runbook:
         "Enlarge the volume, or move other programs' files off it. If an audit archive or collector fails, repair it, and the node deletes the audit files that it kept for it. Delete nothing in the data directory.",
     },
@@ -215,7 +215,7 @@ const leader = {
       severity: "warning",
       after: "15m",
       summary: "Something of the kind KIND expires soon, or has expired.",
-      runbook: `Run \`${commandLine("doctor")}\`, which names each with the command that renews it.`,
+      runbook: `Run \`${commandLine("doctor")}\`, which names each that you may see, with the command that renews it. Tokens need an administrator.`,
     },
   },
   "ca-rotation": {

@@ -15,7 +15,7 @@ export interface Problem {
   /** It names something that not every principal may see, so it is sent to no other region. */
   readonly isRestricted?: boolean | undefined;
   /** A warning that only says what was not checked. It raises no alert. */
-  readonly isGap?: true | undefined;
+  readonly isUnchecked?: true | undefined;
 }
 
 export interface Finding extends Problem {
@@ -107,7 +107,7 @@ export function notChecked(why: string): Problem {
  * such a region today. So this is a warning, and only `--strict` fails for it.
  */
 export function notCheckedYet(why: string): Problem {
-  return { status: "warning", message: notChecked(why).message, isGap: true };
+  return { status: "warning", message: notChecked(why).message, isUnchecked: true };
 }
 
 export const olderRelease = notCheckedYet("a node runs an older release");

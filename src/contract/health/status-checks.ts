@@ -262,7 +262,7 @@ function storedTimeProblem({ storedTimeAheadMs = 0 }: StatusResponse): Problem |
 function diskProblem(each: MemberSurvey): Problem | undefined {
   if (each.member.lowSpace !== true) return undefined;
   return errorOf(
-    `The data disk of ${idOf(each)} is nearly full.`,
+    `The data disk of ${idOf(each)} is nearly full, so as the leader it rejects writes.`,
     "Free or add space. The node has already deleted the audit files that no archive or collector awaits.",
   );
 }

@@ -72,7 +72,7 @@ export const noFollowUps = "No recovery has left anything to do.";
 
 const auditUnwritable = errorOf(
   "The node cannot write its audit log, so it returns no values.",
-  "Free space in its audit directory, or repair its permissions. Its log has the cause.",
+  "Enlarge the volume of its audit directory, move other programs' files off it, or repair its permissions. Its log has the cause.",
 );
 
 const auditFileLost = warningOf(

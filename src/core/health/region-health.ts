@@ -101,7 +101,7 @@ export class RegionHealth {
     for (const { check } of findings) {
       for (const severity of ["error", "warning"]) count({ check, status: severity }, 0);
     }
-    for (const finding of findings.filter((each) => isProblem(each) && each.isGap !== true)) {
+    for (const finding of findings.filter((each) => isProblem(each) && each.isUnchecked !== true)) {
       const { check, status: severity, member, region, kind } = finding;
       const subject = {
         ...(member && { member }),

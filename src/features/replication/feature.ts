@@ -11,7 +11,7 @@ import { replicationTables } from "./tables.ts";
 import { laggingRegions, replicationChecks } from "./monitoring/health.ts";
 import { RegionCaller } from "./transport/region-caller.ts";
 import { RegionProtection } from "./protection/region-protection.ts";
-import { latestFetcher } from "./operations/fetch-latest.ts";
+import { createFetchLatest } from "./operations/fetch-latest.ts";
 import { RegionLinks } from "./sending/region-links.ts";
 import { regionHandlers, listRegions } from "./operations/region-handlers.ts";
 import { protectionHandlers } from "./operations/protection-handlers.ts";
@@ -59,7 +59,7 @@ export const replication = defineFeature({
     const regionCaller = new RegionCaller(node.certificates.peer);
     const wire = unlessOnHold(regionCaller, services);
     const service = regionService(node);
-    const fetchLatest = latestFetcher({ service, wire });
+    const fetchLatest = createFetchLatest({ service, wire });
     const linkDeps = { service, wire, clock, later, onFatal, fetchLatest };
     const troubleWith = (region: string): string | undefined => links.errorOf(region);
     const strandedIn = (region: string): readonly string[] => links.strandedIn(region);

@@ -17,7 +17,7 @@ export function isUnreceived({ answered, failure }: RegionCopy): boolean {
   return answered === undefined || failure !== undefined;
 }
 
-/** Reads the orphans at most once, so an instance serves one batch. */
+/** Caches the orphans, so create one for each batch. */
 export class LostDefinitions {
   readonly #view: QueryView;
   #orphaned: Promise<readonly SecretRecord[]> | undefined;
@@ -56,7 +56,7 @@ export class LostDefinitions {
 }
 
 /** The folders of the definitions' environments, and the folders and secrets that they draw on. */
-export function listParts(definitions: readonly SecretRecord[]): string[] {
+export function listFoldersAndSources(definitions: readonly SecretRecord[]): string[] {
   const parts = definitions.flatMap(({ name, definition }) => [
     folderOf(name),
     ...(definition?.sources ?? []),

@@ -141,7 +141,7 @@ export function isForStandby(
   return !isEmptied(secret) && isMatched(standbyRules(rulesFor(deps.group.view, region)), secret);
 }
 
-/** A move also waits for a replica that is being removed, but that secret then stays here. */
+/** Whether the secret will move once its replica is in sync, and not lose that replica instead. */
 function keepsReplicaIn(call: OperationCall, secret: SecretRecord, region: string): boolean {
   const copy = secret.placement?.copies.find((each) => each.region === region);
   return copy?.task === "copy" || isForStandby(call, secret, region);

@@ -180,7 +180,9 @@ export const configurationSchema = z.strictObject({
     .strictObject({
       reserveMiB: wholeNumber({ from: 0, to: 1_048_576 })
         .default(64)
-        .describe("Space set aside, and released when the disk fills up."),
+        .describe(
+          "Space set aside for a full disk. A running node releases all but 24 MiB, which its next start needs.",
+        ),
       lowSpaceMiB: wholeNumber({ from: 0, to: 1_048_576 })
         .default(256)
         .describe("With less free space than this, writes that add data are rejected."),

@@ -139,7 +139,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     check: "status/disk",
     when: "a full disk",
     cause: members({ lowSpace: true }),
-    prints: /^error: The data disk of second is nearly full. Free or add space/,
+    prints: /^error: The data disk of second is nearly full, .* rejects writes. Free or add space/,
     remedy: repairMembers,
   },
   {
@@ -170,7 +170,7 @@ export const simulatedDrills: readonly Drill<SimulatedSite>[] = [
     check: "leader/audit",
     when: "an audit log that cannot be written",
     cause: ({ america }) => (america.machine.report = { isAuditWritable: false }),
-    prints: /^error: us-east-1-n1: .* Free space in its audit directory/,
+    prints: /^error: us-east-1-n1: .* Enlarge the volume of its audit directory/,
     remedy: ({ america }) => (america.machine.report = {}),
   },
   expiryDrill,

@@ -152,7 +152,8 @@ export const standbyDrills: readonly Drill<SimulatedSite>[] = [
     check: "readiness/target_failing",
     when: "a full disk in the other region",
     cause: ({ europe }) => (europe.machine.member = { lowSpace: true }),
-    prints: /disk: The data disk of eu-west-1-n1 is nearly full. Free or add space/,
+    prints:
+      /disk: The data disk of eu-west-1-n1 is nearly full, .* rejects writes. Free or add space/,
     remedy: ({ europe }) => (europe.machine.member = {}),
   },
   {

@@ -22,7 +22,7 @@ import {
   listRegions,
   regionHandlers,
 } from "../../../src/features/replication/operations/region-handlers.ts";
-import { latestFetcher } from "../../../src/features/replication/operations/fetch-latest.ts";
+import { createFetchLatest } from "../../../src/features/replication/operations/fetch-latest.ts";
 import { RegionLinks } from "../../../src/features/replication/sending/region-links.ts";
 import type { RegionServiceDeps } from "../../../src/features/replication/known-regions.ts";
 import { readRecord } from "../../../src/core/storage/codecs/record-table.ts";
@@ -96,7 +96,7 @@ export class RegionInProcess {
   readonly parts: ServedParts;
   readonly service: RegionServiceDeps;
   readonly links: QuietLinks;
-  readonly fetchLatest: ReturnType<typeof latestFetcher>;
+  readonly fetchLatest: ReturnType<typeof createFetchLatest>;
   readonly time: RegionTime;
   readonly protection: RegionProtection;
   readonly machine: RegionMachine;
@@ -151,7 +151,7 @@ export class RegionInProcess {
       throw error;
     };
     const job = { later, onFatal };
-    this.fetchLatest = latestFetcher({ service, wire: this.#wire });
+    this.fetchLatest = createFetchLatest({ service, wire: this.#wire });
     this.links = new QuietLinks({
       service,
       wire: this.#wire,

@@ -173,8 +173,8 @@ function exchange(
         refuse(`node "${caller}" is already connected from another process: stop the duplicate`);
         return;
       }
-      // Only now may the handshake count. A cloned disk would otherwise redirect its original's
-      // traffic to the clone's address.
+      // The caller's address is recorded only after the check for a duplicate. Otherwise a cloned
+      // disk would redirect its original's traffic to the clone's address.
       const rejection = deps.onHandshake(
         caller,
         frame.hello ? handshakeFrom(frame.hello) : undefined,

@@ -1,4 +1,4 @@
-// When the credential of an administrator without a record ends. The credential's ID states its
+// Decides when a bootstrap or recovery credential expires. Neither is stored, so its ID states its
 // terms, so the leader can apply them to a call that another node has authenticated and forwarded.
 import type { EpochMs } from "../../../base/ids.ts";
 import type { Principal } from "../../access/principal.ts";

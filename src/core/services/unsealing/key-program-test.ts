@@ -42,7 +42,9 @@ export class KeyProgramTest {
     this.#deps = deps;
   }
 
-  /** Calls `attempt` unless the last result is recent enough. That returns why it failed, if so. */
+  /**
+   * Calls `attempt` unless the last result is recent enough. It resolves to why the program failed.
+   */
   async findProblem(
     sealId: string,
     freshness: Freshness,

@@ -91,7 +91,7 @@ function linkProblem(
   const silence = silentSince === undefined ? undefined : silentLink(here, region, silentSince);
   if (trouble !== undefined) {
     const message = `Replication to ${region} fails. ${withoutPeriod(trouble)}. ${silence?.message ?? ""}`;
-    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. ${inviteAgain(region, here)} If it is still the primary region, you can take over with ${quotedCommand("region failover", { to: here })}.`;
+    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. ${inviteAgain(region, here)} If ${region} is the active region and stays down, you can take over with ${quotedCommand("region failover", { to: here })}.`;
     return { region, ...errorOf(message.trim(), remedy) };
   }
   if (behindSeconds > defaultMaxLagSeconds) {

@@ -1,4 +1,5 @@
-// The consultation before a comparison takes secrets over, and what it could not establish.
+// Before a comparison takes secrets over, it fetches their later versions from third regions, and
+// lists the regions that it could not ask.
 import type { StateView } from "../../../core/machine/state-view.ts";
 import { homeRegionOf } from "../../../core/secrets/placement.ts";
 import { requireWaiting, type ProposingCall } from "../../../core/services/operation-call.ts";
@@ -7,7 +8,7 @@ import { isRebuilt } from "../peer-gaps.ts";
 import type { FetchLatest, UncheckedRegion } from "../sending/repair-replicas.ts";
 import { Consultation, type ConsultDeps } from "./consult-regions.ts";
 
-export function latestFetcher(deps: ConsultDeps): FetchLatest {
+export function createFetchLatest(deps: ConsultDeps): FetchLatest {
   return async (call, lost, names) => {
     if (names.length === 0) return { writable: new Set(), moved: new Set(), unchecked: [] };
     const primaryOf = (name: string): string | undefined => {

@@ -33,7 +33,7 @@ import { ownLinkKeys } from "../sending/own-link-keys.ts";
 import { lagOf, type RegionLag } from "../sending/failed-replicas.ts";
 import type { LinkState, RegionLinks } from "../sending/region-links.ts";
 import { without } from "../../../base/objects.ts";
-import { latestFetcher } from "./fetch-latest.ts";
+import { createFetchLatest } from "./fetch-latest.ts";
 import { repairReplicas, type RepairOptions } from "../sending/repair-replicas.ts";
 import { changeRecords, PlannedRecords } from "../../../core/services/change-records.ts";
 import { decidingRegion } from "../../../core/services/regions/identity-home.ts";
@@ -48,7 +48,7 @@ import { isOnHold } from "../../../core/storage/recovery-hold.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { isMet, own, listing } from "../../../core/services/requirements.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
-import { findSilence } from "../receiving/silence.ts";
+import { findSilentSince } from "../receiving/silence.ts";
 
 export interface RegionHandlerDeps extends AdoptionDeps {
   readonly service: Omit<RegionServiceDeps, "onContact">;
@@ -98,7 +98,7 @@ export function listRegions({ service, links }: Pick<RegionHandlerDeps, "service
         addresses,
         knownSince: epochMs(knownSince),
         heardAt: optionalTime(heardAt),
-        silentSince: optionalTime(findSilence(view, known, { calledAt, now })),
+        silentSince: optionalTime(findSilentSince(view, known, { calledAt, now })),
         trouble:
           holdTrouble(view) ??
           forgottenTrouble(call, known) ??
@@ -266,7 +266,7 @@ function compareRegion({ links, wire, service }: RegionHandlerDeps): Handler<"Co
   const deps = {
     wire,
     clusterId: service.clusterId,
-    fetchLatest: latestFetcher({ service, wire }),
+    fetchLatest: createFetchLatest({ service, wire }),
   };
   return async (call, { region, decide = false, force = false }) => {
     const known = requireKnown(call, region);

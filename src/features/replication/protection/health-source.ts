@@ -61,7 +61,7 @@ export function healthSource(health: RegionHealth): HealthSource {
 
 /** A check that could not run matters too, if its error would stop applications. */
 function bearsOnFailover(finding: Finding): boolean {
-  if (finding.status !== "skipped" && finding.isGap !== true) return isProblem(finding);
+  if (finding.status !== "skipped" && finding.isUnchecked !== true) return isProblem(finding);
   return regionChecks.get(finding.check)?.stopsApplications === true;
 }
 

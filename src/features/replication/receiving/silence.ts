@@ -12,10 +12,10 @@ import type { KnownRegion } from "../../../generated/record-types.ts";
 const maxSilenceMs = 15_000;
 
 /**
- * Returns the last time at which the region is known to have called, unless that is recent. A node
- * that has just become the leader knows only when the last change arrived.
+ * Returns the time of the region's last call if that was over 15 seconds ago, or else undefined. A
+ * node that has just become the leader knows only when the last change arrived.
  */
-export function findSilence(
+export function findSilentSince(
   view: QueryView,
   { region, knownSince }: KnownRegion,
   { calledAt = 0, now }: { readonly calledAt: number | undefined; readonly now: number },

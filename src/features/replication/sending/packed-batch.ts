@@ -7,7 +7,7 @@ import { WorkSlices } from "../../../core/services/work-slices.ts";
 import type { Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { activeRegion, isTakeoverOpen } from "../../../core/services/regions/new-secrets.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
-import { isUnreceived, listParts, LostDefinitions } from "../lost-definitions.ts";
+import { isUnreceived, listFoldersAndSources, LostDefinitions } from "../lost-definitions.ts";
 import { packHistory } from "../shared-history.ts";
 import type { BatchGroup } from "./batch-groups.ts";
 import {
@@ -138,7 +138,7 @@ async function listLostParts(
 ): Promise<string[]> {
   const isNew = placement?.copies.some((copy) => copy.region === to && isUnreceived(copy));
   if (!isNew || (activeRegion(group.view) ?? identity.region) === identity.region) return [];
-  return listParts(await lost.findReachedBy(name));
+  return listFoldersAndSources(await lost.findReachedBy(name));
 }
 
 async function packOne(
