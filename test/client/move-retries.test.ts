@@ -66,6 +66,7 @@ describe("a write of another client of grpc-js", () => {
 
     assert.equal(code, status.UNAVAILABLE);
     assert.deepEqual(metadata.get("holdfast-refusal"), ["replica_read_only"]);
+    assert.deepEqual(metadata.get("grpc-retry-pushback-ms"), ["4000"]);
   });
 
   it("keeps its status outside a move", async () => {

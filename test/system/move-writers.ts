@@ -1,4 +1,4 @@
-// The clients that write throughout a planned move, each with the retries that it has by default.
+// The clients that write throughout a planned move, each with its default retry policy.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { HoldfastClient } from "../../src/client/client.ts";
 import { Server } from "../support/server-machine.ts";
+import { hangMs } from "../support/waiting.ts";
 import { PlainClient, projectFolder } from "./plain-client.ts";
 
 /** Writes a new value to the secret, and rejects if the application would see an error. */
@@ -92,9 +93,11 @@ export async function startMoveWriters(deployment: Deployment): Promise<MoveWrit
       "grpc.service_config": serviceConfig,
     },
   );
-  const balanced = new HoldfastClient({ ...access, endpoints: [`${balancer}:7400`] });
+  // The library retries until its deadline, which must not depend on how busy the machine is.
+  const library = { ...access, deadlineMs: hangMs };
+  const balanced = new HoldfastClient({ ...library, endpoints: [`${balancer}:7400`] });
   const direct = new HoldfastClient({
-    ...access,
+    ...library,
     endpoints: primaryHosts.map((host) => `${host}:7400`),
     otherRegions: [{ ...access, endpoints: [`${standbyHost}:7400`] }],
   });

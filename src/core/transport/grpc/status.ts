@@ -50,6 +50,8 @@ const retryAfterMs: Partial<Record<RefusalCode, number>> = {
 };
 
 const moveRetryMs = 250;
+/** gRPC's own retries make five attempts at most. With this delay, they outlast 16 seconds. */
+const movePushbackMs = 4_000;
 
 const { Status, ErrorInfo, BadRequest, RetryInfo } = google.rpc;
 
@@ -168,6 +170,7 @@ export function failureStatus(request: ApiRequest, error: unknown): StatusObject
   const code = moveHandling === "retry" ? status.UNAVAILABLE : grpc;
   const isDuringMove = moveHandling !== undefined;
   const metadata = failureTrailers({ code, message, reason, requestId, refusal, isDuringMove });
+  if (moveHandling === "retry") metadata.set("grpc-retry-pushback-ms", String(movePushbackMs));
   if (denials !== undefined) {
     metadata.set("holdfast-decision-id", denials.slice(-maxDenialsOfError).join(", "));
   }
