@@ -38,6 +38,7 @@ const separateChunks = {
     { name: "generated", test: /dist.src.generated.|protobuf-settings/ },
     { name: "parsers", test: /node_modules.(yaml|zod)\b/ },
     { name: "grpc", test: /node_modules.@grpc/ },
+    { name: "telemetry", test: /node_modules.(pino|prom-client)\b/ },
   ],
 };
 

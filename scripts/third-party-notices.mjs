@@ -13,11 +13,25 @@ export function thirdPartyNotices(inputs) {
   for (const { title, text } of packageFolders(inputs).sort().map(noticeOf)) {
     packagesByText.set(text, (packagesByText.get(text) ?? new Set()).add(title));
   }
+  const shorten = withoutRepeatedApacheTerms();
   return [
     "Holdfast's bundles contain the following third-party software.",
-    ...[...packagesByText].map(([text, titles]) => `${[...titles].join("\n")}\n\n${text}`),
+    ...[...packagesByText].map(([text, titles]) => `${[...titles].join("\n")}\n\n${shorten(text)}`),
     `libsodium, linked into sodium-native (ISC)\n\n${licenceText("libsodium")}`,
   ].join(`\n\n${"=".repeat(100)}\n`);
+}
+
+/** Many texts differ only around the terms of the Apache License, which are printed only once. */
+function withoutRepeatedApacheTerms() {
+  /** @type {Set<string>} */
+  const printed = new Set();
+  return (/** @type {string} */ text) =>
+    text.replace(/TERMS AND CONDITIONS FOR USE[^]*?END OF TERMS AND CONDITIONS/g, (terms) => {
+      const words = terms.replace(/\s+/g, " ");
+      if (printed.has(words)) return "The terms of the Apache License 2.0 are printed above.";
+      printed.add(words);
+      return terms;
+    });
 }
 
 /** @param {string} folder */
