@@ -8,6 +8,10 @@ import type { StepContext } from "./workload.ts";
 export async function checkCalm({ regions }: FleetInProcess): Promise<void> {
   for (const region of regions) {
     const client = clientOf(region);
+    // A script's own pushes bypass the link, which is where a region keeps what the others report.
+    for (const { name } of regions) {
+      if (region.known(name) !== undefined) await region.links.runRound(name);
+    }
     assert.deepEqual((await client.listOrphans({})).orphans, [], `${region.name} has orphans`);
     const problems = (await client.checkHealth({})).findings.filter(
       ({ check = "", status = "" }) => /warning|error/.test(status) && ofDisasters.includes(check),
