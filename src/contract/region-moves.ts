@@ -3,6 +3,7 @@ import { secretNameIn } from "../base/arn.ts";
 import type {
   ConsultedRegion,
   FailBackRequest,
+  StatusResponse,
   TornBatch,
   UncheckedRegion,
 } from "../generated/public-contract.ts";
@@ -51,6 +52,20 @@ export function isPartlyCounted({ complete, hasMore, consulted }: Plan): boolean
   return consulted === undefined ? hasMore === true : complete !== true;
 }
 
+/**
+ * Lists the consoles of the region's nodes if `origin` may be a load balancer that follows the
+ * active region. The list is empty if `origin` is a node's own, or if the region has no standby.
+ */
+export function listDirectConsoles(
+  { members, standby }: Pick<StatusResponse, "members" | "standby">,
+  origin: string,
+): string[] {
+  const addresses = members.flatMap(({ httpsAddress }) => httpsAddress ?? []);
+  const origins = addresses.map((address) => new URL(`https://${address}`).origin);
+  if (standby === undefined || origins.includes(origin)) return [];
+  return origins.map((each) => `${each}/console/`);
+}
+
 export function describeUnchecked({ region, problem }: UncheckedRegion): string {
   return `${region} could not be checked for later writes: ${problem?.replace(/\.?$/, ".")}`;
 }
@@ -63,7 +78,7 @@ export function describeWaysToDecide(
   return (
     `${unchecked.map(describeUnchecked).join(" ")} ` +
     "Nothing that may be newer there was taken over. Compare again once that is fixed. " +
-    `If the region is gone for good, run ${quotedCommand("region forget", "REGION")} first, or run ` +
+    `If the region is permanently lost, run ${quotedCommand("region forget", "REGION")} first, or run ` +
     `${quotedCommand("region compare", compared, { decide: true, force: true })} to go on without its later writes.`
   );
 }

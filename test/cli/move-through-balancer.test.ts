@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
+import { listDirectConsoles } from "../../src/contract/region-moves.ts";
 import { CommandBench } from "./command-bench.ts";
 
 const isMove = (operation: string) => operation === "SwitchOver" || operation === "FailBack";
@@ -43,6 +44,25 @@ describe("a move that the load balancer follows before its end", () => {
       assert.match(stderr, /secrets may be left in here[^]*--endpoint set to a node of here/);
     });
   }
+});
+
+describe("the consoles to which a planned move is referred", () => {
+  const members = [{ httpsAddress: "127.0.0.11:443" }];
+  const standby = { activeRegion: "here", otherRegions: ["far"] };
+
+  it("are those of the nodes, at any other address", () => {
+    const consoles = listDirectConsoles({ members, standby }, "https://127.0.0.5");
+
+    assert.deepEqual(consoles, ["https://127.0.0.11/console/"]);
+  });
+
+  it("are none at a node's own address", () => {
+    assert.deepEqual(listDirectConsoles({ members, standby }, "https://127.0.0.11"), []);
+  });
+
+  it("are none in a region without a standby", () => {
+    assert.deepEqual(listDirectConsoles({ members }, "https://127.0.0.5"), []);
+  });
 });
 
 describe("a change of an environment during a move", () => {

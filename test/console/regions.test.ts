@@ -121,6 +121,21 @@ describeConsole(
       await checkAccessibility(page);
     });
 
+    /** The nodes advertise other addresses than the page's, as they do behind a balancer. */
+    async function expectBalancerWarning(): Promise<void> {
+      const page = await harness.open("/regions/switchover");
+      const pair = { activeRegion: primary, otherRegions: [standby] };
+      const members = [{ nodeId: "n1", httpsAddress: "127.0.0.99:7401" }];
+      const json = { ...(await harness.clientFor({}).status()), members, standby: pair };
+      await page.route("**/call/Status", (route) => route.fulfill({ json }));
+      await page.reload();
+      await button(page, "Next").click();
+      await shown(page, `Readiness of ${standby}`);
+      await button(page, "Next").click();
+      await shown(page, /sign in at a node: https:..127.0.0.99:7401.console/);
+      await page.close();
+    }
+
     it("marks the active region, and warns while that may have been replaced", async () => {
       const [west, europe] = [harness.clientFor({}), harness.clientFor({ region: standby })];
       await europe.regions("FollowIdentities", { region: primary });
@@ -133,6 +148,7 @@ describeConsole(
       await checkAccessibility(page);
       await start(standby);
       await warning.waitFor({ state: "detached" });
+      await expectBalancerWarning();
 
       await until("the switchover is complete", () =>
         west.regions("SwitchOver", { to: standby }).then(

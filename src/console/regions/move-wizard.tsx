@@ -17,6 +17,7 @@ import { Page } from "../ui/page.tsx";
 import { Properties, Panel } from "../ui/panels.tsx";
 import { Loaded, Loading } from "../ui/states.tsx";
 import { Time } from "../ui/time.tsx";
+import { BalancerWarning } from "./balancer-warning.tsx";
 import { linkState } from "./link-state.ts";
 import { Missing, Problems, Progress, useMoveRun } from "./move-progress.tsx";
 import type { Move, Moved } from "./moves.ts";
@@ -117,6 +118,7 @@ function Steps({ move, links }: MoveProps): ReactNode {
         <Loaded query={plan}>
           {(planned) => (
             <Plan plan={planned} scope={words}>
+              {form.values.scope === "all" && warnOfBalancer(move, other)}
               {confirmation}
             </Plan>
           )}
@@ -141,6 +143,14 @@ function Steps({ move, links }: MoveProps): ReactNode {
       onCancel={() => void navigate("/regions")}
     />
   );
+}
+
+/** A failover is sent to the successor, so a balancer that follows it does no harm. */
+function warnOfBalancer({ id }: Move, to: string): ReactNode {
+  if (id === "failover") return null;
+  const command =
+    id === "failback" ? commandLine("region failback") : commandLine("region switchover", { to });
+  return <BalancerWarning command={command} />;
 }
 
 const nothing = <Alert>No secret would move: they have already moved, or none matches.</Alert>;
