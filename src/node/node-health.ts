@@ -15,6 +15,8 @@ export function nodeHealth(node: OpenedNode): RegionHealth {
       unsealing: await node.keys.restartProblem(freshness),
       testsKeyProgram: true,
       certificates: node.certificates.chains(),
+      serverCaProblem: node.certificates.serverCaProblem(),
+      foreignAuditBytes: node.audit.files?.retention.foreignBytes,
       auditedSince: node.audit.files ? node.audit.files.retention.coveredSince : "off",
       isAuditWritable: node.audit.health()?.isWritable ?? true,
       auditFileLostAt: node.audit.health()?.lostFileAt,

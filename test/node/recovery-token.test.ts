@@ -104,6 +104,22 @@ describe("cluster make-administrator", () => {
     assert.equal((await recoveryToken.issue(keys)).kind, "refused");
   });
 
+  it("names the file of --tls-ca for a server certificate of the operator's own", async () => {
+    const { group, keys } = node.services;
+    const { tls, ...rest } = loadConfiguration(join(dataDir, "config.json"));
+    const recoveryToken = new RecoveryToken({
+      configuration: { ...rest, tls: { ...tls, server: { ...tls.server, managed: false } } },
+      serverCaFile: "company-ca.pem",
+      clock,
+      view: group.view,
+      trail: { recordFirst: () => Promise.resolve() },
+    });
+
+    const issued = await recoveryToken.issue(keys);
+
+    assert.equal(issued.kind === "administrator" && issued.caFile, "company-ca.pem");
+  });
+
   it("ends the previous token", async () => {
     const first = await getBackIn();
     await getBackIn();

@@ -88,6 +88,15 @@ describe("an unattended node", () => {
     await until("one is deleted", () => readdirSync(directory).length === 2);
   });
 
+  it("says how much space the audit files of an earlier node ID take", async () => {
+    const file = join(node.folder, "node/audit/audit-earlier-00000001.jsonl");
+    writeFileSync(file, Buffer.alloc(3_000_000));
+
+    clock.advance(5_000);
+
+    await until("doctor says so", async () => (await doctor()).stdout.includes("3 MiB of other"));
+  });
+
   async function warningFor(lifetime: string, ageDays = 0): Promise<string> {
     const created = await node.holdfast(`access token create user/admin --for ${lifetime} -o json`);
     const { Token } = JSON.parse(created) as { Token: string };

@@ -56,6 +56,10 @@ export interface NodeReport extends NodeSettings {
   readonly testsKeyProgram?: true;
   /** Releases up to 0.7.0 leave it out. */
   readonly certificates?: readonly ChainCertificate[];
+  /** Why `certificates` lacks the CA of `--tls-ca`, if that file is unusable. */
+  readonly serverCaProblem?: string | undefined;
+  /** The size of the files that other node IDs have left in its audit directory. */
+  readonly foreignAuditBytes?: number | undefined;
   /** The time of its oldest audit record, or `off`. Absent until it is known, and up to 0.7.0. */
   readonly auditedSince?: number | "off" | undefined;
   readonly isAuditWritable: boolean;

@@ -32,6 +32,7 @@ export class TrailRetention {
   /** A removal that is recorded, but that has failed. It is repeated without another record. */
   #unfinished: Removal | undefined;
   #oldest: { readonly file: string; readonly at: number } | undefined;
+  #foreignBytes = 0;
 
   constructor(deps: TrailRetentionDeps) {
     this.#deps = deps;
@@ -45,6 +46,15 @@ export class TrailRetention {
   /** The time of the oldest record, in epoch milliseconds. Undefined until `apply` has read it. */
   get coveredSince(): number | undefined {
     return this.#oldest?.at;
+  }
+
+  /**
+   * The size of other node IDs' files in the directory, as after a machine has joined again. They
+   * are never deleted here: they may be the only copy of a removed node's log, or belong to a
+   * running node that shares the directory.
+   */
+  get foreignBytes(): number {
+    return this.#foreignBytes;
   }
 
   /** Rejects with a system error if the directory cannot be read, or a file cannot be deleted. */
@@ -64,6 +74,7 @@ export class TrailRetention {
       await this.#remove(removal);
     }
     await this.#noteOldest(kept);
+    this.#foreignBytes = await this.#measureForeignFiles();
   }
 
   /**
@@ -128,6 +139,18 @@ export class TrailRetention {
     }
     this.#sizes = new Map(files.slice(0, -1).map(({ name, bytes }) => [name, bytes]));
     return files;
+  }
+
+  async #measureForeignFiles(): Promise<number> {
+    const { folder, nodeId } = this.#deps;
+    let bytes = 0;
+    for (const name of await folder.names()) {
+      const owner = parseTrailFileName(name)?.nodeId;
+      if (owner === undefined || owner === nodeId) continue;
+      // The operator or the file's own node may remove it at any moment.
+      bytes += await folder.sizeOf(name).catch(() => 0);
+    }
+    return bytes;
   }
 
   async #describeRemoval(

@@ -18,9 +18,10 @@ import type { RecentExpiries } from "./recent-expiries.ts";
 const maxNamedPerKind = 20;
 
 export async function checkExpiries(evidence: Evidence, recent: RecentExpiries): Promise<Verdict> {
-  const unreported = ofMembers(evidence.reports, ({ certificates }) =>
-    certificates === undefined ? olderRelease : undefined,
-  );
+  const unreported = ofMembers(evidence.reports, ({ certificates, serverCaProblem }) => {
+    if (certificates === undefined) return olderRelease;
+    return serverCaProblem === undefined ? undefined : notCheckedYet(serverCaProblem);
+  });
   const problems = await findProblems(evidence, recent);
   return [
     [...problems, ...unreported],

@@ -41,11 +41,21 @@ function checkAudit({ deps, reports }: Evidence): Verdict {
     if (!isAuditWritable) return auditUnwritable;
     return auditFileLostAt > now - dayMs ? auditFileLost : undefined;
   });
-  return [problems, `No member fails to write its audit log.${describeCoverage(reports, now)}`];
+  const notes = [...describeCoverage(reports, now), ...describeForeignFiles(reports)];
+  return [problems, ["No member fails to write its audit log.", ...notes].join(" ")];
+}
+
+/** Such files take the space that the member's own log could use, so it covers less time. */
+function describeForeignFiles(reports: Evidence["reports"]): string[] {
+  return [...reports].flatMap(([member, report]) => {
+    if (!report?.foreignAuditBytes) return [];
+    const mebibytes = Math.ceil(report.foreignAuditBytes / 1_048_576);
+    return `The audit directory of ${member} also has ${mebibytes} MiB of other node IDs' files, which it never deletes. Move those of removed nodes to your archive.`;
+  });
 }
 
 /** The members' logs begin at different times, so this names the one that begins last. */
-function describeCoverage(reports: Evidence["reports"], now: number): string {
+function describeCoverage(reports: Evidence["reports"], now: number): string[] {
   const sentences: string[] = [];
   let shortest: { readonly member: string; readonly since: number } | undefined;
   for (const [member, report] of reports) {
@@ -59,7 +69,7 @@ function describeCoverage(reports: Evidence["reports"], now: number): string {
     const which = reports.size === 1 ? "The log" : `The shortest log, of ${shortest.member},`;
     sentences.unshift(`${which} covers the last ${period}.`);
   }
-  return sentences.map((sentence) => ` ${sentence}`).join("");
+  return sentences;
 }
 
 async function checkFollowUps({ deps: { group } }: Evidence): Promise<Verdict> {

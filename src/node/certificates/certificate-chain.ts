@@ -31,8 +31,9 @@ export function listChain(
     const isRoot = certificate.checkIssued(certificate);
     return describe(certificate, isRoot ? "ca" : "intermediate", tls[use].cert);
   });
+  if (texts.ca === undefined) return chain;
   // A CA that was renewed with the same key can be in the bundle twice. The later one counts.
-  const [issuer] = certificatesIn(texts.ca ?? "")
+  const [issuer] = certificatesIn(texts.ca)
     .filter((ca) => presented.some((certificate) => hasIssued(ca, certificate)))
     .sort((one, other) => validityOf(other).until - validityOf(one).until);
   if (issuer === undefined) return chain;

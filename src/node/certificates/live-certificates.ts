@@ -21,7 +21,7 @@ import type { Configuration } from "../config/config.ts";
 import type { ServerIdentity } from "../../core/transport/tls-connections.ts";
 import type { ChainCertificate } from "../../contract/health/finding.ts";
 import { listChain } from "./certificate-chain.ts";
-import { authoritiesIn } from "../../core/crypto/certificate-text.ts";
+import { readServerCa } from "./server-ca.ts";
 
 /** What the certificate is for: `server` for callers, `peer` for nodes and other regions. */
 export type CertificateUse = "server" | "peer";
@@ -151,6 +151,8 @@ export interface NodeCertificates {
   states(): readonly CertificateState[];
   /** Every certificate that the two depend on, including their CAs. */
   chains(): readonly ChainCertificate[];
+  /** Why `chains` lacks the CA of `--tls-ca`, if that file is unusable. */
+  serverCaProblem(): string | undefined;
   /** When each expires, if that is soon. */
   expiring(): Readonly<Record<CertificateUse, EpochMs | undefined>>;
   /** Reloads the files immediately. */
@@ -176,13 +178,11 @@ export function nodeCertificates(
   const server = new LiveCertificates({ use: "server", files: tls.server, log, clock });
   const peer = new LiveCertificates({ use: "peer", files: tls.peer, log, clock });
   const all = [server, peer];
-  const check = (): void => {
-    for (const each of all) each.look();
-  };
+  let serverCa = readServerCa(serverCaFile);
   // Every status needs the chains, and parsing them is slow.
   let chains: readonly ChainCertificate[] = [];
   const parseChains = (): void => {
-    const serverTexts = { ...server.current, ...readServerCa(serverCaFile) };
+    const serverTexts = { ...server.current, ...serverCa };
     chains = [
       ...listChain("server", serverTexts, tls, serverCaFile),
       ...listChain("peer", peer.current, tls),
@@ -190,6 +190,12 @@ export function nodeCertificates(
   };
   parseChains();
   for (const each of all) each.onReplaced(parseChains);
+  const check = (): void => {
+    for (const each of all) each.look();
+    const before = serverCa.ca;
+    serverCa = readServerCa(serverCaFile);
+    if (serverCa.ca !== before) parseChains();
+  };
   const timer = setInterval(check, lookMs);
   check();
   return {
@@ -197,23 +203,13 @@ export function nodeCertificates(
     peer: asInUse(peer),
     states: () => all.map(({ state }) => state),
     chains: () => chains,
+    serverCaProblem: () => serverCa.problem,
     expiring: () => ({ server: server.nearExpiry, peer: peer.nearExpiry }),
     look: check,
     close: () => {
       clearInterval(timer);
     },
   };
-}
-
-/** The node does not need this file, so it runs on without the CA's date if it cannot read it. */
-function readServerCa(file: string | undefined): Pick<CertificateTexts, "ca"> {
-  if (file === undefined) return {};
-  try {
-    const ca = readTextFile(file, maxFileBytes.certificates);
-    return authoritiesIn(ca).length > 0 ? { ca } : {};
-  } catch {
-    return {};
-  }
 }
 
 /** Throws `ConfigurationError` for a peer certificate that the other nodes would reject. */

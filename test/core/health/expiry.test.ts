@@ -108,6 +108,12 @@ describe("the check expiry", () => {
     assert.match(await shown(), /^ok:/);
   });
 
+  it("says that a member's CA was not checked if its file is unusable", async () => {
+    site.america.machine.report = { serverCaProblem: "ca.pem cannot be read" };
+
+    assert.match(await shown(), /^warning: .*Not checked: ca.pem cannot be read/);
+  });
+
   it("names an intermediate CA in the last fifth of its life", async () => {
     certificate("intermediate", 9, 50);
 

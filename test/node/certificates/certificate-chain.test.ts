@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { rmSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { before, describe, it } from "mocha";
 import {
   createAuthority,
@@ -48,24 +48,43 @@ describe("the chain of a node's certificate", () => {
     assert.deepEqual(rolesOf("server", { cert }), ["own in server.pem", "ca in server.pem"]);
   });
 
-  it("has the CA of a server certificate that the operator names with --tls-ca", async () => {
+  /** Starts with `text` in the file of --tls-ca, and reads that file again after `change`. */
+  async function withTlsCa(text: string, change?: (file: string) => void) {
     await using folder = await temporaryFolder();
-    const save = (name: string, text: string) => {
-      writeFileSync(join(folder.path, name), text, { mode: 0o600 });
+    const save = (name: string, content: string) => {
+      writeFileSync(join(folder.path, name), content, { mode: 0o600 });
       return join(folder.path, name);
     };
     const server = { cert: save("server.pem", leaf.cert), key: save("key.pem", leaf.key) };
     const peer = { ...server, ca: save("peers.pem", otherCa.cert) };
-    const serverCaFile = save("own-ca.pem", ca.cert);
+    const serverCaFile = save("own-ca.pem", text);
     const deps = { log: createLog("silent", {}), clock: systemClock, serverCaFile };
-
     const certificates = nodeCertificates({ tls: { server, peer } } as Configuration, deps);
+    change?.(serverCaFile);
+    certificates.look();
     certificates.close();
-
     const authorities = certificates.chains().filter(({ role }) => role === "ca");
-    assert.deepEqual(
-      authorities.map(({ file }) => file),
-      [serverCaFile],
-    );
+    const files = authorities.map(({ file }) => basename(file));
+    return { files, problem: certificates.serverCaProblem() };
+  }
+
+  it("has the CA of a server certificate that the operator names with --tls-ca", async () => {
+    assert.deepEqual(await withTlsCa(ca.cert), { files: ["own-ca.pem"], problem: undefined });
+  });
+
+  it("says that the file of --tls-ca has disappeared", async () => {
+    assert.match(String((await withTlsCa(ca.cert, rmSync)).problem), /own-ca.pem, cannot be read/);
+  });
+
+  it("says that the file of --tls-ca has no certificate", async () => {
+    assert.match(String((await withTlsCa(ca.key)).problem), /has no valid certificate/);
+  });
+
+  it("follows the file of --tls-ca when it is repaired", async () => {
+    const found = await withTlsCa("", (file) => {
+      writeFileSync(file, ca.cert);
+    });
+
+    assert.deepEqual(found, { files: ["own-ca.pem"], problem: undefined });
   });
 });
