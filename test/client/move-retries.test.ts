@@ -4,44 +4,14 @@ import { status } from "@grpc/grpc-js";
 import { describe, it } from "mocha";
 import { systemEntropy } from "../../src/base/entropy.ts";
 import { HoldfastClient, type ClientOptions } from "../../src/client/client.ts";
-import { refuseCall } from "../../src/contract/errors/errors.ts";
-import type { StatusResponse } from "../../src/generated/public-contract.ts";
 import { bearer, PlainCalls } from "../core/transport/grpc/plain-call.ts";
-import { serveRegion, token, type GrpcRegion } from "../support/grpc-region.ts";
+import { token, type GrpcRegion } from "../support/grpc-region.ts";
 import { SetClock } from "../support/set-clock.ts";
+import { serveRejecting } from "./rejecting-region.ts";
 import { callThroughMove } from "../../src/client/move-retries.ts";
 
 const put = { secretId: "db", secretString: "next" };
 const putMethod = ["SecretsManager", "PutSecretValue"] as const;
-
-interface Rejections {
-  /** How many writes it rejects before it accepts one. */
-  readonly count: number;
-  /** Whether it knows that a move is the cause. */
-  readonly isMoving: boolean;
-  readonly status?: Partial<StatusResponse>;
-}
-
-async function serveRejecting({ count, isMoving, status: own }: Rejections) {
-  const seen = { writes: 0 };
-  const region = await serveRegion(
-    async (operation) => {
-      if (operation === "DescribeSecret") return { replicationStatus: [{ region: "us-east-1" }] };
-      seen.writes += 1;
-      if (seen.writes <= count) throw refuseCall("replica_read_only", {});
-      return { name: "db" };
-    },
-    {
-      status: { members: [], ...own },
-      misdirected: {
-        includes: () => true,
-        isMoving: async () => isMoving,
-        hold: async () => refuseCall("region_moving", {}),
-      },
-    },
-  );
-  return Object.assign(region, { seen });
-}
 
 /** The client's pauses advance its clock, and take no time. */
 function connect(near: GrpcRegion, ...others: readonly GrpcRegion[]) {
