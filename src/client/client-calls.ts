@@ -75,7 +75,7 @@ export interface AnswerNote {
   readonly onHold?: true;
   /** Present if the region has not reached its standby since an outage. */
   readonly unconfirmed?: true;
-  /** When the token expires, in epoch milliseconds. Present if that is within seven days. */
+  /** When the token expires, in epoch milliseconds. The server reports it at most 7 days ahead. */
   readonly tokenExpiresAt?: number;
   /** Present if one of `otherRegions` responded. */
   readonly isOtherRegion?: true;

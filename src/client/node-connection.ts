@@ -42,7 +42,7 @@ export type UnaryResult =
       readonly index: number | undefined;
       readonly isOnHold: boolean;
       readonly isUnconfirmed: boolean;
-      /** In ISO 8601. Empty unless the token expires within a week. */
+      /** When the token expires, in ISO 8601. It is empty unless the server warns of that. */
       readonly tokenExpiry: string;
     }
   | { readonly ok: false; readonly error: ServiceError };

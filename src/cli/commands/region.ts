@@ -1,6 +1,7 @@
 // `holdfast region`: links between regions, and shared identities.
 import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
+import { assert } from "../../base/assert.ts";
 import { oneLine } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { command, group, lifetimeOptions } from "../core/command.ts";
@@ -27,9 +28,10 @@ const declared = [
   command("region status", "list the linked regions and their replication lag", "").call(
     async (client, _options: object, self: Command) => {
       const links = await client.listRegions({});
-      for (const { region = "", silentSince, trouble } of links.regions) {
+      for (const { region, silentSince, trouble } of links.regions) {
         if (silentSince === undefined || trouble !== undefined) continue;
-        const { message, remedy = "" } = silentLink(links.region ?? "", region, silentSince);
+        assert(links.region !== undefined && region !== undefined, "a link names both regions");
+        const { message, remedy } = silentLink(links.region, region, silentSince);
         printWarning(`${message} ${remedy}`, self);
       }
       // Any contact counts for HeardAt, so by itself it makes a one-way link look healthy.

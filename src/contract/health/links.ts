@@ -1,13 +1,18 @@
 // What `doctor`, `region status` and the console say of a link on which nothing arrives.
 import { quotedCommand } from "../commands/remedy.ts";
-import { warningOf, type Problem } from "./finding.ts";
+import type { Problem } from "./finding.ts";
 
-export function silentLink(here: string, other: string, silentSince: number): Problem {
+export function silentLink(
+  here: string,
+  other: string,
+  silentSince: number,
+): Problem & { readonly remedy: string } {
   const since = new Date(silentSince).toISOString();
-  return warningOf(
-    `Nothing has arrived from ${other} since ${since}, so the replicas in ${here} may be out of date.`,
-    `${quotedCommand("region status")} in ${other} shows why. ${inviteAgain(here, other)}`,
-  );
+  return {
+    status: "warning",
+    message: `Nothing has arrived from ${other} since ${since}, so the replicas in ${here} may be out of date.`,
+    remedy: `${quotedCommand("region status")} in ${other} shows why. ${inviteAgain(here, other)}`,
+  };
 }
 
 /** A region learns the new addresses of another only from a call that succeeds. */

@@ -26,8 +26,6 @@ export interface RequestHead {
   readonly unlessOnHold?: boolean;
   /** Absent if the caller's errors are the same during a move as at other times. */
   readonly duringMove?: MoveHandling;
-  /** The caller does not reroute a write to another region, but can retry it after a move. */
-  readonly waitsForMove?: boolean;
 }
 
 export interface CallTime {

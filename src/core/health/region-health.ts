@@ -22,7 +22,6 @@ import type { OperationCall, HandlersFor } from "../services/operation-call.ts";
 import { queryMember, responseOf } from "../services/reports/member-queries.ts";
 import { isMet, own, required, type RequirementTable } from "../services/requirements.ts";
 import type { Evidence } from "../services/extensions.ts";
-import { textOf } from "../../base/bytes.ts";
 import type { Freshness } from "../services/unsealing/key-program-test.ts";
 
 export interface HealthDeps {
@@ -80,8 +79,9 @@ export class RegionHealth {
   /** Serves the leader's query for this node's report. Undefined for any other request. */
   serve({ operation, body }: ReceivedRequest): Promise<ForwardedResponse> | undefined {
     if (operation !== "NodeReport") return undefined;
-    const { freshness = "daily" } = JSON.parse(textOf(body) ?? "") as { freshness?: Freshness };
-    return this.#deps.report(freshness).then(responseOf);
+    const query = JSON.parse(Buffer.from(body).toString()) as { freshness?: Freshness };
+    // A leader that runs 0.7.0 names no freshness.
+    return this.#deps.report(query.freshness ?? "daily").then(responseOf);
   }
 
   /** A follower that knows a leader returns no samples, so that each finding raises one alert. */

@@ -12,7 +12,8 @@ export interface Expiry {
   /** The beginning of a sentence, such as "The token 4711 of user/ci". */
   readonly subject: string;
   /**
-   * In epoch milliseconds. If the date is unreadable, a text that says so and follows `subject`.
+   * The time of the expiry, in epoch milliseconds. If the date is unreadable, this is the rest of a
+   * sentence that begins with `subject` and says so.
    */
   readonly expiresAt: number | string;
   /** What to do, with the commands. */
@@ -29,7 +30,7 @@ export interface Expiry {
 export interface ExpiryScan {
   readonly view: QueryView;
   readonly now: number;
-  /** By node ID. Undefined for a member that sent no report. */
+  /** Each member's report, by node ID. It is undefined for a member that sent none. */
   readonly reports: ReadonlyMap<string, NodeReport | undefined>;
   readonly signal?: AbortSignal;
   /** How many rows the scan has read so far. */

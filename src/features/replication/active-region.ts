@@ -130,8 +130,9 @@ export class ActiveRegion implements Activity {
   /**
    * A region that is handing over keeps its last verdict until the successor has confirmed. If no
    * region were active meanwhile, a load balancer would send writes to any node: to the successor,
-   * which does not yet know of the move and rejects them for good, or to one node of this region
-   * after another, each of whose connections it then closes. Here, the writes are told to retry.
+   * which does not yet know of the move and rejects them with an error that no client retries, or
+   * to one node of this region after another, each of whose connections it then closes. Here, the
+   * writes are told to retry.
    */
   #decides(): boolean {
     const { group, identity } = this.#node.services;

@@ -1,4 +1,4 @@
-// Decides when a bootstrap or recovery credential expires. Neither is stored, so its ID states its
+// Decides when a bootstrap or recovery credential expires. Neither is stored. Its ID states its
 // terms, so the leader can apply them to a call that another node has authenticated and forwarded.
 import type { EpochMs } from "../../../base/ids.ts";
 import type { Principal } from "../../access/principal.ts";
@@ -21,7 +21,7 @@ const recoveryPrefix = "recovery until ";
  * administrator takes over, or until `until` if that is earlier.
  *
  * A takeover before `createdAt` does not count. For example, a file that is made in June for a
- * region whose administrator took over in March is meant to let somebody back in.
+ * region whose administrator took over in March is meant to restore the operator's access.
  */
 export function oneTimeCredential({ createdAt, until }: OneTimeTerms): string {
   const start = createdAt === undefined ? "" : ` from ${createdAt}`;

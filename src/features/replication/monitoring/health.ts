@@ -90,9 +90,10 @@ function linkProblem(
   const lag = `Replication to ${region} is ${durationOf(behindSeconds)} behind.`;
   const silence = silentSince === undefined ? undefined : silentLink(here, region, silentSince);
   if (trouble !== undefined) {
-    const message = `Replication to ${region} fails. ${withoutPeriod(trouble)}. ${silence?.message ?? ""}`;
+    const failure = `Replication to ${region} fails. ${withoutPeriod(trouble)}.`;
+    const message = silence === undefined ? failure : `${failure} ${silence.message}`;
     const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. ${inviteAgain(region, here)} If ${region} is the active region and stays down, you can take over with ${quotedCommand("region failover", { to: here })}.`;
-    return { region, ...errorOf(message.trim(), remedy) };
+    return { region, ...errorOf(message, remedy) };
   }
   if (behindSeconds > defaultMaxLagSeconds) {
     const remedy = `If ${quotedCommand("region status")} shows no progress, check the load and the disks of both leaders.`;
