@@ -80,6 +80,12 @@ async function bundleGroup(group, programs) {
       chunkFileNames: "[name]-[hash].cjs",
       codeSplitting: { groups: separateChunks[group] },
       comments: false,
+      // Only local variables get short names. Stack traces keep their function names and lines.
+      minify: {
+        compress: false,
+        mangle: { toplevel: false, keepNames: true },
+        codegen: { removeWhitespace: false },
+      },
       // One other character would double the memory that a chunk's source takes.
       charset: "ascii",
       sourcemap: true,
