@@ -158,6 +158,26 @@ describe("the retention of audit files", () => {
     assert.ok((await folder.names()).every((name) => name.startsWith("audit-")));
   });
 
+  it("deletes no file before the log is open that a destination might await", async () => {
+    const { folder } = await filledTrail();
+    const names = await folder.names();
+    const measureDisk = async () => ({ freeBytes: 100_000, lowBytes: 1e9 });
+
+    await retentionOf(folder, { measureDisk }).makeRoomToStart();
+
+    assert.deepEqual(await folder.names(), names);
+  });
+
+  it("makes the log begin its next file at the planned size", async () => {
+    const folder = new MemoryFolder();
+    const trail = await openTrail(folder, { fileBytes: 1e9, later: new SetTimers().later });
+
+    await retentionOf(folder).apply(trail);
+    for (let count = 0; count < 40; count += 1) await trail.recordFirst(anEvent("word"));
+
+    assert.ok(folder.files.size > 1);
+  });
+
   it("deletes nothing before the log is open if the disk has room", async () => {
     const { folder } = await filledTrail();
     const names = await folder.names();

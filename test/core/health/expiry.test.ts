@@ -3,6 +3,8 @@ import { beforeEach, describe, it } from "mocha";
 import type { ChainCertificate } from "../../../src/contract/health/finding.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { dayMs } from "../../../src/core/secrets/limits.ts";
+import { changeRecords } from "../../../src/core/services/change-records.ts";
+import { recordTables } from "../../../src/core/storage/codecs/record-tables.ts";
 import { allow, from } from "../../features/replication/protected-fleet.ts";
 import { SimulatedSite } from "./simulated-site.ts";
 
@@ -75,6 +77,20 @@ describe("the check expiry", () => {
       assert.match(await shown(), new RegExp(`^${status}:`));
     });
   }
+
+  it("names an access key that ends, as one of a bootstrap file may", async () => {
+    const { parts: deps, service } = site.america;
+    const { accessKeyId = "" } = await site.america.call("CreateAccessKey", { principal });
+    await changeRecords({ deps, caller: service.caller({ deadlineMs: Infinity }) }, (records) => {
+      const key = records.get(recordTables.accessKey, accessKeyId);
+      assert.ok(key);
+      records.put(recordTables.accessKey, accessKeyId, { ...key, expiresAt: now() + dayMs });
+    });
+    pass(0.9);
+    await site.noteUse(accessKeyId);
+
+    assert.match(await shown(), /^warning: The access key .* access key create user\/ci/);
+  });
 
   it("is silent about a token that was never used", async () => {
     await site.america.call("CreateToken", { principal, lifetimeSeconds: 90 * 86_400 });
@@ -178,13 +194,14 @@ describe("the check expiry", () => {
     );
   });
 
-  it("tells another region of its CA, but of no secret", async () => {
+  it("tells another region of its CA, but of no secret or token", async () => {
+    await token({});
     await expiringSecret("vendor", 1);
     certificate("ca", 100, 7_300);
 
     const report = JSON.stringify(await site.europe.call("CheckReadiness", { to: from }));
 
     assert.match(report, /The region's CA expires/);
-    assert.doesNotMatch(report, /Secret vendor/);
+    assert.doesNotMatch(report, /Secret vendor|The token/);
   });
 });
