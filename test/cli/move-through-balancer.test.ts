@@ -8,7 +8,11 @@ import { CommandBench } from "./command-bench.ts";
 
 const isMove = (operation: string) => operation === "SwitchOver" || operation === "FailBack";
 
-async function move(line: string, { isSourceReachable = true } = {}) {
+function failStatus(): never {
+  throw refuseCall("unrecognized_client", {});
+}
+
+async function move(line: string, { isSourceReachable = true, hasStatus = true } = {}) {
   const rest = { to: ["far"], secrets: 2, complete: true };
   await using source = await CommandBench.open(async () => rest);
   const members = isSourceReachable ? [{ nodeId: "n1", grpcAddress: source.region.endpoint }] : [];
@@ -17,6 +21,7 @@ async function move(line: string, { isSourceReachable = true } = {}) {
     async (operation, request) => {
       if (!isMove(operation)) return {};
       if (status.region === "far") {
+        if (!hasStatus) Object.defineProperty(status, "members", { get: failStatus });
         if (operation === "FailBack") return { to: [], complete: true };
         throw refuseCall("region_unknown", { region: "far", isOwn: true });
       }
@@ -44,6 +49,12 @@ describe("a move that the load balancer follows before its end", () => {
       assert.match(stderr, /secrets may be left in here[^]*--endpoint set to a node of here/);
     });
   }
+
+  it("does not take an empty failback for complete if the endpoint gives no status", async () => {
+    const { stdout } = await move("failback", { hasStatus: false });
+
+    assert.match(stdout, /Secrets moved to far: 3/);
+  });
 });
 
 describe("the consoles to which a planned move is referred", () => {
@@ -74,10 +85,11 @@ describe("a change of an environment during a move", () => {
         if (operation === "DescribeSecret" || operation === "GetSecretValue") {
           throw refuseCall("secret_not_found", {});
         }
-        if (operation !== "ListSecrets") return {};
+        if (operation !== "GetEnvironment") return {};
         listings += 1;
         const primaryRegion = listings === 1 ? "far" : "here";
-        return { secretList: [{ name: "shop/prod/PORT", primaryRegion }] };
+        const secrets = [{ name: "shop/prod/PORT", primaryRegion }];
+        return { folders: [{ prefix: "shop/prod/", secrets }] };
       },
       { status: { members: [], region: "here", ...status } },
     );
@@ -85,14 +97,16 @@ describe("a change of an environment during a move", () => {
     return stderr;
   }
 
+  const waited = /^Warning: Waiting for a move[^\n]*\n$/;
+
   it("waits for its secrets in a region that has just become active", async () => {
-    assert.doesNotMatch(await set({ hasJustMoved: true }), /only replicas/);
+    assert.match(await set({ hasJustMoved: true }), waited);
   });
 
   it("waits in an active region that has begun to hand its secrets over", async () => {
     const standby = { activeRegion: "here", otherRegions: ["far"] };
 
-    assert.doesNotMatch(await set({ standby }), /only replicas/);
+    assert.match(await set({ standby }), waited);
   });
 
   it("is rejected immediately in a standby at other times", async () => {

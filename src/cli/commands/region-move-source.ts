@@ -46,24 +46,28 @@ export class MoveSource implements Disposable {
     isFromSource: (response: Response) => boolean,
   ): Promise<Response> {
     if (this.#direct !== undefined) return this.#sendDirectly(request);
+    let response: Response;
     try {
-      const response = await request(this.#deps.client);
-      if (isFromSource(response) || !(await this.#hasEndpointMoved())) return response;
+      response = await request(this.#deps.client);
     } catch (error) {
-      if (!isCallError(error) || !(await this.#hasEndpointMoved())) throw error;
+      const hasMoved = isCallError(error) && (await this.#locateEndpoint()) === "other region";
+      if (hasMoved) return this.#sendDirectly(request);
+      throw error;
     }
-    return this.#sendDirectly(request);
+    const isTrusted = isFromSource(response) || (await this.#locateEndpoint()) === "source";
+    return isTrusted ? response : this.#sendDirectly(request);
   }
 
   [Symbol.dispose](): void {
     this.#direct?.close();
   }
 
-  async #hasEndpointMoved(): Promise<boolean> {
+  async #locateEndpoint(): Promise<"source" | "other region" | "unknown"> {
     try {
-      return (await this.#deps.client.status()).region !== this.#region;
+      const { region } = await this.#deps.client.status();
+      return region === this.#region ? "source" : "other region";
     } catch (error) {
-      if (isCallError(error)) return false;
+      if (isCallError(error)) return "unknown";
       throw error;
     }
   }

@@ -46,7 +46,7 @@ const passedOver: Record<"read" | "write", typeof isOutage> = {
 
 const chooseAfterMove: typeof choose = async (environment, purpose, self) => {
   const startMs = performance.now();
-  for (;;) {
+  for (let tries = 1; ; tries += 1) {
     try {
       return await choose(environment, purpose, self);
     } catch (error) {
@@ -55,6 +55,8 @@ const chooseAfterMove: typeof choose = async (environment, purpose, self) => {
       }
       // A token that came through a pipe cannot be read again.
       if (attempt(() => clientOptionsOf(self)) === undefined) throw error;
+      if (tries === 1)
+        printWarning("Waiting for a move between regions that may be in progress.", self);
       await pause(moveWaitMs.betweenTries);
     }
   }
