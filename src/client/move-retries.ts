@@ -50,6 +50,7 @@ export async function callThroughMove(deps: MoveRetryDeps, call: LogicalCall): P
 async function isCausedByMove(deps: MoveRetryDeps, error: unknown): Promise<boolean> {
   if (!(error instanceof HoldfastError) || !isMisdirected(error.code)) return false;
   if (isDuringMove(error)) return true;
+  // A call's timeout is the client's deadline less `spentMs`, so this leaves it `maxStatusMs`.
   const spentMs = deps.deadlineMs - maxStatusMs;
   const call = { method: "Status", request: {}, repeatability: "read", spentMs } as const;
   const moved = await Promise.all(deps.otherRegions.map((region) => hasJustMoved(region, call)));

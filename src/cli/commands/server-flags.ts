@@ -70,7 +70,7 @@ export function nodeFlags(): Option[] {
     ),
     pathFlag("--tls-cert <file>", "your own certificate for clients, instead of the region's"),
     pathFlag("--tls-key <file>", "its private key"),
-    pathFlag("--tls-ca <file>", "its CA, for admin.env, unless the system trusts it"),
+    pathFlag("--tls-ca <file>", "its CA, for admin.env and for a warning before that CA expires"),
     listFlag("--trusted-proxy <cidr>", "a proxy whose X-Forwarded-For is trusted", String),
     flag("--backup-to <dir|s3-url>", "take scheduled backups, and store them here").argParser(
       location,

@@ -286,7 +286,7 @@ function expiryProblem(each: MemberSurvey, now: number): Problem | undefined {
   const [problemOf, verb] = expiresAt > now ? [warningOf, "expires"] : [errorOf, "expired"];
   return problemOf(
     `A certificate of ${idOf(each)} ${verb} on ${new Date(expiresAt).toISOString()}.`,
-    `Replace its files. ${quotedCommand("doctor")} with --data-dir or --config on its machine shows which.`,
+    `Replace its files, which the check "expiry" names. If the node is down, run ${quotedCommand("doctor")} with --data-dir or --config on its machine.`,
   );
 }
 

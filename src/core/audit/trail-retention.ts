@@ -61,7 +61,7 @@ export class TrailRetention {
   async apply(trail: Trail): Promise<void> {
     const { limits, measureDisk } = this.#deps;
     if (this.#unfinished !== undefined) await this.#remove(this.#unfinished);
-    await this.#recordRemovalBeforeStart(trail);
+    await this.#recordSavedRemoval(trail);
     const files = await this.#listFiles();
     const firstAwaited = Math.min(...this.#destinations.map((awaited) => awaited()));
     const disk = await measureDisk();
@@ -100,7 +100,7 @@ export class TrailRetention {
     });
   }
 
-  async #recordRemovalBeforeStart(trail: Trail): Promise<void> {
+  async #recordSavedRemoval(trail: Trail): Promise<void> {
     const removal = await this.#readUnrecorded();
     if (removal === undefined || !trail.isWritable) return;
     await trail.recordRemoval(removal);
@@ -124,6 +124,7 @@ export class TrailRetention {
       return JSON.parse(text) as Removal;
     } catch {
       // A crash cut the file short. The log then shows the missing files as unexplained.
+      await folder.remove(unrecordedFile);
       return undefined;
     }
   }

@@ -62,10 +62,11 @@ export class Subscription {
   matches({ type, secret, folder }: Subject): boolean {
     const { eventTypes, secretPrefixes } = this.#webhook;
     if (type.startsWith("webhook.")) return true;
-    if (eventTypes.length > 0 && !eventTypes.some((each) => isOfType(type, each))) return false;
+    const isRequested = eventTypes.some((each) => isOfType(type, each));
+    if (eventTypes.length > 0 && !isRequested) return false;
     if (secretPrefixes.length === 0) return true;
     // A webhook for one team's folder is not told of other teams' tokens, unless it asks for them.
-    if (type === "credential.expiring") return eventTypes.length > 0;
+    if (type === "credential.expiring") return isRequested;
     if (folder !== undefined) return secretPrefixes.some((prefix) => overlaps(prefix, folder));
     if (secret === undefined || this.#covers(secret.name)) return true;
     return this.#reached.has(secret.name);

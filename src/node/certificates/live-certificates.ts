@@ -178,7 +178,7 @@ export function nodeCertificates(
   const server = new LiveCertificates({ use: "server", files: tls.server, log, clock });
   const peer = new LiveCertificates({ use: "peer", files: tls.peer, log, clock });
   const all = [server, peer];
-  let serverCa = readServerCa(serverCaFile);
+  let serverCa = readServerCa(serverCaFile, server.current.cert);
   // Every status needs the chains, and parsing them is slow.
   let chains: readonly ChainCertificate[] = [];
   const parseChains = (): void => {
@@ -193,7 +193,7 @@ export function nodeCertificates(
   const check = (): void => {
     for (const each of all) each.look();
     const before = serverCa.ca;
-    serverCa = readServerCa(serverCaFile);
+    serverCa = readServerCa(serverCaFile, server.current.cert);
     if (serverCa.ca !== before) parseChains();
   };
   const timer = setInterval(check, lookMs);

@@ -1,16 +1,17 @@
 // Follows the file of `--tls-ca`, which has the CA of a server certificate of the operator's own.
 // The node uses only that CA's date, so it runs on if the file is unusable, and reports why.
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
-import { certificatesIn } from "../../core/crypto/certificate-text.ts";
+import { certificatesIn, hasIssued } from "../../core/crypto/certificate-text.ts";
 
 export interface ServerCa {
-  /** The file's text, if it has certificates. */
+  /** The file's text, if it has that CA. */
   readonly ca?: string;
   /** Why the CA's date is unknown. */
   readonly problem?: string;
 }
 
-export function readServerCa(file: string | undefined): ServerCa {
+/** `chain` is the text of the server certificate's file. */
+export function readServerCa(file: string | undefined, chain: string): ServerCa {
   if (file === undefined) return {};
   let ca: string;
   try {
@@ -18,13 +19,19 @@ export function readServerCa(file: string | undefined): ServerCa {
   } catch (error) {
     return { problem: `the file of --tls-ca, ${file}, cannot be read: ${readFailure(error)}` };
   }
-  if (hasCertificates(ca)) return { ca };
-  return { problem: `the file of --tls-ca, ${file}, has no valid certificate in PEM format` };
+  if (hasAnchor(ca, chain)) return { ca };
+  return {
+    problem: `the file of --tls-ca, ${file}, does not have the CA of the server certificate`,
+  };
 }
 
-function hasCertificates(pem: string): boolean {
+/** A self-signed server certificate is its own anchor. A malformed bundle has none. */
+function hasAnchor(bundle: string, chain: string): boolean {
+  const presented = certificatesIn(chain);
   try {
-    return certificatesIn(pem).length > 0;
+    return certificatesIn(bundle).some((ca) =>
+      presented.some((each) => hasIssued(ca, each) || each.fingerprint256 === ca.fingerprint256),
+    );
   } catch {
     return false;
   }

@@ -50,7 +50,7 @@ describe("a node whose audit disk is short of space", () => {
     reportFreeMiB(() => 300);
     const audit = { directory: folder.path, archive: { to: "/dev/null/archive" } };
 
-    await using node = await startDevNode({ settings: { audit } });
+    await using node = await startDevNode({ settings: { audit, disk: { lowSpaceMiB: 256 } } });
     await until("the limits have been applied", async () =>
       JSON.stringify(await node.client.checkHealth()).includes("covers the last"),
     );

@@ -76,8 +76,12 @@ describe("the chain of a node's certificate", () => {
     assert.match(String((await withTlsCa(ca.cert, rmSync)).problem), /own-ca.pem, cannot be read/);
   });
 
-  it("says that the file of --tls-ca has no certificate", async () => {
-    assert.match(String((await withTlsCa(ca.key)).problem), /has no valid certificate/);
+  it("says that the file of --tls-ca has another CA", async () => {
+    assert.match(String((await withTlsCa(otherCa.cert)).problem), /does not have the CA/);
+  });
+
+  it("accepts the server certificate itself in the file of --tls-ca", async () => {
+    assert.equal((await withTlsCa(leaf.cert)).problem, undefined);
   });
 
   it("follows the file of --tls-ca when it is repaired", async () => {

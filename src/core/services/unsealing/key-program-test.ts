@@ -43,7 +43,8 @@ export class KeyProgramTest {
   }
 
   /**
-   * Calls `attempt` unless the last result is recent enough. It resolves to why the program failed.
+   * Calls `attempt` unless the last result is recent enough. `attempt` runs the program, and
+   * resolves to the cause if that fails.
    */
   async findProblem(
     sealId: string,
