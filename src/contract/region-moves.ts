@@ -61,7 +61,7 @@ export function listDirectConsoles(
   origin: string,
 ): string[] {
   const addresses = members.flatMap(({ httpsAddress }) => httpsAddress ?? []);
-  const origins = addresses.map((address) => new URL(`https://${address}`).origin);
+  const origins = addresses.map((address) => new URL(address).origin);
   if (standby === undefined || origins.includes(origin)) return [];
   return origins.map((each) => `${each}/console/`);
 }

@@ -58,7 +58,7 @@ describe("a move that the load balancer follows before its end", () => {
 });
 
 describe("the consoles to which a planned move is referred", () => {
-  const members = [{ httpsAddress: "127.0.0.11:443" }];
+  const members = [{ httpsAddress: "https://127.0.0.11:443" }];
   const standby = { activeRegion: "here", otherRegions: ["far"] };
 
   it("are those of the nodes, at any other address", () => {

@@ -125,8 +125,12 @@ describeConsole(
     async function expectBalancerWarning(): Promise<void> {
       const page = await harness.open("/regions/switchover");
       const pair = { activeRegion: primary, otherRegions: [standby] };
-      const members = [{ nodeId: "n1", httpsAddress: "127.0.0.99:7401" }];
-      const json = { ...(await harness.clientFor({}).status()), members, standby: pair };
+      const status = await harness.clientFor({}).status();
+      const members = status.members.map((each) => ({
+        ...each,
+        httpsAddress: each.httpsAddress?.replace(/[\w.]+:\d+$/, "127.0.0.99:7401"),
+      }));
+      const json = { ...status, members, standby: pair };
       await page.route("**/call/Status", (route) => route.fulfill({ json }));
       await page.reload();
       await button(page, "Next").click();

@@ -197,7 +197,7 @@ class OnlyReplicas extends CommandFailure {
       `Nothing was changed: this region has only replicas of ${folder}`,
       failures.length > 0
         ? `Its primary region is ${primary}, and one of HOLDFAST_OTHER_REGIONS does not respond: try again, or ask for a failover.`
-        : `Change it in its primary region, ${primary}: log in there, or add it to HOLDFAST_OTHER_REGIONS, a list of files that each set HOLDFAST_ENDPOINT, HOLDFAST_TOKEN and HOLDFAST_CA_FILE.`,
+        : `Change it in its primary region, ${primary}: log in there, or add it to HOLDFAST_OTHER_REGIONS, a list of files that each set HOLDFAST_ENDPOINT, HOLDFAST_TOKEN and HOLDFAST_CA_FILE. If ${primary} is down, ask an operator for a failover.`,
     );
     this.waitMs = waitMs;
   }

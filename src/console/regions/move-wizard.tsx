@@ -267,8 +267,8 @@ function Plan({
         <Problems {...plan} />
         {failover === undefined ? (
           <div>
-            Reads continue. Each secret rejects writes for about one round trip between the regions,
-            and moves once its replica is complete.
+            Reads continue. Writes pause for some seconds, and each secret moves once its replica is
+            complete.
           </div>
         ) : (
           <Alert type="warning" header="Writes can be lost">

@@ -25,7 +25,7 @@ export async function checkExpiries(evidence: Evidence, recent: RecentExpiries):
   const problems = await findProblems(evidence, recent);
   return [
     [...problems, ...unreported],
-    "No token that is used in this region, and none of its certificates or secrets, expires soon.",
+    "No token that is used in this region, and none of its certificates or secrets, expires soon. Replicas are checked in their primary region.",
   ];
 }
 

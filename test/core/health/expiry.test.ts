@@ -78,6 +78,12 @@ describe("the check expiry", () => {
     });
   }
 
+  it("suggests a life with which the next token is not listed immediately", async () => {
+    await token({ lifeDays: 0.5, ageDays: 0 });
+
+    assert.match(await shown(), /token create user\/ci --for 1d"/);
+  });
+
   it("names an access key that ends, as one of a bootstrap file may", async () => {
     const { parts: deps, service } = site.america;
     const { accessKeyId = "" } = await site.america.call("CreateAccessKey", { principal });

@@ -107,7 +107,10 @@ function describeCredential(
 }
 
 function renewToken({ id, principal, createdAt, expiresAt }: EndingCredential): string {
-  const hours = Math.max(1, Math.round((expiresAt - createdAt) / 3_600_000));
+  const lifeMs = expiresAt - createdAt;
+  // A token of 12 hours is listed from its first use, so another like it would not end the warning.
+  const nextLifeMs = Math.max(lifeMs, 2 * warningAheadMs(lifeMs));
+  const hours = Math.max(1, Math.round(nextLifeMs / 3_600_000));
   const lifetime = hours % 24 === 0 ? `${hours / 24}d` : `${hours}h`;
   const create = quotedCommand("access token create", principal, { for: lifetime });
   const remove = quotedCommand("access token delete", principal, id);

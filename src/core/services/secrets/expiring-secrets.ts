@@ -19,7 +19,7 @@ async function* scanSecrets(scan: ExpiryScan): AsyncGenerator<Expiry> {
     if (tag === undefined) continue;
     const expiresAt = parseExpiry(tag.value);
     if (expiresAt !== undefined && expiresAt - scan.now > warningMs) continue;
-    const setDate = quotedCommand("secret update", name, { tag: `${expiryTag}=DATE` });
+    const setDate = quotedCommand("secret update", name, { tag: `${expiryTag}=YYYY-MM-DD` });
     yield {
       kind: "secret",
       subject: `Secret ${name}`,
@@ -27,7 +27,7 @@ async function* scanSecrets(scan: ExpiryScan): AsyncGenerator<Expiry> {
       renewal:
         expiresAt === undefined
           ? `Run ${setDate}.`
-          : `Store a new value with ${quotedCommand("secret put", name)}, and its date with ${setDate}.`,
+          : `Store a new value with ${quotedCommand("secret put", name, { valueStdin: true })}, and its date with ${setDate}.`,
       event: { type: "secret.expiring", key: arn, detail: { name } },
       secret: { name, arn, tags },
     };

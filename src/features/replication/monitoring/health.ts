@@ -32,6 +32,7 @@ import { undoneSettings } from "../undone-settings.ts";
 import { lagOf } from "../sending/failed-replicas.ts";
 import { unlinkedFollowers } from "../../../contract/region-moves.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
+import { takeoverStatus } from "../../../core/services/regions/new-secrets.ts";
 import { inviteAgain, silentLink } from "../../../contract/health/links.ts";
 
 type Links = ResponseOf<"ListRegions">;
@@ -54,7 +55,10 @@ export function replicationChecks({
     const all = await list({ deps }, {});
     // A forgotten region has no address. Only its link is reported, with what to do about it.
     const links = { ...all, regions: all.regions?.filter(({ addresses }) => addresses?.length) };
-    const linkProblems = (all.regions ?? []).map((link) => linkProblem(link, all.region));
+    const { replacedRegion } = takeoverStatus(deps.group.view);
+    const linkProblems = (all.regions ?? []).map((link) =>
+      linkProblem(link, deps.identity.region, replacedRegion),
+    );
     const evidence = { deps, links, protection };
     return {
       "follow-ups": [await unfinishedTakeovers(deps.group.view, deps.identity.region), noFollowUps],
@@ -85,14 +89,19 @@ const noLinks = "No other region is linked.";
 
 function linkProblem(
   { region = "", trouble, heardAt, silentSince, behindSeconds = 0 }: Link,
-  here = "",
+  here: string,
+  replacedRegion: string | undefined,
 ): Problem {
   const lag = `Replication to ${region} is ${durationOf(behindSeconds)} behind.`;
   const silence = silentSince === undefined ? undefined : silentLink(here, region, silentSince);
   if (trouble !== undefined) {
     const failure = `Replication to ${region} fails. ${withoutPeriod(trouble)}.`;
     const message = silence === undefined ? failure : `${failure} ${silence.message}`;
-    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. ${inviteAgain(region, here)} If ${region} is the active region and stays down, you can take over with ${quotedCommand("region failover", { to: here })}.`;
+    const takeover =
+      region === replacedRegion
+        ? "This region has already taken over from it."
+        : `If ${region} is the active region and stays down, you can take over with ${quotedCommand("region failover", { to: here })}.`;
+    const remedy = `Do what the message says, or else start ${region} and check the connection between the region ports. ${inviteAgain(region, here)} ${takeover}`;
     return { region, ...errorOf(message, remedy) };
   }
   if (behindSeconds > defaultMaxLagSeconds) {
