@@ -1,0 +1,97 @@
+// What clients make of an effect: when they need consent, what they warn of, and what they share.
+import assert from "node:assert/strict";
+import { describe, it } from "mocha";
+import {
+  breakMessage,
+  effectRows,
+  lockedOutIn,
+  needsConsent,
+  sharesToOffer,
+} from "../../../src/contract/environment/effect.ts";
+import type { BatchEffect, EnvironmentEffect } from "../../../src/generated/public-contract.ts";
+
+const source = "keys/MAIL";
+const share = { folder: "dev/", source };
+const ann = { principal: "user/ann", source, isLiftedByShare: true };
+const changed = { name: "URL", change: "changed", cut: [], staysWith: [] };
+
+function inDev(findings: Partial<EnvironmentEffect>): BatchEffect {
+  const none = { variables: [], problems: [], newSources: [], lockedOut: [], movedDatabases: [] };
+  return { environments: [{ folders: ["dev/"], ...none, ...findings }] };
+}
+
+describe("an effect, as a client shows it", () => {
+  it("needs no consent for a new source that every reader may read", () => {
+    assert.ok(!needsConsent(effectRows(inDev({ variables: [changed], newSources: [{ source }] }))));
+  });
+
+  for (const [what, effect] of Object.entries({
+    "a break": inDev({ problems: ["URL"] }),
+    "a lock-out": inDev({ lockedOut: [ann] }),
+    "lock-outs beyond the limit": inDev({ omittedLockOuts: 1 }),
+    "a new source with unchecked readers": inDev({
+      newSources: [{ source }],
+      hasUncheckedReaders: true,
+    }),
+    "a new source that a hidden environment may inherit": {
+      ...inDev({ newSources: [{ source }] }),
+      hiddenEnvironments: 1,
+    },
+  })) {
+    it(`needs consent for ${what}`, () => {
+      assert.ok(needsConsent(effectRows(effect)));
+    });
+  }
+
+  for (const [what, effect] of Object.entries({
+    "a hidden environment": { environments: [], hiddenEnvironments: 1 },
+    "an environment beyond the limit": { environments: [], omittedEnvironments: 1 },
+    "an unreadable value": inDev({ uncheckedValues: 1 }),
+  })) {
+    it(`says that ${what} was not checked`, () => {
+      assert.match(JSON.stringify(effectRows(effect)), /not checked/);
+    });
+  }
+
+  for (const [what, effect] of Object.entries({
+    "a cut reference to a rotated login": inDev({
+      variables: [{ ...changed, cut: [{ name: "dev/db", isRotated: true }] }],
+    }),
+    "a moved database": inDev({ movedDatabases: ["URL connects to another address"] }),
+  })) {
+    it(`warns of ${what}, even where the client lists the changes itself`, () => {
+      assert.equal(effectRows(effect, { own: ["dev/"] })[0]?.kind, "warning");
+    });
+  }
+
+  it("shows a reviewer the variable that follows a proposed one", () => {
+    const effect = inDev({ variables: [{ ...changed, name: "HOST" }, changed] });
+    const [row] = effectRows(effect, { own: ["dev/"], reviewed: [{ name: "dev/HOST" }] });
+    assert.equal(row?.text, "URL changes");
+  });
+
+  it("has a message for a break", () => {
+    assert.match(String(breakMessage(inDev({ problems: ["URL"] }))), /In dev\/: URL/);
+  });
+
+  it("drops a lock-out that a planned share lifts", () => {
+    assert.deepEqual(lockedOutIn(inDev({ lockedOut: [ann] }), { shares: [share] }), []);
+  });
+
+  it("keeps a lock-out that no share lifts", () => {
+    const effect = inDev({ lockedOut: [{ ...ann, isLiftedByShare: false }] });
+    assert.deepEqual(lockedOutIn(effect, { shares: [share] }), ["user/ann"]);
+  });
+
+  for (const field of ["folder", "source"]) {
+    it(`keeps a lock-out if the planned share has another ${field}`, () => {
+      const shares = [{ ...share, [field]: "other/" }];
+      assert.deepEqual(lockedOutIn(inDev({ lockedOut: [ann] }), { shares }), ["user/ann"]);
+    });
+  }
+
+  it("offers a share only for a lock-out that it would lift", () => {
+    const denied = { ...ann, source: "keys/SMS", isLiftedByShare: false };
+    assert.deepEqual(sharesToOffer(inDev({ lockedOut: [ann, denied] })), [share]);
+  });
+});
