@@ -6,7 +6,7 @@ import {
   definitionName,
   definitionTag,
   definitionText,
-} from "../../src/contract/environment/definition.ts";
+} from "../../src/contract/environment-definition.ts";
 import { BenchRegion } from "./bench-region.ts";
 import { fillStores } from "./fill-stores.ts";
 import { quantile } from "./load.ts";

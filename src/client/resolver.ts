@@ -12,7 +12,8 @@ import {
   type Need,
   type Stored,
 } from "../contract/environment/evaluator.ts";
-import { markFor, type Content, type Naming } from "../contract/environment/variables.ts";
+import { markFor } from "../contract/value-marks.ts";
+import type { Content, Naming } from "../contract/environment/variables.ts";
 import { nameOf, ResolveError, type Reference, type Template } from "../contract/references.ts";
 import { sensitivityOf } from "../contract/sensitive.ts";
 import { partsOf } from "../contract/value-parts.ts";

@@ -5,7 +5,7 @@ import { inspect } from "node:util";
 import { backoffMs } from "../base/backoff.ts";
 import { systemClock, type Clock } from "../base/clock.ts";
 import { systemEntropy, type Entropy } from "../base/entropy.ts";
-import { definedFolder } from "../contract/environment/definition.ts";
+import { definedFolder } from "../contract/environment-definition.ts";
 import type {
   GetSecretValueRequest,
   GetSecretValueResponse,

@@ -11,3 +11,10 @@ export const entityNamePattern = "[\\w+=,.@-]{1,128}";
 
 /** Replication is asynchronous: a pending change that is younger than this is not a problem. */
 export const defaultMaxLagSeconds = 5;
+
+/** The limits of a file of accepted findings, as listed in docs/reference/limits.md. */
+export const acceptanceLimits = {
+  lines: 10_000,
+  lineLength: 1_500,
+  bytes: 16 * 1024 * 1024,
+} as const;

@@ -168,3 +168,8 @@ export const policyActions: readonly PolicyAction[] = [...actions.values()];
 export function actionNamed(text: string): PolicyAction | undefined {
   return actions.get(text.toLowerCase());
 }
+
+/** Whether this view of GetEnvironment counts as a read of the environment. */
+export function returnsValues(view = "values"): boolean {
+  return view === "values" || view === "sources";
+}

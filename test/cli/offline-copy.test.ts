@@ -15,7 +15,8 @@ import {
   type ClientOptions,
 } from "../../src/client/client.ts";
 import { NodeConnection } from "../../src/client/node-connection.ts";
-import { defaultOffline, parseDefinition } from "../../src/contract/environment/definition.ts";
+import { defaultOffline } from "../../src/contract/environment/stages.ts";
+import { parseDefinition } from "../../src/contract/environment-definition.ts";
 import { storeAll } from "../support/defined-environment.ts";
 import { SetClock } from "../support/set-clock.ts";
 import { loopbackCertificate } from "../support/test-certificates.ts";

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { renderEnvFile } from "../../src/base/env-file.ts";
 import { SecretCache, type SecretSource } from "../../src/client/secret-cache.ts";
 import { SeenVersions } from "../../src/client/steady-source.ts";
-import { definitionTag } from "../../src/contract/environment/definition.ts";
+import { definitionTag } from "../../src/contract/environment-definition.ts";
 import { Background, holdfast } from "../cli/background.ts";
 import { startDevNode, type DevNode } from "../cli/dev-node.ts";
 import { runHoldfast } from "../cli/run-holdfast.ts";

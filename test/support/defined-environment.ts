@@ -1,6 +1,6 @@
 // Stores variables and definitions of environments.
 import type { HoldfastClient } from "../../src/client/client.ts";
-import { definitionTag, type Definition } from "../../src/contract/environment/definition.ts";
+import { definitionTag, type Definition } from "../../src/contract/environment-definition.ts";
 
 /** In one batch. An object is a definition, and undefined deletes the secret. */
 export async function storeAll(

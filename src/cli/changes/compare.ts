@@ -25,7 +25,8 @@ import {
   userTags,
   type ListedSecret,
 } from "./read-secrets.ts";
-import { isSameValue, labelsOf, type Value } from "../../contract/undo/values.ts";
+import { isSameValue, type Value } from "../../contract/undo/values.ts";
+import { labelsOf } from "../../contract/version-labels.ts";
 import { warnOfEmpty } from "../guesses/names.ts";
 import { warnIfPartial } from "../core/partial-list.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
@@ -33,7 +34,7 @@ import {
   definitionTag,
   isMarkedAsDefinition,
   sourcesIn,
-} from "../../contract/environment/definition.ts";
+} from "../../contract/environment-definition.ts";
 
 export interface DiffOptions {
   readonly showValues?: true;

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import type { Definition } from "../../contract/environment/definition.ts";
+import type { Definition } from "../../contract/environment-definition.ts";
 import {
   endShare,
   obsoleteShares,

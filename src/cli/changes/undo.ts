@@ -14,12 +14,8 @@ import {
   rotationWarning,
   unknown,
 } from "../../contract/undo/restore-plan.ts";
-import {
-  isSameValue,
-  labelsOf,
-  type History,
-  type UndoSource,
-} from "../../contract/undo/values.ts";
+import { isSameValue, type History, type UndoSource } from "../../contract/undo/values.ts";
+import { labelsOf } from "../../contract/version-labels.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { isoDate, isStructured, printWarning, reply, type Output } from "../core/output.ts";

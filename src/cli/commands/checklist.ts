@@ -1,7 +1,8 @@
 // The options and the text that `access offboard` and `cluster exposed` share.
 import { Option } from "commander";
 import type { Output } from "../core/output.ts";
-import { acceptanceLimits, parseAcceptances } from "../../contract/incidents/acceptance-file.ts";
+import { acceptanceLimits } from "../../contract/limits.ts";
+import { parseAcceptances } from "../../contract/incidents/acceptance-file.ts";
 import {
   tallyOf,
   isOpen,

@@ -2,7 +2,8 @@
 import { isOutage } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { oneLine } from "../../base/terminal.ts";
-import { defaultOffline, type Definition } from "../../contract/environment/definition.ts";
+import { defaultOffline } from "../../contract/environment/stages.ts";
+import type { Definition } from "../../contract/environment-definition.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
 import { variablesOf, type Variable } from "../../contract/environment/variables.ts";

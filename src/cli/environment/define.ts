@@ -9,7 +9,7 @@ import {
   definitionText,
   parseDefinition,
   type Definition,
-} from "../../contract/environment/definition.ts";
+} from "../../contract/environment-definition.ts";
 import {
   extended,
   planDefinition,

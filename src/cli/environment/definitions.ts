@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import type { Definition } from "../../contract/environment/definition.ts";
+import type { Definition } from "../../contract/environment-definition.ts";
 import { unlessDenied, UsageError } from "../core/errors.ts";
 import { definitionsOf, emptyDefinition } from "../../contract/environment/defined.ts";
 import type { Output } from "../core/output.ts";

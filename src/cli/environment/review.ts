@@ -2,7 +2,7 @@
 import { jsonIfAny } from "../../base/json-object.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { definitionName } from "../../contract/environment/definition.ts";
+import { definitionName } from "../../contract/environment-definition.ts";
 import { reviewedRows, visibleValue } from "../../contract/environment/reviewed.ts";
 import type { Content } from "../../contract/environment/variables.ts";
 import { looksLikeSetting } from "../../contract/obvious-settings.ts";

@@ -7,12 +7,13 @@ import { readFailure, TextError } from "../../base/text-file.ts";
 import { writeWholeFile } from "../../base/whole-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { defaultOffline, folderRule } from "../../contract/environment/definition.ts";
 import {
+  defaultOffline,
   isDevelopment,
   isUsualEnvironment,
   usualEnvironments,
 } from "../../contract/environment/stages.ts";
+import { folderRule } from "../../contract/environment-definition.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { applyChanges } from "../core/batches.ts";

@@ -1,7 +1,7 @@
 // What a change does to definitions, or leaves in them, that its author would not expect.
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Plan } from "../../contract/environment/changes.ts";
-import { definitionName, definitionText } from "../../contract/environment/definition.ts";
+import { definitionName, definitionText } from "../../contract/environment-definition.ts";
 import { isCallError } from "../core/errors.ts";
 import { foldersWith } from "../../contract/environment/defined.ts";
 import type { Session } from "./session.ts";

@@ -16,7 +16,7 @@ import { compiledProgram, packageFolder } from "../../base/package-folder.ts";
 import { SilentExit } from "../core/errors.ts";
 import { formatOf } from "../core/output.ts";
 import { looseText, nodeOptionsFor } from "../../contract/local/node-options.ts";
-import type { ArchivedLog } from "../../contract/incidents/activity.ts";
+import type { ArchivedLog } from "../../contract/audit-activity.ts";
 
 const program = compiledProgram("node/offline/main");
 

@@ -6,7 +6,7 @@ import { lineOfField, parseYaml, yamlText } from "../../base/yaml-text.ts";
 import { ResolveError } from "../../contract/references.ts";
 import { isObject } from "../../base/json-object.ts";
 import { isReservedInProject } from "../../contract/environment/guarded-names.ts";
-import { folderRule } from "../../contract/environment/definition.ts";
+import { folderRule } from "../../contract/environment-definition.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
 import { soleReference } from "./environment.ts";
 import { attempt } from "../core/attempt.ts";

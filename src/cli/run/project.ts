@@ -1,7 +1,7 @@
 // Finds the project file, and the environment in it that a command uses.
 import { lstatSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
-import { folderRule } from "../../contract/environment/definition.ts";
+import { folderRule } from "../../contract/environment-definition.ts";
 import { folderNamed } from "../../contract/environment/variables.ts";
 import type { GetEnvironmentRequest } from "../../generated/public-contract.ts";
 import { UsageError } from "../core/errors.ts";

@@ -4,7 +4,7 @@ import { jsonFields } from "../../base/json-object.ts";
 import { stageFile, type StagedFile } from "../../base/rendered-file.ts";
 import { printErr, oneLine } from "../../base/terminal.ts";
 import { maxFileBytes, readFailure, TextError, decodeText } from "../../base/text-file.ts";
-import { definedFolder } from "../../contract/environment/definition.ts";
+import { definedFolder } from "../../contract/environment-definition.ts";
 import { UsageError } from "../core/errors.ts";
 import { exposureWarning } from "../core/input.ts";
 import type { Output } from "../core/output.ts";

@@ -33,7 +33,7 @@ import {
   definitionTag,
   isMarkedAsDefinition,
   sourcesIn,
-} from "../../contract/environment/definition.ts";
+} from "../../contract/environment-definition.ts";
 import { secretLabel } from "../../contract/errors/error-row.ts";
 
 type Stored = ReplyFrom<"GetSecretValue">;

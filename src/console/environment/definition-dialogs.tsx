@@ -12,12 +12,12 @@ import {
   type DefinitionPlan,
 } from "../../contract/environment/define.ts";
 import { emptyDefinition, type Subject } from "../../contract/environment/defined.ts";
+import { defaultOffline, usualEnvironments } from "../../contract/environment/stages.ts";
 import {
-  defaultOffline,
   definitionText,
   parseDefinition,
   type Definition,
-} from "../../contract/environment/definition.ts";
+} from "../../contract/environment-definition.ts";
 import { effectRows, sharesToOffer } from "../../contract/environment/effect.ts";
 import { foldersIn, type LoadedFolder } from "../../contract/environment/load.ts";
 import {
@@ -26,7 +26,6 @@ import {
   sharesAround,
   unshareCommand,
 } from "../../contract/environment/shares.ts";
-import { usualEnvironments } from "../../contract/environment/stages.ts";
 import { variablesOf } from "../../contract/environment/variables.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { call } from "../api.ts";

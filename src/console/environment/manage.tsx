@@ -2,7 +2,7 @@
 import Button from "@cloudscape-design/components/button";
 import ButtonDropdown from "@cloudscape-design/components/button-dropdown";
 import { lazy, Suspense, useState, type ReactNode } from "react";
-import { definitionName } from "../../contract/environment/definition.ts";
+import { definitionName } from "../../contract/environment-definition.ts";
 import { useCan } from "../ui/can.ts";
 import { folderOf } from "../ui/folders.ts";
 import { CreateApplication } from "./applications.tsx";

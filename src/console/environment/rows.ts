@@ -1,7 +1,7 @@
 // What each row and cell of the grid shows. A cell has only primitive fields, so that React can
 // skip those that have not changed.
 import { isSameContent } from "../../contract/environment/changes.ts";
-import { definedFolder } from "../../contract/environment/definition.ts";
+import { definedFolder } from "../../contract/environment-definition.ts";
 import { referencesIn } from "../../contract/environment/links.ts";
 import { looksLikeSetting } from "../../contract/obvious-settings.ts";
 import {
@@ -9,11 +9,11 @@ import {
   isClosed,
   isNamedByValue,
   isSetting,
-  markFor,
   type Content,
   type FolderSecret,
   type Variable,
 } from "../../contract/environment/variables.ts";
+import { markFor } from "../../contract/value-marks.ts";
 import type { Result } from "../../contract/environment/results.ts";
 import type { Proposal } from "../../generated/public-contract.ts";
 import { plural } from "../ui/time.tsx";

@@ -1,6 +1,6 @@
 // Which environments of an application are always columns, and which only when they are chosen.
 import { definitionsOf } from "../../contract/environment/defined.ts";
-import type { Definition } from "../../contract/environment/definition.ts";
+import type { Definition } from "../../contract/environment-definition.ts";
 import { isUsualEnvironment } from "../../contract/environment/stages.ts";
 import { reader } from "../ui/reader.ts";
 import { inOrder, insideOf, lastPart, maxColumns, type Inside } from "./inside.ts";

@@ -1,11 +1,8 @@
 // A checklist as a file for an auditor. Only what is accepted is no comment, so the console and
 // `--accept-file` can load the file again.
 import { decodeText, TextError } from "../../base/text.ts";
-import {
-  acceptanceLimits,
-  acceptanceLine,
-  parseAcceptances,
-} from "../../contract/incidents/acceptance-file.ts";
+import { acceptanceLimits } from "../../contract/limits.ts";
+import { acceptanceLine, parseAcceptances } from "../../contract/incidents/acceptance-file.ts";
 import { listOf, tallyOf, type Checklist } from "../../contract/incidents/checklist.ts";
 import type { Report } from "../../contract/incidents/inquiry.ts";
 import { notesOf } from "./report.tsx";

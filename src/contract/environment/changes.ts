@@ -5,7 +5,7 @@ import type { SecretChange } from "../../generated/public-contract.ts";
 import { folderOf, withAbsoluteReferences } from "../references.ts";
 import { autoMark, plainTag } from "../sensitive.ts";
 import { isSameValue, type Value } from "../undo/values.ts";
-import { definedFolder, type Definition } from "./definition.ts";
+import { definedFolder, type Definition } from "../environment-definition.ts";
 import { isGuardedInEnvironment, powerOf } from "./guarded-names.ts";
 import { brokenReferences, referencesIn, withVariablesLocated } from "./links.ts";
 import { looksLikeSetting, suggestsCredential } from "../obvious-settings.ts";
@@ -18,13 +18,13 @@ import {
   originOf,
   sourcesIn,
   variablesOf,
-  wrappedValue,
   type Content,
   type Folder,
   type FolderSecret,
   type Source,
   type Variable,
 } from "./variables.ts";
+import { wrappedValue } from "../value-marks.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 
 export type Protection = Pick<SecretChange, "kmsKeyId" | "tags" | "description">;

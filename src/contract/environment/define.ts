@@ -2,9 +2,14 @@
 import { batchLimits } from "../batch-limits.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 import { folderOf } from "../references.ts";
-import { labelsOf } from "../undo/values.ts";
+import { labelsOf } from "../version-labels.ts";
 import { foldersWith, unless, type Reader, type Subject, type Change } from "./defined.ts";
-import { definitionName, definitionTag, definitionText, type Definition } from "./definition.ts";
+import {
+  definitionName,
+  definitionTag,
+  definitionText,
+  type Definition,
+} from "../environment-definition.ts";
 import { hasVariables } from "./variables.ts";
 import { someOf } from "../../base/text.ts";
 

@@ -1,7 +1,7 @@
 // Reads the definitions of environments, through the command line's client or the console's.
 import type { OperationMethods } from "../../generated/public-contract.ts";
 import { pagesOf } from "../pages.ts";
-import type { Definition } from "./definition.ts";
+import type { Definition } from "../environment-definition.ts";
 import type { LoadedFolder } from "./load.ts";
 import type { Variable } from "./variables.ts";
 

@@ -14,7 +14,8 @@ import {
   type Reference,
   type Template,
 } from "../references.ts";
-import { wrappedValue, type Content, type FolderSecret, type Naming } from "./variables.ts";
+import { wrappedValue } from "../value-marks.ts";
+import type { Content, FolderSecret, Naming } from "./variables.ts";
 
 /** See docs/reference/limits.md. Both count every substitution, so they bound the work. */
 const limits = { references: 200_000, bytes: 16 * 1024 * 1024 };

@@ -10,11 +10,6 @@ export interface LoadedFolder extends Folder {
   readonly requestablePrefix?: string | undefined;
 }
 
-/** Whether this view of GetEnvironment counts as a read of the environment. */
-export function returnsValues(view = "values"): boolean {
-  return view === "values" || view === "sources";
-}
-
 /** The response of the view `secrets` or `sources`, as the planner and the evaluator take it. */
 export function foldersIn({ folders }: GetEnvironmentResponse): readonly LoadedFolder[] {
   return folders.map(({ prefix = "", isPartial = false, secrets, ...rest }) => ({

@@ -3,7 +3,7 @@
 // This is the check of 0.6.0, whose servers return no effect.
 import type { GetProposalResponse } from "../../generated/public-contract.ts";
 import { quotedCommand } from "../commands/remedy.ts";
-import { definitionName, parseDefinition, type Definition } from "./definition.ts";
+import { definitionName, parseDefinition, type Definition } from "../environment-definition.ts";
 import { foldersIn } from "./load.ts";
 import { hasVariables, isNamedByValue, variablesOf } from "./variables.ts";
 import { pagesOf } from "../pages.ts";

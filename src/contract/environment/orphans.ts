@@ -1,6 +1,6 @@
 // How the command line and the console describe the orphans of an environment.
 import type { AdoptedChange, OrphanEntry } from "../../generated/public-contract.ts";
-import { definitionName } from "./definition.ts";
+import { definitionName } from "../environment-definition.ts";
 
 export interface OrphanGroup {
   readonly prefix: string;

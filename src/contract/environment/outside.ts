@@ -1,6 +1,6 @@
 // References to secrets outside an environment. A mistyped one would stop `run` for everyone.
 import type { Plan, Step } from "./changes.ts";
-import { definitionName, definitionText } from "./definition.ts";
+import { definitionName, definitionText } from "../environment-definition.ts";
 import { referencesIn } from "./links.ts";
 import type { LoadedFolder } from "./load.ts";
 import type { Content } from "./variables.ts";

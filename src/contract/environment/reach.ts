@@ -1,5 +1,5 @@
 // The rule for the environments that a change reaches: those that have, include or use the secret.
-import type { Definition } from "./definition.ts";
+import type { Definition } from "../environment-definition.ts";
 
 /**
  * `dependentsOf` returns the environments that include or use one of the sources. The result also

@@ -2,8 +2,9 @@
 // console.
 import { jsonFields, repeatedKeys } from "../../base/json-object.ts";
 import type { ReviewedChange } from "../../generated/public-contract.ts";
-import { definitionName } from "./definition.ts";
-import { markFor, sourcesIn, type Content } from "./variables.ts";
+import { definitionName } from "../environment-definition.ts";
+import { markFor } from "../value-marks.ts";
+import { sourcesIn, type Content } from "./variables.ts";
 
 export interface ReviewedRow {
   /** The variable. For a secret that is shown whole, its name inside the folder. */

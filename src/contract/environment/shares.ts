@@ -5,7 +5,7 @@ import { commandLine } from "../commands/remedy.ts";
 import { pagesOf } from "../pages.ts";
 import { folderOfReaders, sharedFolderOf, shareHolder } from "../../base/share-holders.ts";
 import { definitionsOf, foldersWith, unless, type Change, type Reader } from "./defined.ts";
-import type { Definition } from "./definition.ts";
+import type { Definition } from "../environment-definition.ts";
 
 type Client = Reader &
   Pick<OperationMethods, "changeSecrets" | "deleteGrant" | "listGrants" | "putGrant">;

@@ -20,3 +20,8 @@ export function isDevelopment(name: string): boolean {
 export function isUsualEnvironment(name: string): boolean {
   return stageOf(name) !== 1;
 }
+
+/** The `offline` of an application's environment of this name, when it is set up. */
+export function defaultOffline(name: string): string | undefined {
+  return isDevelopment(name) ? "7d" : undefined;
+}

@@ -4,9 +4,9 @@ import type { EnvironmentSecretDetails, SecretListEntry } from "../../generated/
 import { folderOf, withAbsoluteReferences } from "../references.ts";
 import { autoMark, markIn, sensitivityOf } from "../sensitive.ts";
 import { isLeased } from "../skip-leased.ts";
-import { labelsOf } from "../undo/values.ts";
-import type { Definition } from "./definition.ts";
-import { looksLikeSetting } from "../obvious-settings.ts";
+import { labelsOf } from "../version-labels.ts";
+import type { Definition } from "../environment-definition.ts";
+import { markFor, wrappedValue } from "../value-marks.ts";
 
 /** Text, unless it is not UTF-8. */
 export type Content = string | Uint8Array;
@@ -166,23 +166,9 @@ function hasCapital(word: string): boolean {
   return /[A-Z]/.test(word);
 }
 
-/** The value in an object whose only key is the last part of the secret's name. */
-export function wrappedValue(secretName: string, text: string): string | undefined {
-  const fields = jsonFields(text);
-  const json = fields?.size === 1 ? fields.get(secretName.replace(/^.*\//, "")) : undefined;
-  return json === undefined ? undefined : plainValue(json);
-}
-
 /** As `shop/dev/db#password`. */
 export function originOf({ secret, key }: Source): string {
   return key === undefined ? secret.name : `${secret.name}#${key}`;
-}
-
-/** The mark as it applies to one stored value of the secret. */
-export function markFor({ name, mark, value }: FolderSecret): string | undefined {
-  if (mark !== autoMark || typeof value !== "string") return mark;
-  const isObvious = looksLikeSetting(name.replace(/^.*\//, ""), wrappedValue(name, value) ?? value);
-  return isObvious ? "true" : mark;
 }
 
 /** Until it is read, a value with the automatic mark is taken for one. */

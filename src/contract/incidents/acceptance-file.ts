@@ -1,12 +1,6 @@
 // A file of acceptances has one word on each line, and `#` begins a comment.
 import { TextError } from "../../base/text.ts";
-
-/** Listed in docs/reference/limits.md. */
-export const acceptanceLimits = {
-  lines: 10_000,
-  lineLength: 1_500,
-  bytes: 16 * 1024 * 1024,
-} as const;
+import { acceptanceLimits } from "../limits.ts";
 
 /** Percent-encodes what would end the word, and a first character that would begin a formula. */
 export function acceptanceLine(name: string, versionId?: string): string {

@@ -1,20 +1,8 @@
 // The period in which the audit records that an inquiry has read are complete.
-import type { MissingRecords, SummarizeAuditResponse } from "../../generated/public-contract.ts";
+import type { SummarizeAuditResponse } from "../../generated/public-contract.ts";
 import type { Acceptance } from "./acceptance.ts";
-import type { ArchivedLog } from "./activity.ts";
-import { quotedCommand } from "../commands/remedy.ts";
-
-type Gap = Required<Omit<MissingRecords, "last">> & Pick<MissingRecords, "last">;
-
-const causes: Readonly<Record<string, string>> = {
-  retention: "has deleted its audit records",
-  restore: "was restored, and lacks its former nodes' audit records",
-  rebuilt: "was rebuilt, and lacks its former nodes' audit records",
-  unlinked: "is no longer linked, which leaves out its audit records at least",
-  gone: "was removed or replaced, and the region lacks its audit records",
-  unfinished: "ended without a clean stop, and any copy may lack its last audit records",
-  damage: `lacks some audit records (see ${quotedCommand("audit verify")})`,
-};
+import type { ArchivedLog } from "../audit-activity.ts";
+import { describeGap, type Gap } from "../audit-gaps.ts";
 
 /** What is left to do once an archive has been read. */
 const remedies: Readonly<Record<string, string>> = {
@@ -24,11 +12,6 @@ const remedies: Readonly<Record<string, string>> = {
 
 export function isoTime(ms: number): string {
   return new Date(ms).toISOString();
-}
-
-export function describeGap({ region, nodeId, reason, untilDate }: Gap): string {
-  const subject = nodeId === "" ? region : `Node ${nodeId} of ${region}`;
-  return `${subject} ${causes[reason] ?? "lacks audit records"} up to ${isoTime(untilDate)}`;
 }
 
 export class Coverage {

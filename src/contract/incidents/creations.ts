@@ -1,6 +1,6 @@
 // What a leaver created, from the audit log, as far as it still exists.
 import type { LeftRotation } from "../../generated/public-contract.ts";
-import { proposalSightings, valueReads, valueWrites } from "./activity.ts";
+import { proposalSightings, valueReads, valueWrites } from "../audit-activity.ts";
 import { codeOf, type Inquiry, type RegionActivity, type Row } from "./inquiry.ts";
 import { commandLine } from "../commands/remedy.ts";
 

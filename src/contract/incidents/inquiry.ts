@@ -10,7 +10,7 @@ import {
   type Activity,
   type ArchivedLog,
   type ArchiveQuery,
-} from "./activity.ts";
+} from "../audit-activity.ts";
 import type { Acceptance } from "./acceptance.ts";
 import { Coverage } from "./coverage.ts";
 import { pagesOf } from "../pages.ts";

@@ -3,7 +3,7 @@
 import type { ComparedVersion, ValuePart, SecretCopy } from "../../generated/public-contract.ts";
 import { pagesOf } from "../pages.ts";
 import { type Acceptance, copySearch } from "./acceptance.ts";
-import { exposedStates, proposalSightings, valueReads, valueWrites } from "./activity.ts";
+import { exposedStates, proposalSightings, valueReads, valueWrites } from "../audit-activity.ts";
 import { someOf } from "./credentials.ts";
 import { batchesOf, type Inquiry, type RegionActivity } from "./inquiry.ts";
 

@@ -1,5 +1,5 @@
 // Turns what a leaver has seen, as the regions judge it, into the items of a checklist.
-import { exposedStates } from "./activity.ts";
+import { exposedStates } from "../audit-activity.ts";
 import { isoTime } from "./coverage.ts";
 import type { Sighting, KnownValues, Compared, Exposure } from "./known-values.ts";
 import type { VersionEvidence, AuditRecord } from "../../generated/public-contract.ts";

@@ -2,7 +2,7 @@
 // have every value that they saw.
 import { leftOutNote } from "../sensitive.ts";
 import { Acceptance, acceptedPerCall } from "./acceptance.ts";
-import { exposedStates } from "./activity.ts";
+import { exposedStates } from "../audit-activity.ts";
 import type { Inquiry, RegionActivity, Report, Row } from "./inquiry.ts";
 import { isoTime } from "./coverage.ts";
 import { byCredential, placesIn, someOf, type Credential } from "./credentials.ts";

@@ -3,7 +3,7 @@
 // and the tool need not know the command syntax.
 import type { AuditFilter } from "../audit-search.ts";
 import type { HostAndBasePort } from "./launch-order.ts";
-import type { ArchiveQuery } from "../incidents/activity.ts";
+import type { ArchiveQuery } from "../audit-activity.ts";
 
 export type OfflineOrder =
   | FetchCredentialsOrder

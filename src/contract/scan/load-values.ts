@@ -1,6 +1,6 @@
 // Reads the values for a scan with the caller's permissions, and records what it could not read.
 import type { OperationMethods } from "../../generated/public-contract.ts";
-import { markFor } from "../environment/variables.ts";
+import { markFor } from "../value-marks.ts";
 import { markIn, sensitivityOf } from "../sensitive.ts";
 import { describeIfAllowed, isLeased, leasedReason } from "../skip-leased.ts";
 import {

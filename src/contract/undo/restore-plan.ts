@@ -7,7 +7,8 @@ import type {
 } from "../../generated/public-contract.ts";
 import { isLeased, leasedReason } from "../skip-leased.ts";
 import { EarlierValues } from "./earlier-values.ts";
-import { isSameValue, labelsOf, type History, type UndoSource } from "./values.ts";
+import { isSameValue, type History, type UndoSource } from "./values.ts";
+import { labelsOf } from "../version-labels.ts";
 import { quotedCommand } from "../commands/remedy.ts";
 
 type Change = NonNullable<ChangeSecretsRequest["changes"]>[number];

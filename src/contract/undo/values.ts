@@ -15,15 +15,6 @@ export interface UndoSource {
   readonly problem: (error: unknown) => string;
 }
 
-/** The version of each label. */
-export function labelsOf(
-  stages: Readonly<Record<string, readonly string[]>> = {},
-): ReadonlyMap<string, string> {
-  return new Map(
-    Object.entries(stages).flatMap(([id, labels]) => labels.map((label) => [label, id])),
-  );
-}
-
 export function isSameValue(one: Value, other: Value): boolean {
   const [ours, theirs] = [one.secretBinary, other.secretBinary];
   return (

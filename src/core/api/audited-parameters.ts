@@ -5,7 +5,7 @@ import type { AuditFields } from "../audit/audit-event.ts";
 import { beginningOf, wellFormed } from "../../base/bytes.ts";
 import { operations, type PublicOperationName } from "../../contract/operations.ts";
 import { withoutTokens } from "../../contract/token-text.ts";
-import { acceptanceLimits } from "../../contract/incidents/acceptance-file.ts";
+import { acceptanceLimits } from "../../contract/limits.ts";
 
 /** An oversized request is rejected but still recorded, truncated to these limits. */
 const textBytes = 2_048;

@@ -5,13 +5,13 @@ import {
   valueReads,
   valueWrites,
   type Activity,
-} from "../../contract/incidents/activity.ts";
-import { returnsValues } from "../../contract/environment/load.ts";
+} from "../../contract/audit-activity.ts";
+import { returnsValues } from "../../contract/operations.ts";
 import { folderOf } from "../../contract/references.ts";
 import type { AuditEvent, UserIdentity } from "./audit-event.ts";
 import { expandRecord } from "./source-records.ts";
 import { SupersededRecords } from "./superseded-records.ts";
-import { lastingOperations } from "../../contract/incidents/lasting-operations.ts";
+import { lastingOperations } from "../../contract/lasting-operations.ts";
 
 export interface ActivityFilter {
   readonly view: "reads" | "exposure" | "calls";

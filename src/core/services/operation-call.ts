@@ -1,5 +1,5 @@
 // The context that a handler receives, and the steps that handlers share.
-import { concernsDefinition } from "../../contract/environment/definition.ts";
+import { concernsDefinition } from "../../contract/environment-definition.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import type { OperationName, RequestOf, ResponseOf } from "../../contract/operations.ts";
 import type { Keyring } from "../crypto/keyring.ts";

@@ -5,7 +5,7 @@ import {
   definedFolder,
   featureOf,
   type Definition,
-} from "../../contract/environment/definition.ts";
+} from "../../contract/environment-definition.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
 import { applyStep } from "../../core/machine/change-secrets.ts";

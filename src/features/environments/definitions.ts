@@ -5,7 +5,7 @@ import {
   definitionName,
   parseDefinition,
   type Definition,
-} from "../../contract/environment/definition.ts";
+} from "../../contract/environment-definition.ts";
 import { contentOf } from "../../contract/environment/evaluator.ts";
 import type { Content } from "../../contract/environment/variables.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";

@@ -1,7 +1,7 @@
 // The effect of a batch on each environment that it reaches. Apart from a break, it depends only on
 // values that the caller may read.
 import { unmintedArn } from "../../base/arn.ts";
-import { definitionName } from "../../contract/environment/definition.ts";
+import { definitionName } from "../../contract/environment-definition.ts";
 import type { Effect, EffectOptions, PlannedSecret } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { isProblem, newProblems } from "./check-batch.ts";

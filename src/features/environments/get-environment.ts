@@ -1,11 +1,10 @@
 // GetEnvironment: an environment's variables, or the secrets from which a client derives them.
 import { epochMs } from "../../base/ids.ts";
 import { overrideSources } from "../../contract/environment/binding.ts";
-import { returnsValues } from "../../contract/environment/load.ts";
+import { returnsValues, type RequestOf, type ResponseOf } from "../../contract/operations.ts";
 import { isNamedByValue, originOf, type Variable } from "../../contract/environment/variables.ts";
 import { encodeResponse } from "../../contract/codec.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
-import type { RequestOf, ResponseOf } from "../../contract/operations.ts";
 import { mayRefer, ResolveError } from "../../contract/references.ts";
 import { expiryTag, markIn } from "../../contract/sensitive.ts";
 import { supports } from "../../core/machine/feature-level.ts";

@@ -1,6 +1,6 @@
 // An environment is served whole or not at all, so a reader who lacks one newly needed secret loses
 // all of it.
-import { definitionName } from "../../contract/environment/definition.ts";
+import { definitionName } from "../../contract/environment-definition.ts";
 import { sharedFolderOf } from "../../base/share-holders.ts";
 import { compileGrant } from "../../core/access/grant-policy.ts";
 import { contains, sourcePrefix } from "../../core/access/grant-scope.ts";

@@ -1,6 +1,6 @@
 // What a read of an environment needs, whichever principal makes it. The server inspects the values
 // to follow their references. No value leaves, so no read is recorded.
-import { definitionName } from "../../contract/environment/definition.ts";
+import { definitionName } from "../../contract/environment-definition.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
 import { sharedFolderOf } from "../../base/share-holders.ts";

@@ -14,7 +14,7 @@ import { SourceCache, Sources } from "./sources.ts";
 import { reachedFolders } from "../../contract/environment/reach.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
-import { definitionName } from "../../contract/environment/definition.ts";
+import { definitionName } from "../../contract/environment-definition.ts";
 
 export class State {
   readonly call: OperationCall;

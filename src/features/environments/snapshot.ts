@@ -1,7 +1,7 @@
 // The records of an environment's secrets, all from one state of the store. Listing is
 // asynchronous, so the records are captured afterwards in one turn of the event loop, and the
 // listing is repeated if it has missed a secret.
-import { definitionName, type Definition } from "../../contract/environment/definition.ts";
+import { definitionName, type Definition } from "../../contract/environment-definition.ts";
 import { maxSecretsInFolder } from "../../contract/environment/variables.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";

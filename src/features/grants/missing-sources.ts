@@ -1,7 +1,7 @@
 // The sources that a grant's holder still needs in order to read the environments in its folder.
 import { unmintedArn } from "../../base/arn.ts";
 import { epochMs } from "../../base/ids.ts";
-import { definitionName } from "../../contract/environment/definition.ts";
+import { definitionName } from "../../contract/environment-definition.ts";
 import { folderOf } from "../../contract/references.ts";
 import { sharedFolderOf } from "../../base/share-holders.ts";
 import { rankOf, type GrantTerms } from "../../core/access/grant-policy.ts";

@@ -1,6 +1,6 @@
 // The ways in which a principal can make one call: as itself, or through a chain of roles.
 import { recordIdOf, type Principal } from "../../core/access/principal.ts";
-import { definitionName } from "../../contract/environment/definition.ts";
+import { definitionName } from "../../contract/environment-definition.ts";
 import type { CallName } from "../../contract/operations.ts";
 import type { PrincipalRecord } from "../../generated/record-types.ts";
 import { maxChainLength } from "../../core/services/access/manage-sessions.ts";

@@ -2,7 +2,7 @@
 // in any other. The first returns keyed digests of what was seen, and the second looks for them.
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { referencesIn } from "../../contract/environment/links.ts";
-import type { VersionState } from "../../contract/incidents/activity.ts";
+import type { VersionState } from "../../contract/audit-activity.ts";
 import { parseLeaseVersion } from "../../contract/leases.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { absoluteId, folderOf } from "../../contract/references.ts";

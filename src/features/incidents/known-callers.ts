@@ -1,5 +1,5 @@
 // The principals and people that a plan checks for a lock-out: those whom `who-can` could name.
-import { definitionName } from "../../contract/environment/definition.ts";
+import { definitionName } from "../../contract/environment-definition.ts";
 import { allOf } from "../../core/services/all-records.ts";
 import { entityId } from "../../core/services/entity-names.ts";
 import type { CallersAround } from "../../core/services/extensions.ts";

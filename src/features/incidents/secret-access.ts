@@ -1,7 +1,7 @@
 // ListSecretAccess: tries the call as every kind of caller that the region can authenticate.
 import { levelFor, rankOf } from "../../core/access/grant-policy.ts";
 import { includesSecret, prefixText, secretPrefix } from "../../core/access/grant-scope.ts";
-import { definitionName } from "../../contract/environment/definition.ts";
+import { definitionName } from "../../contract/environment-definition.ts";
 import { operations, type RequestOf } from "../../contract/operations.ts";
 import type { GrantHolder, PrincipalRecord } from "../../generated/record-types.ts";
 import { keyIdOf } from "../../core/secrets/data-keys.ts";

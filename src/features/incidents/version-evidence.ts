@@ -5,7 +5,7 @@ import { type SecretRecord, currentLabel } from "../../core/secrets/secret.ts";
 import { referencesIn } from "../../contract/environment/links.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { plainTag, autoMark, markIn } from "../../contract/sensitive.ts";
-import { concernsDefinition, isMarkedAsDefinition } from "../../contract/environment/definition.ts";
+import { concernsDefinition, isMarkedAsDefinition } from "../../contract/environment-definition.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { historyOf } from "../../core/machine/history-records.ts";

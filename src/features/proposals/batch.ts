@@ -5,7 +5,7 @@ import {
   concernsDefinition,
   definitionName,
   definitionTag,
-} from "../../contract/environment/definition.ts";
+} from "../../contract/environment-definition.ts";
 import { aboutSecret, refuse, RefusedError } from "../../contract/errors/errors.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { folderOf } from "../../contract/references.ts";

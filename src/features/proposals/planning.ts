@@ -2,7 +2,7 @@
 import { assert } from "../../base/assert.ts";
 import { contentOf } from "../../contract/environment/evaluator.ts";
 import { sourcesIn, type Source } from "../../contract/environment/variables.ts";
-import { concernsDefinition } from "../../contract/environment/definition.ts";
+import { concernsDefinition } from "../../contract/environment-definition.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { policyAction } from "../../contract/operations.ts";
 import type { AttachedPolicy } from "../../core/access/decide.ts";

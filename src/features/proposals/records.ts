@@ -12,7 +12,7 @@ import type {
 } from "../../generated/record-types.ts";
 import { cancellationOf } from "./cancellation.ts";
 import { proposalTables } from "./tables.ts";
-import { definitionName } from "../../contract/environment/definition.ts";
+import { definitionName } from "../../contract/environment-definition.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import { historyOf } from "../../core/machine/history-records.ts";
 

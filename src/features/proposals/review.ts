@@ -4,11 +4,12 @@ import {
   concernsDefinition,
   definitionText,
   parseDefinition,
-} from "../../contract/environment/definition.ts";
+} from "../../contract/environment-definition.ts";
 import { contentOf } from "../../contract/environment/evaluator.ts";
 import { isReservedInProject, powerOf } from "../../contract/environment/guarded-names.ts";
 import { referencesIn } from "../../contract/environment/links.ts";
-import { isNamedByValue, markFor } from "../../contract/environment/variables.ts";
+import { isNamedByValue } from "../../contract/environment/variables.ts";
+import { markFor } from "../../contract/value-marks.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { ResponseOf, RequestOf } from "../../contract/operations.ts";
 import { markIn, plainTag, autoMark } from "../../contract/sensitive.ts";

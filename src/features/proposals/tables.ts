@@ -1,5 +1,5 @@
 // The tables of proposals.
-import { concernsDefinition } from "../../contract/environment/definition.ts";
+import { concernsDefinition } from "../../contract/environment-definition.ts";
 import { recordTable } from "../../core/storage/codecs/record-table.ts";
 
 export const proposalTables = {

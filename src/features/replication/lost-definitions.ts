@@ -1,6 +1,6 @@
 // The definitions that this region created, and that no other region had when it was replaced. The
 // active region does not know their environments, so this region helps it to keep them whole.
-import { definedFolder } from "../../contract/environment/definition.ts";
+import { definedFolder } from "../../contract/environment-definition.ts";
 import { reachedFolders } from "../../contract/environment/reach.ts";
 import { folderOf } from "../../contract/references.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";

@@ -4,7 +4,7 @@ import { historyOf } from "../../core/machine/history-records.ts";
 import { currentLabel, type SecretRecord, previousLabel } from "../../core/secrets/secret.ts";
 import { plainTag } from "../../contract/sensitive.ts";
 import { type DocumentMark, homeRegionOf, isSameHomeEpoch } from "../../core/secrets/placement.ts";
-import { definitionTag } from "../../contract/environment/definition.ts";
+import { definitionTag } from "../../contract/environment-definition.ts";
 import { isExempt } from "./orphans.ts";
 import { tagsOf } from "./undone-settings.ts";
 import { isByNode, type HistoryEntry, labelsBefore } from "../../core/secrets/history-entry.ts";

@@ -1,7 +1,7 @@
 // What the rotation of a credential would leave behind: its copies in the secret's folder and, for
 // a database's login, in the whole region. If users alternate, a fixed user name is one too.
 import { jsonFields, plainValue } from "../../base/json-object.ts";
-import { parseDefinition, type Definition } from "../../contract/environment/definition.ts";
+import { parseDefinition, type Definition } from "../../contract/environment-definition.ts";
 import { engineAt } from "../../contract/environment/engines.ts";
 import { connectionIn } from "../../contract/login-grammar.ts";
 import { canonicalHost } from "../../contract/logins/account.ts";

@@ -3,7 +3,7 @@ import { ActivityCounter, type ActivityFilter } from "../../core/audit/activity.
 import { firstLink, recordLines } from "../../core/audit/chain.ts";
 import { showProgress } from "../../base/progress.ts";
 import { printValue } from "../../base/terminal.ts";
-import { maxActivities, type ArchivedLog } from "../../contract/incidents/activity.ts";
+import { maxActivities, type ArchivedLog } from "../../contract/audit-activity.ts";
 import type { SummarizeArchiveOrder } from "../../contract/local/offline-order.ts";
 import { findTrailsAndArchives, type FoundTrail } from "./audit-tools.ts";
 import { OfflineRefusal } from "./report.ts";

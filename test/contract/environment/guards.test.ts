@@ -4,7 +4,7 @@ import { describe, it } from "mocha";
 import { changesFor, type Wanted } from "../../../src/contract/environment/changes.ts";
 import { planDeletion } from "../../../src/contract/environment/define.ts";
 import { emptyDefinition, type Subject } from "../../../src/contract/environment/defined.ts";
-import { parseDefinition } from "../../../src/contract/environment/definition.ts";
+import { parseDefinition } from "../../../src/contract/environment-definition.ts";
 import { evaluate, Evaluator } from "../../../src/contract/environment/evaluator.ts";
 import type { LoadedFolder } from "../../../src/contract/environment/load.ts";
 import { lockedOutBy } from "../../../src/contract/environment/locked-out.ts";

@@ -10,7 +10,7 @@ import {
   type ScannedTrail,
 } from "../../../src/core/audit/scan-trail.ts";
 import { trailFileName } from "../../../src/core/audit/trail-files.ts";
-import type { ArchivedLog } from "../../../src/contract/incidents/activity.ts";
+import type { ArchivedLog } from "../../../src/contract/audit-activity.ts";
 import { searchAudit } from "../../../src/node/offline/audit-tools.ts";
 import { temporaryFolder } from "../../support/temporary-folder.ts";
 

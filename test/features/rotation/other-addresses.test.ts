@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { beforeEach, describe, it } from "mocha";
-import { definitionTag } from "../../../src/contract/environment/definition.ts";
+import { definitionTag } from "../../../src/contract/environment-definition.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { followUpProblems } from "../../../src/core/health/follow-up-check.ts";
 import { postgres } from "../../../src/features/rotation/engines/postgres.ts";

@@ -1,7 +1,7 @@
 // The copies of a credential that CheckRotation finds. No case reaches a database.
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { definitionTag } from "../../../src/contract/environment/definition.ts";
+import { definitionTag } from "../../../src/contract/environment-definition.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { callerOf, serviceNode, token } from "../../core/services/service-node.ts";
 

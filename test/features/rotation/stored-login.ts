@@ -1,5 +1,5 @@
 // A database login and the secrets around it, in a node in memory. No database is contacted.
-import { definitionTag } from "../../../src/contract/environment/definition.ts";
+import { definitionTag } from "../../../src/contract/environment-definition.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { addUser } from "../../core/services/access/known-user.ts";
 import { serviceNode, token, type ServiceNode } from "../../core/services/service-node.ts";

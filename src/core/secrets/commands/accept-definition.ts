@@ -1,6 +1,6 @@
 // Marks a secret's current version as the definition of an environment. Only a leader that has
 // checked that version proposes this, so a value that became current in any other way defines none.
-import { definitionTag } from "../../../contract/environment/definition.ts";
+import { definitionTag } from "../../../contract/environment-definition.ts";
 import { accept, refuse, type Outcome } from "../../../contract/errors/errors.ts";
 import { changeTo, identityOf, isTarget } from "../change.ts";
 import {

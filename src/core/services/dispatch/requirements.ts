@@ -1,7 +1,6 @@
 // The requirement function of each operation of the core.
-import { returnsValues } from "../../../contract/environment/load.ts";
+import { returnsValues, type CallName } from "../../../contract/operations.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
-import type { CallName } from "../../../contract/operations.ts";
 import { accessRequirements } from "../access/requirements.ts";
 import { clusterRequirements } from "../cluster/requirements.ts";
 import { keyRequirements } from "../keys/requirements.ts";

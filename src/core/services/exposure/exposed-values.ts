@@ -15,7 +15,7 @@ import { readRecord } from "../../storage/codecs/record-table.ts";
 import { keyReplacement, revealedUntil } from "./key-replacement.ts";
 import { partsIn, type StoredPart } from "./stored-parts.ts";
 import { recordTables } from "../../storage/codecs/record-tables.ts";
-import { isMarkedAsDefinition } from "../../../contract/environment/definition.ts";
+import { isMarkedAsDefinition } from "../../../contract/environment-definition.ts";
 import { hasStoredValue } from "../../secrets/owning-service.ts";
 
 const { exposedValue: table } = recordTables;

@@ -1,7 +1,7 @@
 // The parts of stored values (contract/value-parts.ts), as the comparisons of exposure need them.
 import { textOf, utf8 } from "../../../base/bytes.ts";
 import type { Plaintext } from "../../../base/plaintext.ts";
-import { markFor } from "../../../contract/environment/variables.ts";
+import { markFor } from "../../../contract/value-marks.ts";
 import { RefusedError } from "../../../contract/errors/errors.ts";
 import { isDescription } from "../../../contract/obvious-settings.ts";
 import { markIn, sensitivityOf } from "../../../contract/sensitive.ts";
@@ -13,7 +13,7 @@ import { decryptingMaterial } from "../keys/key-material-of.ts";
 import type { OperationCall } from "../operation-call.ts";
 import { isMet, required } from "../requirements.ts";
 import { secretRequirements } from "../secrets/requirements.ts";
-import { isMarkedAsDefinition, sourcesIn } from "../../../contract/environment/definition.ts";
+import { isMarkedAsDefinition, sourcesIn } from "../../../contract/environment-definition.ts";
 
 export interface StoredPart extends Part {
   readonly bytes: Uint8Array;

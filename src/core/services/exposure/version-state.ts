@@ -1,6 +1,6 @@
 // Whether a secret still has what was in one of its versions. A new version does not prove a new
 // credential: an undo writes the old value again, and an edit changes one part of it.
-import type { VersionState } from "../../../contract/incidents/activity.ts";
+import type { VersionState } from "../../../contract/audit-activity.ts";
 import { isPlainWords } from "../../../contract/obvious-settings.ts";
 import { doubtfulWords, minSharedBytes } from "../../../contract/value-parts.ts";
 import { hasStoredValue } from "../../secrets/owning-service.ts";

@@ -9,7 +9,7 @@ import {
 } from "../../audit/scan-trail.ts";
 import { epochMs, type NodeId } from "../../../base/ids.ts";
 import { summarizeEvent, type AuditFilter } from "../../../contract/audit-search.ts";
-import { describeGap } from "../../../contract/incidents/coverage.ts";
+import { describeGap } from "../../../contract/audit-gaps.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { tokenIdOr } from "../../../contract/token-text.ts";
 import type { Handler } from "../operation-call.ts";

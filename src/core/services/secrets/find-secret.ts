@@ -11,7 +11,7 @@ import {
 } from "../../../base/arn.ts";
 import { refuseCall } from "../../../contract/errors/errors.ts";
 import { isReplica } from "../../secrets/placement.ts";
-import { definitionName } from "../../../contract/environment/definition.ts";
+import { definitionName } from "../../../contract/environment-definition.ts";
 import { folderOf } from "../../../contract/references.ts";
 import { definesEnvironment } from "../../secrets/commands/accept-definition.ts";
 import type { SecretRecord, SecretTarget } from "../../secrets/secret.ts";

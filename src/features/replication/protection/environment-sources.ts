@@ -1,6 +1,6 @@
 // Finds the secrets that a replicated environment would lack in another region. It would fail
 // there, or silently have fewer variables or an inherited value in place of its own.
-import { definitionName } from "../../../contract/environment/definition.ts";
+import { definitionName } from "../../../contract/environment-definition.ts";
 import { folderOf } from "../../../contract/references.ts";
 import { definesEnvironment } from "../../../core/secrets/commands/accept-definition.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";

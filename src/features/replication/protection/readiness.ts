@@ -44,7 +44,7 @@ import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { replicationTables } from "../tables.ts";
 import type { ProducedKind } from "../../../contract/secret-kinds.ts";
 import { producedKindOf } from "../../../core/secrets/owning-service.ts";
-import { featureOf } from "../../../contract/environment/definition.ts";
+import { featureOf } from "../../../contract/environment-definition.ts";
 import { since } from "../../../contract/feature-levels.ts";
 import { EnvironmentSources } from "./environment-sources.ts";
 

@@ -9,7 +9,7 @@ import { type RegionWire, reached } from "../region-wire.ts";
 import type { ResponseOf } from "../../../contract/operations.ts";
 import type { RegionCopy } from "../../../core/secrets/placement.ts";
 import { failedReplicas, maxNamedFailures } from "./failed-replicas.ts";
-import { definedFolder } from "../../../contract/environment/definition.ts";
+import { definedFolder } from "../../../contract/environment-definition.ts";
 import { definitionsReached } from "../../environments/planned-batch.ts";
 
 /** The most pending secrets that `backlogFor` returns. */

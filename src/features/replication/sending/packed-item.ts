@@ -32,7 +32,7 @@ import { markTo } from "../../../core/storage/codecs/placement-row.ts";
 import { encodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isFromBackup, touchedAt } from "../deleted-secrets.ts";
 import { without } from "../../../base/objects.ts";
-import { featureOf } from "../../../contract/environment/definition.ts";
+import { featureOf } from "../../../contract/environment-definition.ts";
 import { folderOf } from "../../../contract/references.ts";
 import { since } from "../../../contract/feature-levels.ts";
 import { isDefinition } from "../../../core/secrets/commands/accept-definition.ts";

@@ -9,7 +9,7 @@ import { pageAfter, Sender } from "../../../../src/features/webhooks/sender.ts";
 import type { WebhookReceiver } from "../../../support/webhook-receiver.ts";
 import { clientOf } from "./clients.ts";
 import type { Facts } from "./observe.ts";
-import { labelsOf } from "../../../../src/contract/undo/values.ts";
+import { labelsOf } from "../../../../src/contract/version-labels.ts";
 import { rotatedName } from "./rotation-steps.ts";
 import { leasedName } from "./lease-steps.ts";
 import { webhookTables } from "../../../../src/features/webhooks/tables.ts";

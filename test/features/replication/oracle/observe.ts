@@ -7,7 +7,7 @@ import { to } from "../protected-fleet.ts";
 import { authenticate, clientOf, orCode, type Credential } from "./clients.ts";
 import { planUndo } from "./undo-plans.ts";
 import { secretNames } from "./workload.ts";
-import { labelsOf } from "../../../../src/contract/undo/values.ts";
+import { labelsOf } from "../../../../src/contract/version-labels.ts";
 import { rotatedName } from "./rotation-steps.ts";
 import { leasedName } from "./lease-steps.ts";
 import { RegionInProcess } from "../region-in-process.ts";

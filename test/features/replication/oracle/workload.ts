@@ -1,7 +1,7 @@
 // What clients do in a run. A step is drawn without looking at any region, so that both runs get
 // the same one, and it finds whatever the regions generated (IDs, versions) through the API.
 import assert from "node:assert/strict";
-import { labelsOf } from "../../../../src/contract/undo/values.ts";
+import { labelsOf } from "../../../../src/contract/version-labels.ts";
 import type { HoldfastClient, RequestTo } from "../../../../src/client/client.ts";
 import type { PublicOperationName } from "../../../../src/contract/operations.ts";
 import type { StateKind } from "../../../../src/contract/stored-state.ts";

@@ -1,8 +1,7 @@
 // The definition of an environment, as the value of its secret. docs/reference/formats.md has it.
-import { isObject, jsonIfAny, repeatedKeys } from "../../base/json-object.ts";
-import { durationMs } from "../../base/time-text.ts";
-import type { EnvironmentDefinition } from "../../generated/public-contract.ts";
-import { isDevelopment } from "./stages.ts";
+import { isObject, jsonIfAny, repeatedKeys } from "../base/json-object.ts";
+import { durationMs } from "../base/time-text.ts";
+import type { EnvironmentDefinition } from "../generated/public-contract.ts";
 
 export interface Definition extends Omit<EnvironmentDefinition, "offline"> {
   readonly offline?: string | undefined;
@@ -64,11 +63,6 @@ const lists = {
 
 const maxOffline = "30d";
 const keys = [...Object.keys(lists), "offline"];
-
-/** The `offline` of an application's environment of this name, when it is set up. */
-export function defaultOffline(name: string): string | undefined {
-  return isDevelopment(name) ? "7d" : undefined;
-}
 
 function isOfflinePeriod(value: unknown): boolean {
   const ms = typeof value === "string" ? durationMs(value) : NaN;

@@ -1,6 +1,6 @@
 // What the nodes and their clients agree on about summarized audit records.
-import type * as messages from "../../generated/public-contract.ts";
-import { callNames, operations } from "../operations.ts";
+import type * as messages from "../generated/public-contract.ts";
+import { callNames, operations } from "./operations.ts";
 
 export type Activity = {
   readonly [Field in keyof messages.Activity]?: messages.Activity[Field] | undefined;
