@@ -112,7 +112,7 @@ function eagerChunks(chunks) {
   const isRare = (/** @type {string} */ id) =>
     /node_modules.(@aws-sdk|@smithy|bowser|pino|smol-toml|zod)\b/.test(id) ||
     /cli.commands.(access|audit|backup|cluster|doctor|key|region|server|webhook)/.test(id) ||
-    /contract.(logins|incidents).|cli.transfer./.test(id);
+    /features.(rotation|incidents).|shared.(login-|what-if)|cli.transfer./.test(id);
   return chunks.filter(({ moduleIds }) => !moduleIds.some(isRare)).map(({ fileName }) => fileName);
 }
 

@@ -26,12 +26,17 @@ const layers = [
   ["server"],
 ];
 
+/** The `shared` folders of all features are one layer, which both the server and its clients use. */
+const shared = "features/*/shared";
+const belowShared = ["base", "generated", "contract"];
+
 /** Code that runs on a caller's machine must not import the server's internals. */
 const outside = new Map([
-  ["client", ["base", "generated", "contract"]],
-  ["cli", ["base", "generated", "contract", "client", "agent"]],
-  ["agent", ["base", "generated", "contract", "client"]],
-  ["console", ["base", "generated", "contract"]],
+  [shared, belowShared],
+  ["client", [...belowShared, shared]],
+  ["cli", [...belowShared, shared, "client", "agent"]],
+  ["agent", [...belowShared, shared, "client"]],
+  ["console", [...belowShared, shared]],
 ]);
 
 /** Packages that exactly one folder may touch. */
@@ -114,7 +119,13 @@ export default {
           }
           const target = resolve(dirname(context.filename), specifier);
           const [own, other] = [featureOf(context.filename), featureOf(target)];
-          if (own && other && own !== other && !needsOf(own).includes(other)) {
+          if (
+            folderOf(target) !== shared &&
+            own &&
+            other &&
+            own !== other &&
+            !needsOf(own).includes(other)
+          ) {
             context.report({ node, messageId: "undeclared", data: { from: own, to: other } });
           }
           const to = folderOf(target);
@@ -257,12 +268,13 @@ function isOnTheMap(folder) {
 function importableFrom(folder) {
   const line = layers.findIndex((folders) => folders.includes(folder));
   const below = line === -1 ? (outside.get(folder) ?? []) : layers.slice(0, line).flat();
-  return [folder, ...below];
+  return folder === "features" ? [folder, shared, ...below] : [folder, ...below];
 }
 
 /** @param {string} file */
 function folderOf(file) {
-  const [top = "", inner = ""] = relative(src, file).split("/");
+  const [top = "", inner = "", innermost] = relative(src, file).split("/");
+  if (top === "features" && innermost === "shared") return shared;
   return top === "core" ? inCore(inner) : top;
 }
 

@@ -4,7 +4,7 @@ import { HoldfastError, isOutage, isUnauthenticated } from "../client/call-error
 import { HoldfastClient, type ClientOptions } from "../client/client.ts";
 import { SecretCache, type SecretSource } from "../client/secret-cache.ts";
 import type { WatchOptions } from "../client/watch.ts";
-import { maxEnvironmentBytes } from "../contract/environment/variables.ts";
+import { maxEnvironmentBytes } from "../features/environments/shared/variables.ts";
 import type {
   GetSecretValueRequest,
   GetSecretValueResponse,

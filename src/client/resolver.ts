@@ -11,9 +11,9 @@ import {
   UnresolvedError,
   type Need,
   type Stored,
-} from "../contract/environment/evaluator.ts";
+} from "../features/environments/shared/evaluator.ts";
 import { markFor } from "../contract/value-marks.ts";
-import type { Content, Naming } from "../contract/environment/variables.ts";
+import type { Content, Naming } from "../features/environments/shared/variables.ts";
 import { nameOf, ResolveError, type Reference, type Template } from "../contract/references.ts";
 import { sensitivityOf } from "../contract/sensitive.ts";
 import { partsOf } from "../contract/value-parts.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
 import { refuseCall } from "../../src/contract/errors/errors.ts";
-import { listDirectConsoles } from "../../src/contract/region-moves.ts";
+import { listDirectConsoles } from "../../src/features/replication/shared/region-moves.ts";
 import { CommandBench } from "./command-bench.ts";
 
 const isMove = (operation: string) => operation === "SwitchOver" || operation === "FailBack";

@@ -15,7 +15,7 @@ import {
   type ClientOptions,
 } from "../../src/client/client.ts";
 import { NodeConnection } from "../../src/client/node-connection.ts";
-import { defaultOffline } from "../../src/contract/environment/stages.ts";
+import { defaultOffline } from "../../src/features/environments/shared/stages.ts";
 import { parseDefinition } from "../../src/contract/environment-definition.ts";
 import { storeAll } from "../support/defined-environment.ts";
 import { SetClock } from "../support/set-clock.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { it } from "mocha";
 import type { Locator } from "playwright-core";
-import type { Change } from "../../src/contract/environment/defined.ts";
+import type { Change } from "../../src/features/environments/shared/read-definitions.ts";
 import { storeAll } from "../support/defined-environment.ts";
 import { button, confirm, storedValue } from "./actions.ts";
 import { checkAccessibility, describeConsole, screenshot, trafficOf } from "./browser.ts";

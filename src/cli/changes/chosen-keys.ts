@@ -1,9 +1,9 @@
 // `holdfast copy --key`: which secrets hold the chosen keys, and a value with those keys set.
 import { canonicalJson, jsonFields, withField } from "../../base/json-object.ts";
-import { sourcesIn } from "../../contract/environment/variables.ts";
+import { sourcesIn } from "../../features/environments/shared/variables.ts";
 import { CommandFailure } from "../core/errors.ts";
 import { forEachSecret } from "./read-secrets.ts";
-import type { Value } from "../../contract/undo/values.ts";
+import type { Value } from "../../features/undo/shared/values.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 /** Keys, and the JSON text of their values. */

@@ -8,7 +8,7 @@ import {
   plainValue,
 } from "../../base/json-object.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { referencesInto } from "../../contract/environment/links.ts";
+import { referencesInto } from "../../features/environments/shared/links.ts";
 import { folderOf } from "../../contract/references.ts";
 import { isLeased, leasedReason } from "../../contract/skip-leased.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
@@ -25,7 +25,7 @@ import {
   userTags,
   type ListedSecret,
 } from "./read-secrets.ts";
-import { isSameValue, type Value } from "../../contract/undo/values.ts";
+import { isSameValue, type Value } from "../../features/undo/shared/values.ts";
 import { labelsOf } from "../../contract/version-labels.ts";
 import { warnOfEmpty } from "../guesses/names.ts";
 import { warnIfPartial } from "../core/partial-list.ts";

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { unless } from "../../contract/environment/defined.ts";
+import { unless } from "../../features/environments/shared/read-definitions.ts";
 import {
   breakMessage,
   effectLines,
@@ -11,8 +11,8 @@ import {
   sharesToOffer,
   type EffectRow,
   type EffectContext,
-} from "../../contract/environment/effect.ts";
-import { withShares, type PossibleShare } from "../../contract/environment/shares.ts";
+} from "../../features/environments/shared/effect.ts";
+import { withShares, type PossibleShare } from "../../features/environments/shared/shares.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { applyChanges, splitIntoBatches, type ApplyOptions, type Change } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";

@@ -6,8 +6,8 @@ import { applyChanges, splitIntoBatches, type Change } from "../core/batches.ts"
 import { UsageError } from "../core/errors.ts";
 import type { PlanOptions } from "../core/input.ts";
 import { showProgress, type Output } from "../core/output.ts";
-import { withShares } from "../../contract/environment/shares.ts";
-import { unless } from "../../contract/environment/defined.ts";
+import { withShares } from "../../features/environments/shared/shares.ts";
+import { unless } from "../../features/environments/shared/read-definitions.ts";
 import { breakIn, consentTo, effectJson, effectOf } from "./effect.ts";
 
 export interface ApplyPlanOptions extends PlanOptions {

@@ -6,9 +6,9 @@ import { allPages } from "../core/connection.ts";
 import { CommandFailure, isCallError, UsageError } from "../core/errors.ts";
 import { showProgress } from "../core/output.ts";
 import { byName } from "../../base/objects.ts";
-import { prefixForm } from "../../contract/scan/load-values.ts";
+import { prefixForm } from "../../features/scan/shared/load-values.ts";
 import { leasedReason } from "../../contract/skip-leased.ts";
-import type { Value } from "../../contract/undo/values.ts";
+import type { Value } from "../../features/undo/shared/values.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export type ListedSecret = SecretListEntry & { readonly name: string };

@@ -12,13 +12,13 @@ import {
   withShares,
   type PossibleShare,
   type Share,
-} from "../../contract/environment/shares.ts";
+} from "../../features/environments/shared/shares.ts";
 import type { MissingShare } from "../../generated/public-contract.ts";
 import { CommandFailure, firstRemedies, isCallError } from "../core/errors.ts";
 import { agrees, mayPrompt } from "../core/input.ts";
 import { printWarning } from "../core/output.ts";
 import { sharedFolderOf } from "../../base/share-holders.ts";
-import type { Subject } from "../../contract/environment/defined.ts";
+import type { Subject } from "../../features/environments/shared/read-definitions.ts";
 
 /** Each share costs a few calls. */
 const maxOffered = 20;

@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { byName } from "../../base/objects.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { isLeased } from "../../contract/skip-leased.ts";
-import { EarlierValues } from "../../contract/undo/earlier-values.ts";
+import { EarlierValues } from "../../features/undo/shared/earlier-values.ts";
 import {
   estimateNote,
   joined,
@@ -13,8 +13,8 @@ import {
   planRestore,
   rotationWarning,
   unknown,
-} from "../../contract/undo/restore-plan.ts";
-import { isSameValue, type History, type UndoSource } from "../../contract/undo/values.ts";
+} from "../../features/undo/shared/restore-plan.ts";
+import { isSameValue, type History, type UndoSource } from "../../features/undo/shared/values.ts";
 import { labelsOf } from "../../contract/version-labels.ts";
 import { allPages } from "../core/connection.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";

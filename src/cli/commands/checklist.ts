@@ -2,7 +2,7 @@
 import { Option } from "commander";
 import type { Output } from "../core/output.ts";
 import { acceptanceLimits } from "../../contract/limits.ts";
-import { parseAcceptances } from "../../contract/incidents/acceptance-file.ts";
+import { parseAcceptances } from "../../features/incidents/shared/acceptance-file.ts";
 import {
   tallyOf,
   isOpen,
@@ -10,12 +10,12 @@ import {
   groupsOf,
   isSettled,
   listOf,
-} from "../../contract/incidents/checklist.ts";
+} from "../../features/incidents/shared/checklist.ts";
 import { inFile, readText } from "../core/input.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { collect } from "../core/command.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import type { InquiryOptions } from "../../contract/incidents/inquiry.ts";
+import type { InquiryOptions } from "../../features/incidents/shared/inquiry.ts";
 
 export interface ChecklistFlags {
   readonly accept?: readonly string[] | undefined;

@@ -5,8 +5,8 @@ import {
   placesIn,
   unverified,
   type Credential,
-} from "../../contract/incidents/credentials.ts";
-import type { TheftReport } from "../../contract/incidents/theft.ts";
+} from "../../features/incidents/shared/credentials.ts";
+import type { TheftReport } from "../../features/incidents/shared/theft.ts";
 import type { Exposure } from "../../generated/public-contract.ts";
 import { command, wholeNumber } from "../core/command.ts";
 import {
@@ -41,8 +41,8 @@ export const exposedCommand = command(
   .addOptions(checklistOptions)
   .option("--include-plain", "count the settings that the tag holdfast:plain marks as credentials")
   .call(async (client, options: Options, self: Command) => {
-    const { Inquiry } = await import("../../contract/incidents/inquiry.ts");
-    const { theft } = await import("../../contract/incidents/theft.ts");
+    const { Inquiry } = await import("../../features/incidents/shared/inquiry.ts");
+    const { theft } = await import("../../features/incidents/shared/theft.ts");
     using progress = showProgress("Finding what is exposed");
     const inquiry = new Inquiry({
       onProgress: (count) => {

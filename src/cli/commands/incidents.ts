@@ -1,8 +1,8 @@
 // The questions of an incident: `access who-can`, `offboard` and `suggest`, and `secret readers`.
 import { Option, type Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
-import type { Inquiry, Report } from "../../contract/incidents/inquiry.ts";
-import type { OffboardOptions } from "../../contract/incidents/offboarding.ts";
+import type { Inquiry, Report } from "../../features/incidents/shared/inquiry.ts";
+import type { OffboardOptions } from "../../features/incidents/shared/offboarding.ts";
 import { collect, command, secretArgument } from "../core/command.ts";
 import { reply, showProgress, type Output, formatOf } from "../core/output.ts";
 import { pastTime, timeExamples } from "../core/time.ts";
@@ -15,7 +15,7 @@ import {
   callsOf,
 } from "./checklist.ts";
 
-const questions = () => import("../../contract/incidents/questions.ts");
+const questions = () => import("../../features/incidents/shared/questions.ts");
 const localOnly = new Option("--local-only", "leave out the linked regions");
 const archive = new Option(
   "--archive <dir|s3-url>",
@@ -72,7 +72,7 @@ export const incidentCommands = [
     .addOptions([sinceOption("all records"), archive, localOnly])
     .call(
       inquire(async (...args) =>
-        (await import("../../contract/incidents/offboarding.ts")).offboard(...args),
+        (await import("../../features/incidents/shared/offboarding.ts")).offboard(...args),
       ),
       connection,
     ),
@@ -116,7 +116,7 @@ export const readersCommand = command(
 
 function inquire(question: (inquiry: Inquiry, name: string, options: Options) => Promise<Report>) {
   return async (client: HoldfastClient, name: string, options: Options, self: Command) => {
-    const inquiries = await import("../../contract/incidents/inquiry.ts");
+    const inquiries = await import("../../features/incidents/shared/inquiry.ts");
     let counted = "audit records";
     using progress = showProgress(() => `Reading ${counted}`);
     const { archive: paths } = options;

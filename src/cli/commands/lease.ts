@@ -247,7 +247,7 @@ async function loginsElsewhere(
   who: string,
   handled: readonly string[],
 ): Promise<string[]> {
-  const { callInRegion } = await import("../../contract/incidents/inquiry.ts");
+  const { callInRegion } = await import("../../features/incidents/shared/inquiry.ts");
   const { regions = [], identityRegions = [] } = (await unlessDenied(client.listRegions({}))) ?? {};
   const others = regions.filter(
     ({ region = "", clusterId }) => clusterId && identityRegions.includes(region),

@@ -10,7 +10,7 @@ import {
   untilComplete,
   describeConsulted,
   describeTornBatch,
-} from "../../contract/region-moves.ts";
+} from "../../features/replication/shared/region-moves.ts";
 import type {
   FailBackRequest,
   FailBackResponse,

@@ -10,7 +10,7 @@ import { CommandFailure } from "../core/errors.ts";
 import { confirm, planOptions, type PlanOptions } from "../core/input.ts";
 import { reply, type Output } from "../core/output.ts";
 import { failOverFromStolen, regionTimeout } from "./region-failover.ts";
-import { unlinkedFollowers } from "../../contract/region-moves.ts";
+import { unlinkedFollowers } from "../../features/replication/shared/region-moves.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export const forgetCommand = command(

@@ -15,13 +15,13 @@ import {
   adoptedLine,
   changedSince,
   orphanGroups,
-} from "../../contract/environment/orphans.ts";
-import { withShares } from "../../contract/environment/shares.ts";
+} from "../../features/replication/shared/orphan-groups.ts";
+import { withShares } from "../../features/environments/shared/shares.ts";
 import { UsageError, CommandFailure, isCallError } from "../core/errors.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { printWarning, reply, formatOf, type Output } from "../core/output.ts";
-import { breakMessage } from "../../contract/environment/effect.ts";
+import { breakMessage } from "../../features/environments/shared/effect.ts";
 import { allPages } from "../core/connection.ts";
 import { consentTo } from "../changes/effect.ts";
 

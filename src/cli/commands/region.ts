@@ -18,7 +18,10 @@ import { failoverCommands, regionTimeout } from "./region-failover.ts";
 import { forgetCommand } from "./region-forget.ts";
 import { protectionCommands } from "./region-protection.ts";
 import { followPlan, joinAsStandby, standbyInviter } from "./region-standby.ts";
-import { describeUnchecked, describeWaysToDecide } from "../../contract/region-moves.ts";
+import {
+  describeUnchecked,
+  describeWaysToDecide,
+} from "../../features/replication/shared/region-moves.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
 import { orphanCommands } from "./region-orphans.ts";
 import { silentLink } from "../../contract/health/links.ts";

@@ -3,7 +3,7 @@ import { Option, type Command } from "commander";
 import { functionNameIn } from "../../base/arn.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { engineNames } from "../../contract/environment/engines.ts";
+import { engineNames } from "../../features/environments/shared/engines.ts";
 import type { DescribeRotationResponse, RotationMoment } from "../../generated/public-contract.ts";
 import {
   collect,

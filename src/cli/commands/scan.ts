@@ -1,7 +1,7 @@
 // `holdfast scan`: looks for the values of secrets where they must not be.
 import { relative } from "node:path";
 import { InvalidArgumentError, type Command } from "commander";
-import { prefixForm } from "../../contract/scan/load-values.ts";
+import { prefixForm } from "../../features/scan/shared/load-values.ts";
 import { collect, command } from "../core/command.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { reportFailure, SilentExit, UsageError } from "../core/errors.ts";

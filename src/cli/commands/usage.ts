@@ -6,7 +6,7 @@ import {
   usageCsv,
   usageGroupings,
   type UsageGrouping,
-} from "../../contract/usage-csv.ts";
+} from "../../features/usage/shared/usage-csv.ts";
 import { command } from "../core/command.ts";
 import { allPages } from "../core/connection.ts";
 import { UsageError } from "../core/errors.ts";

@@ -1,5 +1,5 @@
 // Names the environments of an application.
-import { byStage } from "../../contract/environment/stages.ts";
+import { byStage } from "../../features/environments/shared/stages.ts";
 import { isEnvironmentName } from "./found-file.ts";
 
 /** The environment names of the folders that are directly in `application`. */

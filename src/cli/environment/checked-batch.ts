@@ -1,14 +1,14 @@
 // Sends a plan's changes, and has the server check them against the environments that they reach.
 import type { Command } from "commander";
-import { withoutGuarded, type Plan } from "../../contract/environment/changes.ts";
+import { withoutGuarded, type Plan } from "../../features/environments/shared/changes.ts";
 import { applyChanges, splitIntoBatches, type ApplyOptions } from "../core/batches.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { printWarning } from "../core/output.ts";
 import { findProject } from "../run/project.ts";
-import { lockedOutBy } from "../../contract/environment/locked-out.ts";
+import { lockedOutBy } from "../../features/environments/shared/locked-out.ts";
 import type { Session } from "./session.ts";
 import { missingDefinition, unusedSources } from "./side-effects.ts";
-import { withShares, type PossibleShare } from "../../contract/environment/shares.ts";
+import { withShares, type PossibleShare } from "../../features/environments/shared/shares.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { breakIn, breakOf, effectOf } from "../changes/effect.ts";
 

@@ -2,18 +2,21 @@
 import { isOutage } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { oneLine } from "../../base/terminal.ts";
-import { defaultOffline } from "../../contract/environment/stages.ts";
+import { defaultOffline } from "../../features/environments/shared/stages.ts";
 import type { Definition } from "../../contract/environment-definition.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
-import { variablesOf, type Variable } from "../../contract/environment/variables.ts";
+import { isGuardedInEnvironment } from "../../features/environments/shared/guarded-names.ts";
+import { variablesOf, type Variable } from "../../features/environments/shared/variables.ts";
 import { planLines } from "../changes/plan.ts";
 import { applyChanges, type Change } from "../core/batches.ts";
 import { isCallError } from "../core/errors.ts";
 import { resolveIn } from "../run/listed-variables.ts";
 import type { FolderProject } from "../run/project-file.ts";
-import { firstDefinitions } from "../../contract/environment/define.ts";
-import { definitionsOf, emptyDefinition } from "../../contract/environment/defined.ts";
+import { firstDefinitions } from "../../features/environments/shared/plan-definition.ts";
+import {
+  definitionsOf,
+  emptyDefinition,
+} from "../../features/environments/shared/read-definitions.ts";
 import { Session } from "./session.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { effectOf } from "../changes/effect.ts";

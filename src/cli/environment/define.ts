@@ -15,14 +15,14 @@ import {
   planDefinition,
   planDeletion,
   definitionChange,
-} from "../../contract/environment/define.ts";
+} from "../../features/environments/shared/plan-definition.ts";
 import { planLines } from "../changes/plan.ts";
 import { applyChanges, type Change } from "../core/batches.ts";
 import { CommandFailure, isCallError, unlessDenied, UsageError } from "../core/errors.ts";
 import { confirmPlan, type ProposeOptions, mayPrompt } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { labelOf } from "../run/project.ts";
-import { emptyDefinition } from "../../contract/environment/defined.ts";
+import { emptyDefinition } from "../../features/environments/shared/read-definitions.ts";
 import { olderRegionWarnings } from "./conversion.ts";
 import { definable, viewOf } from "./definitions.ts";
 import { offerProposal, propose, sendProposal } from "./propose.ts";
@@ -33,11 +33,11 @@ import {
   sharesNeededBy,
   withShares,
   type PossibleShare,
-} from "../../contract/environment/shares.ts";
+} from "../../features/environments/shared/shares.ts";
 import { offerToUnshare, requireShares, shareLines, adviseShare } from "../changes/sharing.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
-import { breakMessage, lockedOutIn } from "../../contract/environment/effect.ts";
-import { lockedOutBy } from "../../contract/environment/locked-out.ts";
+import { breakMessage, lockedOutIn } from "../../features/environments/shared/effect.ts";
+import { lockedOutBy } from "../../features/environments/shared/locked-out.ts";
 import { consentTo, effectJson, effectOf } from "../changes/effect.ts";
 
 type Flag = "include" | "use" | "allow";

@@ -4,7 +4,10 @@ import type { HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import type { Definition } from "../../contract/environment-definition.ts";
 import { unlessDenied, UsageError } from "../core/errors.ts";
-import { definitionsOf, emptyDefinition } from "../../contract/environment/defined.ts";
+import {
+  definitionsOf,
+  emptyDefinition,
+} from "../../features/environments/shared/read-definitions.ts";
 import type { Output } from "../core/output.ts";
 import { environmentOf, findFolderProject, type Environment } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";

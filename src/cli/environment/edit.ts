@@ -4,9 +4,13 @@ import { parseDotenv } from "../../base/dotenv.ts";
 import { printErr } from "../../base/terminal.ts";
 import { decodeText, readFailure, TextError } from "../../base/text-file.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { isSameContent, type Wanted } from "../../contract/environment/changes.ts";
-import { unless } from "../../contract/environment/defined.ts";
-import { lossIn, renamedFrom, strandedOverrides } from "../../contract/environment/protection.ts";
+import { isSameContent, type Wanted } from "../../features/environments/shared/changes.ts";
+import { unless } from "../../features/environments/shared/read-definitions.ts";
+import {
+  lossIn,
+  renamedFrom,
+  strandedOverrides,
+} from "../../features/environments/shared/carried-settings.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { CommandFailure, reportFailure, SilentExit, UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";

@@ -5,22 +5,25 @@ import type { Dialect } from "../../base/dotenv-dialects.ts";
 import { jsonFields, jsonObject, plainValue } from "../../base/json-object.ts";
 import { valueAsJson } from "../../base/json-value.ts";
 import { TextError } from "../../base/text.ts";
-import type { Step } from "../../contract/environment/changes.ts";
-import { isGuardedInEnvironment, powerOf } from "../../contract/environment/guarded-names.ts";
+import type { Step } from "../../features/environments/shared/changes.ts";
+import {
+  isGuardedInEnvironment,
+  powerOf,
+} from "../../features/environments/shared/guarded-names.ts";
 import {
   importedDotenv,
   importedText,
   type Imported,
-} from "../../contract/environment/imported.ts";
-import { referencesIn } from "../../contract/environment/links.ts";
-import { maxSecretsInFolder } from "../../contract/environment/variables.ts";
+} from "../../features/environments/shared/imported.ts";
+import { referencesIn } from "../../features/environments/shared/links.ts";
+import { maxSecretsInFolder } from "../../features/environments/shared/variables.ts";
 import { ResolveError } from "../../contract/references.ts";
 import { clientOptionsOf } from "../core/connection.ts";
 import { regionEnd, type End } from "../core/ends.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";
 import { printWarning, type Output } from "../core/output.ts";
-import { overrideSources } from "../../contract/environment/binding.ts";
+import { overrideSources } from "../../features/environments/shared/binding.ts";
 import { labelOf, type Environment } from "../run/project.ts";
 import { exportFile, type ExportFileOptions } from "../transfer/export-file.ts";
 import { parseFile, type FileOptions } from "../transfer/files.ts";

@@ -1,7 +1,7 @@
 // `access grant` and `access revoke`, with the sources of the environments in their folders.
 import type { Command } from "commander";
 import type { HoldfastClient } from "../../client/client.ts";
-import { environmentInside, grantTarget } from "../../contract/environment/shares.ts";
+import { environmentInside, grantTarget } from "../../features/environments/shared/shares.ts";
 import type { RequestOf } from "../../contract/operations.ts";
 import { folderOfReaders } from "../../base/share-holders.ts";
 import type { PutGrantResponse } from "../../generated/public-contract.ts";

@@ -1,14 +1,22 @@
 // `holdfast promote`, and `holdfast diff` of two environments.
 import type { Command } from "commander";
 import { textOf } from "../../base/bytes.ts";
-import { isSameContent, type Step, type Wanted } from "../../contract/environment/changes.ts";
-import { referencesInto } from "../../contract/environment/links.ts";
-import { promoted } from "../../contract/environment/promotion.ts";
-import { isSetting, originOf, type Variable } from "../../contract/environment/variables.ts";
+import {
+  isSameContent,
+  type Step,
+  type Wanted,
+} from "../../features/environments/shared/changes.ts";
+import { referencesInto } from "../../features/environments/shared/links.ts";
+import { promoted } from "../../features/environments/shared/promotion.ts";
+import {
+  isSetting,
+  originOf,
+  type Variable,
+} from "../../features/environments/shared/variables.ts";
 import type { DiffOptions } from "../changes/compare.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { printWarning, type Output } from "../core/output.ts";
-import { referenceTo } from "../../contract/environment/binding.ts";
+import { referenceTo } from "../../features/environments/shared/binding.ts";
 import { setupAdvice } from "../run/listed-variables.ts";
 import { environmentOf, labelOf } from "../run/project.ts";
 import { planFor, planOfPossible, requirePossible, save, type Wishes } from "./save.ts";

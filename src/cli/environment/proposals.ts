@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { isOutage } from "../../client/call-errors.ts";
 import type { ClientOptions, HoldfastClient } from "../../client/client.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { lockedOutByProposal } from "../../contract/environment/locked-out.ts";
+import { lockedOutByProposal } from "../../features/environments/shared/locked-out.ts";
 import type {
   GetProposalRequest,
   GetProposalResponse,
@@ -19,7 +19,7 @@ import { rethrowExplained } from "./propose.ts";
 import { openEnvironment } from "./regions.ts";
 import { reviewOf } from "./review.ts";
 import type { EnvironmentOptions } from "./session.ts";
-import { withShares } from "../../contract/environment/shares.ts";
+import { withShares } from "../../features/environments/shared/shares.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
 
 interface Options extends EnvironmentOptions {

@@ -4,7 +4,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import { isOutage } from "../../client/call-errors.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
-import { hasVariables } from "../../contract/environment/variables.ts";
+import { hasVariables } from "../../features/environments/shared/variables.ts";
 import { attempt } from "../core/attempt.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
 import { CommandFailure, isCallError } from "../core/errors.ts";

@@ -3,12 +3,12 @@ import { jsonIfAny } from "../../base/json-object.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
-import { reviewedRows, visibleValue } from "../../contract/environment/reviewed.ts";
-import type { Content } from "../../contract/environment/variables.ts";
+import { reviewedRows, visibleValue } from "../../features/proposals/shared/reviewed-changes.ts";
+import type { Content } from "../../features/environments/shared/variables.ts";
 import { looksLikeSetting } from "../../contract/obvious-settings.ts";
 import type { GetProposalResponse, ReviewedChange } from "../../generated/public-contract.ts";
 import { isoDate, reply, type Output } from "../core/output.ts";
-import { effectLines, effectRows } from "../../contract/environment/effect.ts";
+import { effectLines, effectRows } from "../../features/environments/shared/effect.ts";
 import { effectJson } from "../changes/effect.ts";
 
 interface Choices {

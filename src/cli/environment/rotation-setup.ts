@@ -6,16 +6,16 @@ import {
   rotationPlan,
   type RotationChoices,
   type RotationPlan,
-} from "../../contract/logins/rotation-setup.ts";
+} from "../../features/rotation/shared/rotation-setup.ts";
 import {
   checkPlan,
   setUp,
   type SetupCalls,
   type SetupResult,
-} from "../../contract/logins/apply-setup.ts";
-import { SetupRejected } from "../../contract/logins/account.ts";
-import type { Sources } from "../../contract/logins/evaluation.ts";
-import { readSources } from "../../contract/logins/surroundings.ts";
+} from "../../features/rotation/shared/apply-setup.ts";
+import { SetupRejected } from "../../features/environments/shared/login-account.ts";
+import type { Sources } from "../../features/environments/shared/what-if.ts";
+import { readSources } from "../../features/rotation/shared/surroundings.ts";
 import { planLines } from "../changes/plan.ts";
 import { applyChanges } from "../core/batches.ts";
 import { clientOptionsOf, connect } from "../core/connection.ts";
@@ -25,7 +25,7 @@ import { environmentOf } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
 import { checkFor, listsAround } from "./checked-batch.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";
-import { withShares } from "../../contract/environment/shares.ts";
+import { withShares } from "../../features/environments/shared/shares.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { breakIn, consentTo, effectJson, effectOf } from "../changes/effect.ts";
 

@@ -9,15 +9,18 @@ import {
   type Plan,
   type Step,
   type Wanted,
-} from "../../contract/environment/changes.ts";
-import { referencesIn } from "../../contract/environment/links.ts";
+} from "../../features/environments/shared/changes.ts";
+import { referencesIn } from "../../features/environments/shared/links.ts";
 import {
   outsideReferences,
   withOutsideChecked,
   withUses,
   type Presence,
-} from "../../contract/environment/outside.ts";
-import { isSetting as holdsSetting, originOf } from "../../contract/environment/variables.ts";
+} from "../../features/environments/shared/outside.ts";
+import {
+  isSetting as holdsSetting,
+  originOf,
+} from "../../features/environments/shared/variables.ts";
 import { absoluteId, folderOf } from "../../contract/references.ts";
 import { planLines } from "../changes/plan.ts";
 import { splitIntoBatches } from "../core/batches.ts";

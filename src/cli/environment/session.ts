@@ -11,14 +11,14 @@ import {
   variablesOf,
   type FolderSecret,
   type Variable,
-} from "../../contract/environment/variables.ts";
+} from "../../features/environments/shared/variables.ts";
 import { ResolveError, type Template } from "../../contract/references.ts";
 import { readProblem } from "../changes/read-secrets.ts";
 import { CommandFailure } from "../core/errors.ts";
 import type { ProposeOptions } from "../core/input.ts";
 import { printWarning } from "../core/output.ts";
 import { warningOf, type PartialNotice } from "../core/partial-list.ts";
-import { referenceTo } from "../../contract/environment/binding.ts";
+import { referenceTo } from "../../features/environments/shared/binding.ts";
 import { emptyShared, resolveIn } from "../run/listed-variables.ts";
 import { Listing, type ListedFolder } from "../run/listing.ts";
 import type { Environment } from "../run/project.ts";

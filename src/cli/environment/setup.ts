@@ -12,9 +12,9 @@ import {
   isDevelopment,
   isUsualEnvironment,
   usualEnvironments,
-} from "../../contract/environment/stages.ts";
+} from "../../features/environments/shared/stages.ts";
 import { folderRule } from "../../contract/environment-definition.ts";
-import { folderNamed } from "../../contract/environment/variables.ts";
+import { folderNamed } from "../../features/environments/shared/variables.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { applyChanges } from "../core/batches.ts";
 import { loginAddress } from "../core/connection.ts";
@@ -36,9 +36,12 @@ import {
   type Application,
 } from "./conversion.ts";
 import { offerToIgnoreOverrides } from "./gitignore.ts";
-import { definitionsOf, emptyDefinition } from "../../contract/environment/defined.ts";
+import {
+  definitionsOf,
+  emptyDefinition,
+} from "../../features/environments/shared/read-definitions.ts";
 import { namesIn } from "../core/list-definitions.ts";
-import { withShares } from "../../contract/environment/shares.ts";
+import { withShares } from "../../features/environments/shared/shares.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { consentTo, effectJson } from "../changes/effect.ts";
 

@@ -3,13 +3,17 @@ import type { Command } from "commander";
 import { textOf } from "../../base/bytes.ts";
 import { oneLine } from "../../base/terminal.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { isGuardedInEnvironment } from "../../contract/environment/guarded-names.ts";
-import { isSetting, originOf, type Variable } from "../../contract/environment/variables.ts";
+import { isGuardedInEnvironment } from "../../features/environments/shared/guarded-names.ts";
+import {
+  isSetting,
+  originOf,
+  type Variable,
+} from "../../features/environments/shared/variables.ts";
 import { inFolder, type Template } from "../../contract/references.ts";
 import { printWarning, type Output } from "../core/output.ts";
 import { projectOverrides } from "../run/env-files.ts";
 import { embedded, type EnvFile } from "../run/environment.ts";
-import { overrideSources } from "../../contract/environment/binding.ts";
+import { overrideSources } from "../../features/environments/shared/binding.ts";
 import { environmentOf, labelOf, type Environment } from "../run/project.ts";
 import { openEnvironment } from "./regions.ts";
 import type { EnvironmentOptions, Session } from "./session.ts";

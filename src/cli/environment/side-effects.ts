@@ -1,9 +1,9 @@
 // What a change does to definitions, or leaves in them, that its author would not expect.
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import type { Plan } from "../../contract/environment/changes.ts";
+import type { Plan } from "../../features/environments/shared/changes.ts";
 import { definitionName, definitionText } from "../../contract/environment-definition.ts";
 import { isCallError } from "../core/errors.ts";
-import { foldersWith } from "../../contract/environment/defined.ts";
+import { foldersWith } from "../../features/environments/shared/read-definitions.ts";
 import type { Session } from "./session.ts";
 
 /** Each costs a dry run. */

@@ -6,7 +6,7 @@ import { DialectError, parseDotenv, parseOwnDotenv } from "../../base/dotenv.ts"
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { maxFileBytes, TextError } from "../../base/text-file.ts";
 import { withoutOwnCredentials } from "../../client/environment.ts";
-import { isReservedInProject, powerOf } from "../../contract/environment/guarded-names.ts";
+import { isReservedInProject, powerOf } from "../../features/environments/shared/guarded-names.ts";
 import { UsageError } from "../core/errors.ts";
 import { inFile, readText } from "../core/input.ts";
 import { embedded, type EnvFile, type Variables } from "./environment.ts";

@@ -7,7 +7,7 @@ import {
   isGuardedInEnvironment,
   isReservedInProject,
   powerOf,
-} from "../../contract/environment/guarded-names.ts";
+} from "../../features/environments/shared/guarded-names.ts";
 import {
   inFolder,
   malformed,
@@ -18,10 +18,10 @@ import {
   type Reference,
   type Template,
 } from "../../contract/references.ts";
-import { maxEnvironmentBytes } from "../../contract/environment/variables.ts";
+import { maxEnvironmentBytes } from "../../features/environments/shared/variables.ts";
 import type { Resolver } from "../../client/resolver.ts";
 import type { KeyValue } from "../core/command.ts";
-import { overrideSources, referenceTo } from "../../contract/environment/binding.ts";
+import { overrideSources, referenceTo } from "../../features/environments/shared/binding.ts";
 import {
   coveringRisk,
   environmentVariables,

@@ -1,6 +1,6 @@
 // The variables that `holdfast run` takes from an environment, from --from and from --from-prefix.
 import type { Resolver } from "../../client/resolver.ts";
-import { bindingOf, isUsable, winnersOf } from "../../contract/environment/binding.ts";
+import { bindingOf, isUsable, winnersOf } from "../../features/environments/shared/binding.ts";
 import {
   hasVariables,
   identifier,
@@ -11,7 +11,7 @@ import {
   type Folder,
   type FolderSecret,
   type Variable,
-} from "../../contract/environment/variables.ts";
+} from "../../features/environments/shared/variables.ts";
 import { nameOf, ResolveError, type Reference } from "../../contract/references.ts";
 import { partialListNotice, siblingWarning, warningOf } from "../core/partial-list.ts";
 import type { Listing } from "./listing.ts";

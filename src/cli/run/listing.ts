@@ -9,8 +9,8 @@ import {
   hasVariables,
   maxSecretsInFolder,
   type FolderSecret,
-} from "../../contract/environment/variables.ts";
-import { foldersIn, type LoadedFolder } from "../../contract/environment/load.ts";
+} from "../../features/environments/shared/variables.ts";
+import { foldersIn, type LoadedFolder } from "../../features/environments/shared/load.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { ResolveError } from "../../contract/references.ts";

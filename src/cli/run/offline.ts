@@ -7,8 +7,8 @@ import { HoldfastClient, type ClientOptions } from "../../client/client.ts";
 import { loginExpiry } from "../../client/leased-login.ts";
 import type { SecretSource } from "../../client/secret-cache.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { foldersIn } from "../../contract/environment/load.ts";
-import { variablesOf } from "../../contract/environment/variables.ts";
+import { foldersIn } from "../../features/environments/shared/load.ts";
+import { variablesOf } from "../../features/environments/shared/variables.ts";
 import { nameOf, ResolveError } from "../../contract/references.ts";
 import type {
   GetEnvironmentRequest,

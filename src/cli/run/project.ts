@@ -2,7 +2,7 @@
 import { lstatSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { folderRule } from "../../contract/environment-definition.ts";
-import { folderNamed } from "../../contract/environment/variables.ts";
+import { folderNamed } from "../../features/environments/shared/variables.ts";
 import type { GetEnvironmentRequest } from "../../generated/public-contract.ts";
 import { UsageError } from "../core/errors.ts";
 import { inFile, readText, type Input } from "../core/input.ts";

@@ -3,7 +3,7 @@
 import { spawn, spawnSync } from "node:child_process";
 import { resolve as resolvePath } from "node:path";
 import { readFailure, TextError } from "../../base/text-file.ts";
-import type { Gap } from "../../contract/scan/load-values.ts";
+import type { Gap } from "../../features/scan/shared/load-values.ts";
 import { UsageError } from "../core/errors.ts";
 import type { Exclusion, Input } from "./inputs.ts";
 

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { textIfRegular } from "../../base/followed-file.ts";
 import type { HoldfastClient } from "../../client/client.ts";
 import { unlessDenied } from "../core/errors.ts";
-import { definitionsOf } from "../../contract/environment/defined.ts";
+import { definitionsOf } from "../../features/environments/shared/read-definitions.ts";
 import { soleReference } from "../run/environment.ts";
 import { oneLine, printErr } from "../../base/terminal.ts";
 import { messageOf } from "../../base/errors.ts";

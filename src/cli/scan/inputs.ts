@@ -4,7 +4,7 @@ import { basename, isAbsolute, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { printErr } from "../../base/terminal.ts";
 import { readFailure, TextError } from "../../base/text-file.ts";
-import type { Gap } from "../../contract/scan/load-values.ts";
+import type { Gap } from "../../features/scan/shared/load-values.ts";
 import type { Chunks } from "./byte-source.ts";
 
 export interface Input {

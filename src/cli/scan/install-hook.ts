@@ -17,7 +17,7 @@ import { textIfRegular } from "../../base/followed-file.ts";
 import { readFailure } from "../../base/text-file.ts";
 import { yamlText } from "../../base/yaml-text.ts";
 import { commandLine, quotedCommand } from "../../contract/commands/remedy.ts";
-import { minBytes } from "../../contract/scan/values.ts";
+import { minBytes } from "../../features/scan/shared/values.ts";
 import { attempt } from "../core/attempt.ts";
 import { CommandFailure, UsageError } from "../core/errors.ts";
 import { projectFileName } from "../core/found-file.ts";

@@ -3,7 +3,7 @@ import { fstatSync } from "node:fs";
 import { oneLine, withoutCredentials } from "../../base/terminal.ts";
 import { codeOf } from "../../client/call-errors.ts";
 import type { HoldfastClient } from "../../client/client.ts";
-import { referencesIn } from "../../contract/environment/links.ts";
+import { referencesIn } from "../../features/environments/shared/links.ts";
 import {
   describeGaps,
   nameOf,
@@ -11,9 +11,9 @@ import {
   type Coverage,
   type Gap,
   type LoadDeps,
-} from "../../contract/scan/load-values.ts";
-import { maxFindings, Scanner, type Finding } from "../../contract/scan/scanner.ts";
-import { isSearchable, KnownValues, type Origin } from "../../contract/scan/values.ts";
+} from "../../features/scan/shared/load-values.ts";
+import { maxFindings, Scanner, type Finding } from "../../features/scan/shared/scanner.ts";
+import { isSearchable, KnownValues, type Origin } from "../../features/scan/shared/values.ts";
 import { leftOutNote, plainTag } from "../../contract/sensitive.ts";
 import { readProblem } from "../changes/read-secrets.ts";
 import { UsageError } from "../core/errors.ts";

@@ -27,7 +27,7 @@ import type { Dialect } from "../../base/dotenv-dialects.ts";
 import { renderDotenv, renderOrdinaryDotenv } from "../../base/dotenv-export.ts";
 import { requirePlainFile, requirePlainValues, wrappingIn } from "../../base/ciphertext.ts";
 import { type Note, matchCount } from "../../base/text.ts";
-import { controlsLoading } from "../../contract/environment/guarded-names.ts";
+import { controlsLoading } from "../../features/environments/shared/guarded-names.ts";
 import { requireNoEnvelope } from "./envelopes.ts";
 import { jsonTokens } from "../../base/json-tokens.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";

@@ -1,7 +1,7 @@
 // A folder's recent changes. They come from its secrets' histories, which need no audit permission.
 import { useQueries, type UseQueryResult } from "@tanstack/react-query";
 import { isLeased } from "../../contract/skip-leased.ts";
-import type { History } from "../../contract/undo/values.ts";
+import type { History } from "../../features/undo/shared/values.ts";
 import type { HistoryEntry } from "../../generated/public-contract.ts";
 import type { RequestOf } from "../api.ts";
 import { read, usePaged } from "../ui/calls.ts";

@@ -2,7 +2,7 @@
 import Box from "@cloudscape-design/components/box";
 import Button from "@cloudscape-design/components/button";
 import { useState, type ReactNode } from "react";
-import type { History } from "../../contract/undo/values.ts";
+import type { History } from "../../features/undo/shared/values.ts";
 import type { HistoryEntry as Entry } from "../../generated/public-contract.ts";
 import { useCanAll } from "../ui/can.ts";
 import { ErrorAlert } from "../ui/states.tsx";

@@ -3,7 +3,7 @@ import Alert from "@cloudscape-design/components/alert";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import { useState, type ReactNode } from "react";
 import { timeIn } from "../../base/time-text.ts";
-import type { RestoreItem } from "../../contract/undo/restore-plan.ts";
+import type { RestoreItem } from "../../features/undo/shared/restore-plan.ts";
 import { useBatchEffect } from "../effects/effect.tsx";
 import { useCall } from "../ui/calls.ts";
 import { useChange } from "../ui/change.ts";

@@ -7,8 +7,8 @@ import {
   planRestore,
   type RestoreItem,
   type RestoreTarget,
-} from "../../contract/undo/restore-plan.ts";
-import type { UndoSource } from "../../contract/undo/values.ts";
+} from "../../features/undo/shared/restore-plan.ts";
+import type { UndoSource } from "../../features/undo/shared/values.ts";
 import type { PurgedSecret, SecretListEntry } from "../../generated/public-contract.ts";
 import { ApiError, call } from "../api.ts";
 import { allowedAmong, can, type Check } from "../ui/can.ts";

@@ -2,7 +2,7 @@
 import Alert from "@cloudscape-design/components/alert";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import { Fragment, useEffect, useEffectEvent, useState, type ReactNode } from "react";
-import type { Change } from "../../contract/environment/defined.ts";
+import type { Change } from "../../features/environments/shared/read-definitions.ts";
 import {
   breakMessage,
   effectRows,
@@ -10,7 +10,7 @@ import {
   sharesToOffer,
   type EffectRow,
   type EffectContext,
-} from "../../contract/environment/effect.ts";
+} from "../../features/environments/shared/effect.ts";
 import { folderOf } from "../../contract/references.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { call, type RequestOf } from "../api.ts";

@@ -6,7 +6,7 @@ import Checkbox from "@cloudscape-design/components/checkbox";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useQuery } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
-import { planShares, withShares, type Share } from "../../contract/environment/shares.ts";
+import { planShares, withShares, type Share } from "../../features/environments/shared/shares.ts";
 import type { MissingShare } from "../../generated/public-contract.ts";
 import { useTask } from "../ui/change.ts";
 import { Dialog } from "../ui/dialog.tsx";

@@ -4,7 +4,7 @@ import Icon from "@cloudscape-design/components/icon";
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { lazy, Suspense, useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
-import { isUsualEnvironment } from "../../contract/environment/stages.ts";
+import { isUsualEnvironment } from "../../features/environments/shared/stages.ts";
 import { folderPath } from "../ui/folders.ts";
 import { withQuery } from "../ui/links.ts";
 import { PageLink } from "../ui/text.tsx";

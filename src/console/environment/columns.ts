@@ -1,7 +1,7 @@
 // What the grid needs before it reads a value: its folders, their secrets and the user's rights.
-import { isUsualEnvironment } from "../../contract/environment/stages.ts";
-import { foldersIn, secretIn, type LoadedFolder } from "../../contract/environment/load.ts";
-import type { FolderSecret } from "../../contract/environment/variables.ts";
+import { isUsualEnvironment } from "../../features/environments/shared/stages.ts";
+import { foldersIn, secretIn, type LoadedFolder } from "../../features/environments/shared/load.ts";
+import type { FolderSecret } from "../../features/environments/shared/variables.ts";
 import { codeOf, read } from "../ui/calls.ts";
 import { allowedAmong, can } from "../ui/can.ts";
 import { environmentsIn, type Environments } from "../folders/environments.ts";

@@ -10,23 +10,26 @@ import {
   planDefinition,
   planDeletion,
   type DefinitionPlan,
-} from "../../contract/environment/define.ts";
-import { emptyDefinition, type Subject } from "../../contract/environment/defined.ts";
-import { defaultOffline, usualEnvironments } from "../../contract/environment/stages.ts";
+} from "../../features/environments/shared/plan-definition.ts";
+import {
+  emptyDefinition,
+  type Subject,
+} from "../../features/environments/shared/read-definitions.ts";
+import { defaultOffline, usualEnvironments } from "../../features/environments/shared/stages.ts";
 import {
   definitionText,
   parseDefinition,
   type Definition,
 } from "../../contract/environment-definition.ts";
-import { effectRows, sharesToOffer } from "../../contract/environment/effect.ts";
-import { foldersIn, type LoadedFolder } from "../../contract/environment/load.ts";
+import { effectRows, sharesToOffer } from "../../features/environments/shared/effect.ts";
+import { foldersIn, type LoadedFolder } from "../../features/environments/shared/load.ts";
 import {
   endShare,
   obsoleteShares,
   sharesAround,
   unshareCommand,
-} from "../../contract/environment/shares.ts";
-import { variablesOf } from "../../contract/environment/variables.ts";
+} from "../../features/environments/shared/shares.ts";
+import { variablesOf } from "../../features/environments/shared/variables.ts";
 import type { BatchEffect } from "../../generated/public-contract.ts";
 import { call } from "../api.ts";
 import { shareText } from "../effects/share-offer.tsx";

@@ -2,7 +2,7 @@
 import Button from "@cloudscape-design/components/button";
 import type { ReactNode } from "react";
 import { useNavigate } from "react-router";
-import { originOf } from "../../contract/environment/variables.ts";
+import { originOf } from "../../features/environments/shared/variables.ts";
 import { principalOf } from "../ui/principal.tsx";
 import { folderPath } from "../ui/folders.ts";
 import { Time } from "../ui/time.tsx";

@@ -4,7 +4,7 @@ import RadioGroup from "@cloudscape-design/components/radio-group";
 import { useEffect, useEffectEvent, useState, type ReactNode } from "react";
 import type { Dialect } from "../../base/dotenv-dialects.ts";
 import { decodeText, maxFileBytes, TextError } from "../../base/text.ts";
-import { importedDotenv } from "../../contract/environment/imported.ts";
+import { importedDotenv } from "../../features/environments/shared/imported.ts";
 import { Dialog } from "../ui/dialog.tsx";
 import { Choice } from "../ui/fields.tsx";
 import { notify } from "../ui/notifications.tsx";

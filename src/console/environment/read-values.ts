@@ -1,6 +1,6 @@
 // Reads the current values of many secrets. The caller alone keeps them.
-import { contentOf } from "../../contract/environment/evaluator.ts";
-import type { Content } from "../../contract/environment/variables.ts";
+import { contentOf } from "../../features/environments/shared/evaluator.ts";
+import type { Content } from "../../features/environments/shared/variables.ts";
 import { call } from "../api.ts";
 import { reader } from "../ui/reader.ts";
 import { can } from "../ui/can.ts";

@@ -11,14 +11,14 @@ import {
   withoutGuarded,
   type Plan,
   type Step,
-} from "../../contract/environment/changes.ts";
+} from "../../features/environments/shared/changes.ts";
 import {
   outsideReferences,
   withOutsideChecked,
   withUses,
   type Presence,
-} from "../../contract/environment/outside.ts";
-import { isSetting } from "../../contract/environment/variables.ts";
+} from "../../features/environments/shared/outside.ts";
+import { isSetting } from "../../features/environments/shared/variables.ts";
 import { call, type ResponseOf } from "../api.ts";
 import { usePropose } from "./propose.tsx";
 import { can } from "../ui/can.ts";

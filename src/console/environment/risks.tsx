@@ -3,8 +3,8 @@ import Alert from "@cloudscape-design/components/alert";
 import Button from "@cloudscape-design/components/button";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import { useState, type ReactNode } from "react";
-import type { Plan } from "../../contract/environment/changes.ts";
-import { hasVariables, isClosed } from "../../contract/environment/variables.ts";
+import type { Plan } from "../../features/environments/shared/changes.ts";
+import { hasVariables, isClosed } from "../../features/environments/shared/variables.ts";
 import { plural } from "../ui/time.tsx";
 import { isProposed, stampOf, type Sheet, type Side } from "./sheet.ts";
 

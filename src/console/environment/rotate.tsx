@@ -1,20 +1,20 @@
 // The dialog that sets up the rotation of a variable, with the plan of `holdfast rotation setup`.
 import Alert from "@cloudscape-design/components/alert";
 import { useEffect, useMemo, useState, type ReactNode } from "react";
-import { engineNames, engineOf } from "../../contract/environment/engines.ts";
+import { engineNames, engineOf } from "../../features/environments/shared/engines.ts";
 import {
   rotationPlan,
   type RotationChoices,
   type RotationPlan,
-} from "../../contract/logins/rotation-setup.ts";
+} from "../../features/rotation/shared/rotation-setup.ts";
 import {
   checkPlan,
   setUp,
   type SetupCalls,
   type SetupResult,
-} from "../../contract/logins/apply-setup.ts";
-import { SetupRejected } from "../../contract/logins/account.ts";
-import { readSources, type Reader } from "../../contract/logins/surroundings.ts";
+} from "../../features/rotation/shared/apply-setup.ts";
+import { SetupRejected } from "../../features/environments/shared/login-account.ts";
+import { readSources, type Reader } from "../../features/rotation/shared/surroundings.ts";
 import { call, type Operation, type RequestOf, type ResponseOf } from "../api.ts";
 import { queryClient } from "../ui/calls.ts";
 import { Dialog } from "../ui/dialog.tsx";

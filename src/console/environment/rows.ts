@@ -1,8 +1,8 @@
 // What each row and cell of the grid shows. A cell has only primitive fields, so that React can
 // skip those that have not changed.
-import { isSameContent } from "../../contract/environment/changes.ts";
+import { isSameContent } from "../../features/environments/shared/changes.ts";
 import { definedFolder } from "../../contract/environment-definition.ts";
-import { referencesIn } from "../../contract/environment/links.ts";
+import { referencesIn } from "../../features/environments/shared/links.ts";
 import { looksLikeSetting } from "../../contract/obvious-settings.ts";
 import {
   hasVariables,
@@ -12,9 +12,9 @@ import {
   type Content,
   type FolderSecret,
   type Variable,
-} from "../../contract/environment/variables.ts";
+} from "../../features/environments/shared/variables.ts";
 import { markFor } from "../../contract/value-marks.ts";
-import type { Result } from "../../contract/environment/results.ts";
+import type { Result } from "../../features/environments/shared/results.ts";
 import type { Proposal } from "../../generated/public-contract.ts";
 import { plural } from "../ui/time.tsx";
 import { isShared } from "./columns.ts";

@@ -1,19 +1,19 @@
 // The state of a grid: the values that were read, those that are revealed, and the staged edits.
 // It lives as long as its page, and is in no cache.
-import { isSameContent, type Wanted } from "../../contract/environment/changes.ts";
-import { promoted } from "../../contract/environment/promotion.ts";
+import { isSameContent, type Wanted } from "../../features/environments/shared/changes.ts";
+import { promoted } from "../../features/environments/shared/promotion.ts";
 import {
   renamedFrom,
   strandedOverrides,
   type Describer,
-} from "../../contract/environment/protection.ts";
-import { resultsOf, type Result } from "../../contract/environment/results.ts";
+} from "../../features/environments/shared/carried-settings.ts";
+import { resultsOf, type Result } from "../../features/environments/shared/results.ts";
 import {
   hasVariables,
   isNamedByValue,
   type FolderSecret,
   type Variable,
-} from "../../contract/environment/variables.ts";
+} from "../../features/environments/shared/variables.ts";
 import { autoMark } from "../../contract/sensitive.ts";
 import { read } from "../ui/calls.ts";
 import { createStore } from "../ui/store.ts";

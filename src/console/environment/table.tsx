@@ -1,7 +1,7 @@
 // The grid itself. It is a plain table, because a thousand cells of Cloudscape's would lag.
 import Icon from "@cloudscape-design/components/icon";
 import { useDeferredValue, type ReactNode } from "react";
-import { doubtfulFolders } from "../../contract/environment/results.ts";
+import { doubtfulFolders } from "../../features/environments/shared/results.ts";
 import { RequestButton } from "../grants/request-button.tsx";
 import { folderPath } from "../ui/folders.ts";
 import { breakable } from "../ui/breakable.tsx";

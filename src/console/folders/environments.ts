@@ -1,7 +1,7 @@
 // Which environments of an application are always columns, and which only when they are chosen.
-import { definitionsOf } from "../../contract/environment/defined.ts";
+import { definitionsOf } from "../../features/environments/shared/read-definitions.ts";
 import type { Definition } from "../../contract/environment-definition.ts";
-import { isUsualEnvironment } from "../../contract/environment/stages.ts";
+import { isUsualEnvironment } from "../../features/environments/shared/stages.ts";
 import { reader } from "../ui/reader.ts";
 import { inOrder, insideOf, lastPart, maxColumns, type Inside } from "./inside.ts";
 

@@ -1,5 +1,5 @@
 // The folders directly inside a folder: an application's environments, or a region's applications.
-import { byStage } from "../../contract/environment/stages.ts";
+import { byStage } from "../../features/environments/shared/stages.ts";
 import { pagesOf } from "../../contract/pages.ts";
 import { read } from "../ui/calls.ts";
 import { can } from "../ui/can.ts";

@@ -3,7 +3,7 @@ import ExpandableSection from "@cloudscape-design/components/expandable-section"
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { isUsualEnvironment } from "../../contract/environment/stages.ts";
+import { isUsualEnvironment } from "../../features/environments/shared/stages.ts";
 import type { ApprovalRuleDescription } from "../../generated/public-contract.ts";
 import { environmentsIn } from "../folders/environments.ts";
 import { insideOf, lastPart, maxColumns } from "../folders/inside.ts";

@@ -2,9 +2,12 @@
 // `--accept-file` can load the file again.
 import { decodeText, TextError } from "../../base/text.ts";
 import { acceptanceLimits } from "../../contract/limits.ts";
-import { acceptanceLine, parseAcceptances } from "../../contract/incidents/acceptance-file.ts";
-import { listOf, tallyOf, type Checklist } from "../../contract/incidents/checklist.ts";
-import type { Report } from "../../contract/incidents/inquiry.ts";
+import {
+  acceptanceLine,
+  parseAcceptances,
+} from "../../features/incidents/shared/acceptance-file.ts";
+import { listOf, tallyOf, type Checklist } from "../../features/incidents/shared/checklist.ts";
+import type { Report } from "../../features/incidents/shared/inquiry.ts";
 import { notesOf } from "./report.tsx";
 
 /** These characters could end or reorder a line, or begin a formula in a spreadsheet's cell. */

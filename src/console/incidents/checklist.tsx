@@ -7,7 +7,7 @@ import Container from "@cloudscape-design/components/container";
 import FileInput from "@cloudscape-design/components/file-input";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useState, type Dispatch, type ReactNode, type SetStateAction } from "react";
-import { Acceptance } from "../../contract/incidents/acceptance.ts";
+import { Acceptance } from "../../features/incidents/shared/acceptance.ts";
 import {
   groupsOf,
   isSettled,
@@ -15,8 +15,8 @@ import {
   type Checklist,
   type ChecklistRow,
   type RowGroup,
-} from "../../contract/incidents/checklist.ts";
-import type { Report } from "../../contract/incidents/inquiry.ts";
+} from "../../features/incidents/shared/checklist.ts";
+import type { Report } from "../../features/incidents/shared/inquiry.ts";
 import { breakable } from "../ui/breakable.tsx";
 import { useCall } from "../ui/calls.ts";
 import { Actions } from "../ui/page.tsx";

@@ -5,7 +5,7 @@ import Table from "@cloudscape-design/components/table";
 import Textarea from "@cloudscape-design/components/textarea";
 import type { ReactNode } from "react";
 import { csvText } from "../../contract/csv.ts";
-import type { Report, Row } from "../../contract/incidents/inquiry.ts";
+import type { Report, Row } from "../../features/incidents/shared/inquiry.ts";
 import { CsvButton } from "../ui/csv-button.tsx";
 import { withLocalTimes } from "../ui/time.tsx";
 import { VerdictAlert } from "../ui/verdict.tsx";

@@ -6,7 +6,7 @@ import {
   reviewedRows,
   visibleValue,
   type ReviewedRow,
-} from "../../contract/environment/reviewed.ts";
+} from "../../features/proposals/shared/reviewed-changes.ts";
 import type { ReviewedChange } from "../../generated/public-contract.ts";
 import { Secondary, Warning } from "../ui/text.tsx";
 import "./difference.css";

@@ -10,7 +10,7 @@ import type {
   GetProposalResponse,
   Proposal,
 } from "../../generated/public-contract.ts";
-import { isPlainChange } from "../../contract/environment/reviewed.ts";
+import { isPlainChange } from "../../features/proposals/shared/reviewed-changes.ts";
 import { call } from "../api.ts";
 import { useBatchEffect } from "../effects/effect.tsx";
 import { read } from "../ui/calls.ts";

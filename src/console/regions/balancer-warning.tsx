@@ -5,7 +5,7 @@
 // that are left. The command line goes on at the nodes' own addresses, but a browser cannot.
 import Alert from "@cloudscape-design/components/alert";
 import type { ReactNode } from "react";
-import { listDirectConsoles } from "../../contract/region-moves.ts";
+import { listDirectConsoles } from "../../features/replication/shared/region-moves.ts";
 import { useCall } from "../ui/calls.ts";
 
 export function BalancerWarning({ command }: { readonly command: string }): ReactNode {

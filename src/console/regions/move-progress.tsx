@@ -12,7 +12,7 @@ import {
   untilComplete,
   describeConsulted,
   describeTornBatch,
-} from "../../contract/region-moves.ts";
+} from "../../features/replication/shared/region-moves.ts";
 import type { FailOverResponse } from "../../generated/public-contract.ts";
 import { queryClient, read } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";

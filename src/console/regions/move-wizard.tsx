@@ -5,7 +5,7 @@ import SpaceBetween from "@cloudscape-design/components/space-between";
 import { useQuery } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
 import { useNavigate } from "react-router";
-import { isPartlyCounted, moveScope } from "../../contract/region-moves.ts";
+import { isPartlyCounted, moveScope } from "../../features/replication/shared/region-moves.ts";
 import type { FailOverResponse, RegionLink } from "../../generated/public-contract.ts";
 import { useCall } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";

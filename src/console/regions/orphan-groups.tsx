@@ -2,8 +2,12 @@
 import Button from "@cloudscape-design/components/button";
 import Checkbox from "@cloudscape-design/components/checkbox";
 import { useEffect, useState, type ReactNode } from "react";
-import { breakMessage } from "../../contract/environment/effect.ts";
-import { adoptedLine, changedSince, relatedWarning } from "../../contract/environment/orphans.ts";
+import { breakMessage } from "../../features/environments/shared/effect.ts";
+import {
+  adoptedLine,
+  changedSince,
+  relatedWarning,
+} from "../../features/replication/shared/orphan-groups.ts";
 import type {
   AdoptOrphanResponse,
   DiscardOrphanResponse,

@@ -2,7 +2,7 @@
 import Alert from "@cloudscape-design/components/alert";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import type { ReactNode } from "react";
-import { orphanGroups } from "../../contract/environment/orphans.ts";
+import { orphanGroups } from "../../features/replication/shared/orphan-groups.ts";
 import type { GetOrphanResponse, OrphanEntry } from "../../generated/public-contract.ts";
 import { breakable } from "../ui/breakable.tsx";
 import { useCall } from "../ui/calls.ts";

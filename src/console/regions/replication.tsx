@@ -14,7 +14,7 @@ import { Loaded } from "../ui/states.tsx";
 import { plural, Time } from "../ui/time.tsx";
 import { linkState } from "./link-state.ts";
 import { Readiness } from "./readiness.tsx";
-import { describeWaysToDecide } from "../../contract/region-moves.ts";
+import { describeWaysToDecide } from "../../features/replication/shared/region-moves.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 
 export function Replication(): ReactNode {

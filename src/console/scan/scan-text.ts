@@ -1,7 +1,7 @@
 // Runs the scanner in the browser. The values bypass the query cache, and are dropped afterwards.
-import { ValueLoader, type Coverage } from "../../contract/scan/load-values.ts";
-import { Scanner, type Finding } from "../../contract/scan/scanner.ts";
-import { KnownValues } from "../../contract/scan/values.ts";
+import { ValueLoader, type Coverage } from "../../features/scan/shared/load-values.ts";
+import { Scanner, type Finding } from "../../features/scan/shared/scanner.ts";
+import { KnownValues } from "../../features/scan/shared/values.ts";
 import { ApiError, call } from "../api.ts";
 
 export interface Result extends Coverage {

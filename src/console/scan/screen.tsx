@@ -4,7 +4,7 @@ import FormField from "@cloudscape-design/components/form-field";
 import SpaceBetween from "@cloudscape-design/components/space-between";
 import Textarea from "@cloudscape-design/components/textarea";
 import { useEffect, useRef, useState, type ReactNode } from "react";
-import { describeGaps, prefixForm } from "../../contract/scan/load-values.ts";
+import { describeGaps, prefixForm } from "../../features/scan/shared/load-values.ts";
 import { leftOutNote } from "../../contract/sensitive.ts";
 import { useCan } from "../ui/can.ts";
 import { IncludePlain, TextField } from "../ui/fields.tsx";

@@ -1,6 +1,6 @@
 // The calls that the shared rules of environments make, through the console.
-import type { Reader } from "../../contract/environment/defined.ts";
-import type { planShares } from "../../contract/environment/shares.ts";
+import type { Reader } from "../../features/environments/shared/read-definitions.ts";
+import type { planShares } from "../../features/environments/shared/shares.ts";
 import { call } from "../api.ts";
 import { read } from "./calls.ts";
 

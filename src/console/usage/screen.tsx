@@ -9,7 +9,7 @@ import Table from "@cloudscape-design/components/table";
 import Tabs from "@cloudscape-design/components/tabs";
 import type { ReactNode } from "react";
 import { useSearchParams } from "react-router";
-import { unusedCsv, usageCsv } from "../../contract/usage-csv.ts";
+import { unusedCsv, usageCsv } from "../../features/usage/shared/usage-csv.ts";
 import type { GetUsageResponse, UnusedSecret } from "../../generated/public-contract.ts";
 import { read, useCall, usePaged } from "../ui/calls.ts";
 import { useCan } from "../ui/can.ts";

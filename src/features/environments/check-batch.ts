@@ -1,8 +1,8 @@
 // Finds the environments that a batch would stop from resolving. The server reads the values, so
 // the caller need not, and learns only the names of the variables that it may not read.
-import { referenceTo } from "../../contract/environment/binding.ts";
-import { forecastOf } from "../../contract/environment/links.ts";
-import type { Variable } from "../../contract/environment/variables.ts";
+import { referenceTo } from "./shared/binding.ts";
+import { forecastOf } from "./shared/links.ts";
+import type { Variable } from "./shared/variables.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
 import type { PlannedSecret } from "../../core/services/extensions.ts";

@@ -6,8 +6,8 @@ import {
   parseDefinition,
   type Definition,
 } from "../../contract/environment-definition.ts";
-import { contentOf } from "../../contract/environment/evaluator.ts";
-import type { Content } from "../../contract/environment/variables.ts";
+import { contentOf } from "./shared/evaluator.ts";
+import type { Content } from "./shared/variables.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { folderOf } from "../../contract/references.ts";
 import type { IndexedName, IndexPlace, QueryView } from "../../core/machine/state-view.ts";

@@ -1,8 +1,8 @@
 // GetEnvironment: an environment's variables, or the secrets from which a client derives them.
 import { epochMs } from "../../base/ids.ts";
-import { overrideSources } from "../../contract/environment/binding.ts";
+import { overrideSources } from "./shared/binding.ts";
 import { returnsValues, type RequestOf, type ResponseOf } from "../../contract/operations.ts";
-import { isNamedByValue, originOf, type Variable } from "../../contract/environment/variables.ts";
+import { isNamedByValue, originOf, type Variable } from "./shared/variables.ts";
 import { encodeResponse } from "../../contract/codec.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { mayRefer, ResolveError } from "../../contract/references.ts";

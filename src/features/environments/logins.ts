@@ -1,11 +1,11 @@
 // The database logins among an environment's variables, as far as the caller may read them.
 import { jsonFields, jsonIfAny } from "../../base/json-object.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { portOf } from "../../contract/environment/engines.ts";
+import { portOf } from "./shared/engines.ts";
 import { endpointsIn, type Endpoint } from "../../contract/login-grammar.ts";
-import { canonicalHost, storedAccount, splitEntry } from "../../contract/logins/account.ts";
-import { unknownText } from "../../contract/logins/evaluation.ts";
-import { loginsIn, type Login } from "../../contract/logins/variables.ts";
+import { canonicalHost, storedAccount, splitEntry } from "./shared/login-account.ts";
+import { unknownText } from "./shared/what-if.ts";
+import { loginsIn, type Login } from "./shared/login-variables.ts";
 import { nameOf } from "../../contract/references.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import type { Outline } from "./outline.ts";

@@ -1,11 +1,6 @@
 // An environment's variables and their references, as far as the caller may read them.
-import { winnersOf } from "../../contract/environment/binding.ts";
-import {
-  isNamedByValue,
-  originOf,
-  type Content,
-  type Variable,
-} from "../../contract/environment/variables.ts";
+import { winnersOf } from "./shared/binding.ts";
+import { isNamedByValue, originOf, type Content, type Variable } from "./shared/variables.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { planUntilApplied } from "../../core/services/change-records.ts";

@@ -11,7 +11,7 @@ import { overriding, plannedView } from "../../core/services/secrets/batch-steps
 import { findDefinition, indexedDefinitions, maySeeDefinition } from "./definitions.ts";
 import { takeSnapshot, type Snapshot, type Target } from "./snapshot.ts";
 import { SourceCache, Sources } from "./sources.ts";
-import { reachedFolders } from "../../contract/environment/reach.ts";
+import { reachedFolders } from "./shared/reach.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import { definitionName } from "../../contract/environment-definition.ts";

@@ -2,7 +2,7 @@
 // resolves. It works in slices, so that one caller's references do not delay another's read.
 import { exactNameIn, secretNameIn } from "../../base/arn.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
-import { bindingOf, isUsable, referenceTo } from "../../contract/environment/binding.ts";
+import { bindingOf, isUsable, referenceTo } from "./shared/binding.ts";
 import {
   evaluateAsync,
   Evaluator,
@@ -10,8 +10,8 @@ import {
   UnresolvedError,
   type Need,
   type Stored,
-} from "../../contract/environment/evaluator.ts";
-import { isGuardedInEnvironment, powerOf } from "../../contract/environment/guarded-names.ts";
+} from "./shared/evaluator.ts";
+import { isGuardedInEnvironment, powerOf } from "./shared/guarded-names.ts";
 import {
   isNamedByValue,
   maxEnvironmentBytes,
@@ -22,7 +22,7 @@ import {
   type Folder,
   type FolderSecret,
   type Variable,
-} from "../../contract/environment/variables.ts";
+} from "./shared/variables.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError, nameOf, type Reference } from "../../contract/references.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";

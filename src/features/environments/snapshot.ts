@@ -2,7 +2,7 @@
 // asynchronous, so the records are captured afterwards in one turn of the event loop, and the
 // listing is repeated if it has missed a secret.
 import { definitionName, type Definition } from "../../contract/environment-definition.ts";
-import { maxSecretsInFolder } from "../../contract/environment/variables.ts";
+import { maxSecretsInFolder } from "./shared/variables.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
 import type { IndexPlace } from "../../core/machine/state-view.ts";

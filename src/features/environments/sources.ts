@@ -1,7 +1,7 @@
 // Authorizes and decrypts the versions that a snapshot names. A version never changes, so this may
 // take many turns of the event loop and still read one state.
-import { maxSecretsRead, type Stored } from "../../contract/environment/evaluator.ts";
-import type { Content } from "../../contract/environment/variables.ts";
+import { maxSecretsRead, type Stored } from "./shared/evaluator.ts";
+import type { Content } from "./shared/variables.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { folderOf, ResolveError, type Reference } from "../../contract/references.ts";
 import { chooseVersion } from "../../core/secrets/queries/get-secret-value.ts";

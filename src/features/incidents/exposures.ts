@@ -2,7 +2,7 @@
 // Nothing is stored for an item, so one that returns by a rollback or from a replica is listed too.
 import { optionalTime } from "../../base/ids.ts";
 import { autoMark, markIn } from "../../contract/sensitive.ts";
-import { undecryptableGap, unsearchedCopies } from "../../contract/incidents/theft.ts";
+import { undecryptableGap, unsearchedCopies } from "./shared/theft.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { readRecord, recordsIn, type RecordTable } from "../../core/storage/codecs/record-table.ts";
 import { signOnClients } from "../../core/services/access/sign-on-clients.ts";

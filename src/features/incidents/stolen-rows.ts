@@ -1,6 +1,6 @@
 // The rows of a theft's checklist: one for each secret, whatever has become of its stolen versions.
 import { exposedStates } from "../../contract/audit-activity.ts";
-import { type KnownItem, retiredReason } from "../../contract/incidents/checklist.ts";
+import { type KnownItem, retiredReason } from "./shared/checklist.ts";
 import { hasStoredValue } from "../../core/secrets/owning-service.ts";
 import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { contentsOf } from "../../core/services/all-records.ts";

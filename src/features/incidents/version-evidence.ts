@@ -2,7 +2,7 @@
 import { outcomeOf } from "../proposals/records.ts";
 import { mayRead, valueOf, type OpenedValue } from "../../core/services/exposure/stored-parts.ts";
 import { type SecretRecord, currentLabel } from "../../core/secrets/secret.ts";
-import { referencesIn } from "../../contract/environment/links.ts";
+import { referencesIn } from "../environments/shared/links.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { plainTag, autoMark, markIn } from "../../contract/sensitive.ts";
 import { concernsDefinition, isMarkedAsDefinition } from "../../contract/environment-definition.ts";
@@ -16,7 +16,7 @@ import { readToken } from "../../core/crypto/credential-text.ts";
 import { RetiredLogins } from "../rotation/retired-logins.ts";
 import { environmentAround } from "../proposals/batch.ts";
 import { proposalTables } from "../proposals/tables.ts";
-import { setupVersionPrefix } from "../../contract/logins/setup-version.ts";
+import { setupVersionPrefix } from "../rotation/shared/setup-version.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { parseLeaseVersion } from "../../contract/leases.ts";
 

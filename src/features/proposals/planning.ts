@@ -1,7 +1,7 @@
 // Plans a proposal's batch as its proposer plus `write`, and as its approver. See DESIGN.md.
 import { assert } from "../../base/assert.ts";
-import { contentOf } from "../../contract/environment/evaluator.ts";
-import { sourcesIn, type Source } from "../../contract/environment/variables.ts";
+import { contentOf } from "../environments/shared/evaluator.ts";
+import { sourcesIn, type Source } from "../environments/shared/variables.ts";
 import { concernsDefinition } from "../../contract/environment-definition.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { policyAction } from "../../contract/operations.ts";

@@ -5,10 +5,10 @@ import {
   definitionText,
   parseDefinition,
 } from "../../contract/environment-definition.ts";
-import { contentOf } from "../../contract/environment/evaluator.ts";
-import { isReservedInProject, powerOf } from "../../contract/environment/guarded-names.ts";
-import { referencesIn } from "../../contract/environment/links.ts";
-import { isNamedByValue } from "../../contract/environment/variables.ts";
+import { contentOf } from "../environments/shared/evaluator.ts";
+import { isReservedInProject, powerOf } from "../environments/shared/guarded-names.ts";
+import { referencesIn } from "../environments/shared/links.ts";
+import { isNamedByValue } from "../environments/shared/variables.ts";
 import { markFor } from "../../contract/value-marks.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { ResponseOf, RequestOf } from "../../contract/operations.ts";

@@ -1,7 +1,7 @@
 // The definitions that this region created, and that no other region had when it was replaced. The
 // active region does not know their environments, so this region helps it to keep them whole.
 import { definedFolder } from "../../contract/environment-definition.ts";
-import { reachedFolders } from "../../contract/environment/reach.ts";
+import { reachedFolders } from "../environments/shared/reach.ts";
 import { folderOf } from "../../contract/references.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";

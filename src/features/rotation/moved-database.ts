@@ -2,7 +2,7 @@
 // application one that the new server rejects.
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { warningOf, type Problem } from "../../contract/health/finding.ts";
-import { storedAccount } from "../../contract/logins/account.ts";
+import { storedAccount } from "../environments/shared/login-account.ts";
 import { folderOf } from "../../contract/references.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { valueOf } from "../../core/services/exposure/stored-parts.ts";

@@ -2,10 +2,10 @@
 // a database's login, in the whole region. If users alternate, a fixed user name is one too.
 import { jsonFields, plainValue } from "../../base/json-object.ts";
 import { parseDefinition, type Definition } from "../../contract/environment-definition.ts";
-import { engineAt } from "../../contract/environment/engines.ts";
+import { engineAt } from "../environments/shared/engines.ts";
 import { connectionIn } from "../../contract/login-grammar.ts";
-import { canonicalHost } from "../../contract/logins/account.ts";
-import { minDistinctLength } from "../../contract/logins/variables.ts";
+import { canonicalHost } from "../environments/shared/login-account.ts";
+import { minDistinctLength } from "../environments/shared/login-variables.ts";
 import { folderOf, nameOf } from "../../contract/references.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import { currentLabel, previousLabel, type SecretRecord } from "../../core/secrets/secret.ts";
@@ -15,7 +15,7 @@ import type { OperationCall } from "../../core/services/operation-call.ts";
 import { loginsOf, type FolderLogin } from "../environments/logins.ts";
 import { Outline } from "../environments/outline.ts";
 import type { Finding } from "./functions/rotation-function.ts";
-import { reachedAmong } from "../../contract/environment/reach.ts";
+import { reachedAmong } from "../environments/shared/reach.ts";
 
 export interface CopyFinding extends Finding {
   /** The secret that has the copy. */

@@ -5,7 +5,7 @@ import { startDevNode, type DevNode } from "../dev-node.ts";
 import { holdfast } from "../background.ts";
 import { TerminalSession } from "../terminal-session.ts";
 import { Workspace } from "./workspace.ts";
-import { withShares } from "../../../src/contract/environment/shares.ts";
+import { withShares } from "../../../src/features/environments/shared/shares.ts";
 
 describe("sharing the sources of an environment", () => {
   let node: DevNode;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "mocha";
-import { firstDefinitions } from "../../../src/contract/environment/define.ts";
-import { emptyDefinition } from "../../../src/contract/environment/defined.ts";
+import { firstDefinitions } from "../../../src/features/environments/shared/plan-definition.ts";
+import { emptyDefinition } from "../../../src/features/environments/shared/read-definitions.ts";
 import { startDevNode } from "../dev-node.ts";
 
 describe("a region that is being upgraded", () => {

@@ -7,7 +7,7 @@ import {
   lockedOutIn,
   needsConsent,
   sharesToOffer,
-} from "../../../src/contract/environment/effect.ts";
+} from "../../../src/features/environments/shared/effect.ts";
 import type { BatchEffect, EnvironmentEffect } from "../../../src/generated/public-contract.ts";
 
 const source = "keys/MAIL";

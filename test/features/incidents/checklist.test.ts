@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "mocha";
-import type { ChecklistRow } from "../../../src/contract/incidents/checklist.ts";
+import type { ChecklistRow } from "../../../src/features/incidents/shared/checklist.ts";
 import { startDevNode, type DevNode } from "../../cli/dev-node.ts";
 import { runHoldfast } from "../../cli/run-holdfast.ts";
 import { policyText } from "../../core/access/example-policy.ts";

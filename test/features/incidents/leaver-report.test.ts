@@ -1,9 +1,12 @@
 // How offboarding turns the regions' responses into rows and gaps, and what closes them.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { parseAcceptances } from "../../../src/contract/incidents/acceptance-file.ts";
-import { listOf } from "../../../src/contract/incidents/checklist.ts";
-import { offboard, type OffboardOptions } from "../../../src/contract/incidents/offboarding.ts";
+import { parseAcceptances } from "../../../src/features/incidents/shared/acceptance-file.ts";
+import { listOf } from "../../../src/features/incidents/shared/checklist.ts";
+import {
+  offboard,
+  type OffboardOptions,
+} from "../../../src/features/incidents/shared/offboarding.ts";
 import { ScriptedRegions, summarize, unreachable } from "./scripted-regions.ts";
 
 const name = "app/KEY";

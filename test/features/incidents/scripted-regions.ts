@@ -1,8 +1,8 @@
 // Two regions whose responses a test chooses, for the workflows that merge them into a checklist.
 import assert from "node:assert/strict";
 import { withAllLists } from "../../../src/base/message-shape.ts";
-import { isSettled } from "../../../src/contract/incidents/checklist.ts";
-import { Inquiry, type Report } from "../../../src/contract/incidents/inquiry.ts";
+import { isSettled } from "../../../src/features/incidents/shared/checklist.ts";
+import { Inquiry, type Report } from "../../../src/features/incidents/shared/inquiry.ts";
 import type { PublicOperationName } from "../../../src/contract/operations.ts";
 import { messageShapes } from "../../../src/generated/public-contract.ts";
 

@@ -1,7 +1,7 @@
 // The row that ListExposures gives a secret, whatever has become of its stolen version.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { setupVersionPrefix } from "../../../src/contract/logins/setup-version.ts";
+import { setupVersionPrefix } from "../../../src/features/rotation/shared/setup-version.ts";
 import { plainTag } from "../../../src/contract/sensitive.ts";
 import { changeRecords } from "../../../src/core/services/change-records.ts";
 import { proposedNameId } from "../../../src/core/services/exposure/exposed-values.ts";

@@ -1,7 +1,7 @@
 // How the checklist of a theft merges the regions' rows and gaps, and what closes them.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { theft, type TheftOptions } from "../../../src/contract/incidents/theft.ts";
+import { theft, type TheftOptions } from "../../../src/features/incidents/shared/theft.ts";
 import { ScriptedRegions, summarize, unreachable } from "./scripted-regions.ts";
 
 const name = "app/KEY";

@@ -1,7 +1,7 @@
 // What a region says about a version that a leaver has seen, and to which callers.
 import assert from "node:assert/strict";
 import { beforeEach, describe, it } from "mocha";
-import { setupVersionPrefix } from "../../../src/contract/logins/setup-version.ts";
+import { setupVersionPrefix } from "../../../src/features/rotation/shared/setup-version.ts";
 import { plainTag } from "../../../src/contract/sensitive.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import { token as versionToken } from "../../core/services/service-node.ts";

@@ -1,14 +1,18 @@
 // Plans and applies the set-up of a rotation against a node in memory.
 import assert from "node:assert/strict";
 import { before, describe, it } from "mocha";
-import { checkPlan, setUp, type SetupCalls } from "../../../src/contract/logins/apply-setup.ts";
+import {
+  checkPlan,
+  setUp,
+  type SetupCalls,
+} from "../../../src/features/rotation/shared/apply-setup.ts";
 import {
   rotationPlan,
   type PlanCalls,
   type RotationChoices,
   type RotationPlan,
-} from "../../../src/contract/logins/rotation-setup.ts";
-import { readSources } from "../../../src/contract/logins/surroundings.ts";
+} from "../../../src/features/rotation/shared/rotation-setup.ts";
+import { readSources } from "../../../src/features/rotation/shared/surroundings.ts";
 import type { Principal } from "../../../src/core/access/principal.ts";
 import type { RotationFinding, SecretChange } from "../../../src/generated/public-contract.ts";
 import { addUser } from "../../core/services/access/known-user.ts";

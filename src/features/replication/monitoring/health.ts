@@ -30,7 +30,7 @@ import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { type Scan, type Condition, isoTime } from "../../../core/services/conditions.ts";
 import { undoneSettings } from "../undone-settings.ts";
 import { lagOf } from "../sending/failed-replicas.ts";
-import { unlinkedFollowers } from "../../../contract/region-moves.ts";
+import { unlinkedFollowers } from "../shared/region-moves.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 import { takeoverStatus } from "../../../core/services/regions/new-secrets.ts";
 import { inviteAgain, silentLink } from "../../../contract/health/links.ts";

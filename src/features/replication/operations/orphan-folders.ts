@@ -24,7 +24,7 @@ import {
   recordExposed,
   type WrittenValue,
 } from "../../../core/services/exposure/exposed-values.ts";
-import { changedSince } from "../../../contract/environment/orphans.ts";
+import { changedSince } from "../shared/orphan-groups.ts";
 import { folderOf } from "../../../contract/references.ts";
 import { activeRegion } from "../../../core/services/regions/new-secrets.ts";
 import type { Orphan } from "../../../generated/record-types.ts";

@@ -6,7 +6,7 @@ import { type Comparison, type FetchLatest, repairReplicas } from "./repair-repl
 import type { KnownRegion } from "../../../generated/record-types.ts";
 import { backoffMs } from "../../../base/backoff.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
-import { describeWaysToDecide } from "../../../contract/region-moves.ts";
+import { describeWaysToDecide } from "../shared/region-moves.ts";
 
 interface Deps {
   readonly service: Omit<RegionServiceDeps, "onContact">;

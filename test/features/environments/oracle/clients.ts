@@ -3,9 +3,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { GetSecretValueCommand, SecretsManagerClient } from "@aws-sdk/client-secrets-manager";
 import { HoldfastClient, optionsFromEnvironment } from "../../../../src/client/client.ts";
-import { foldersIn, secretIn } from "../../../../src/contract/environment/load.ts";
-import { resultsOf } from "../../../../src/contract/environment/results.ts";
-import { originOf, type FolderSecret } from "../../../../src/contract/environment/variables.ts";
+import { foldersIn, secretIn } from "../../../../src/features/environments/shared/load.ts";
+import { resultsOf } from "../../../../src/features/environments/shared/results.ts";
+import {
+  originOf,
+  type FolderSecret,
+} from "../../../../src/features/environments/shared/variables.ts";
 import type { DevNode } from "../../../cli/dev-node.ts";
 import { runHoldfast, type Run } from "../../../cli/run-holdfast.ts";
 import { hangMs } from "../../../support/waiting.ts";

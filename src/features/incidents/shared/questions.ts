@@ -1,0 +1,119 @@
+// Who can read a secret, who has read it, and which permissions a principal really uses.
+import { batchesOf, type Inquiry, type RegionActivity, type Report, type Row } from "./inquiry.ts";
+import { isoTime } from "./coverage.ts";
+import { pagesOf } from "../../../contract/pages.ts";
+
+export async function whoCan(inquiry: Inquiry, secretId: string, action?: string): Promise<Report> {
+  const rows = new Map<string, Row & { readonly Regions: string[] }>();
+  // An ARN is valid in one region only.
+  let named = secretId;
+  await inquiry.inEachRegion(async (region) => {
+    const pages = pagesOf((nextToken) =>
+      inquiry.call(region, "ListSecretAccess", { secretId: named, action, nextToken }),
+    );
+    for await (const page of pages) {
+      named = page.name ?? secretId;
+      if (page.isPartial === true) {
+        inquiry.problems.add(
+          "Some principals are left out. Seeing all needs holdfast:TestAccess, ListIdentityProviders, ListGrants and ListApprovalRules.",
+        );
+      }
+      for (const { principal = "", through, reasons, conditions } of page.entries) {
+        const fields = {
+          Principal: principal,
+          Through: through,
+          Reasons: reasons,
+          Conditions: conditions,
+        };
+        const key = JSON.stringify(fields);
+        const Regions = [...(rows.get(key)?.Regions ?? []), region || inquiry.nearest];
+        rows.set(key, { ...fields, Regions });
+      }
+    }
+  });
+  const title =
+    action === undefined && named.endsWith("/")
+      ? `May read ${named}`
+      : `May call ${action ?? "GetSecretValue"} on ${named}`;
+  const sorted = [...rows].sort().map(([, row]) => row);
+  return inquiry.report([{ name: "Access", title, rows: sorted }], rows.size);
+}
+
+/** A reader that fetches the current version and then the previous one is not stale. */
+const togetherMs = 10_000;
+
+export async function readers(inquiry: Inquiry, secretId: string, since: number): Promise<Report> {
+  const described = await inquiry.call("", "DescribeSecret", { secretId });
+  const { name = "", versionIdsToStages, lastChangedDate = Infinity } = described;
+  // The record of `run` has no version of the environment, so its time decides.
+  const isCurrent = ({ id, lastDate }: RegionActivity) =>
+    id === undefined ? lastDate > lastChangedDate : versionIdsToStages[id]?.includes("AWSCURRENT");
+  if (name.endsWith("/")) {
+    inquiry.notes.add("Those who read an environment's secrets one by one are not listed.");
+  }
+  const byPerson = new Map<string, RegionActivity[]>();
+  for (const read of await inquiry.activities({ secretName: name, since })) {
+    const { person = "" } = read;
+    if (!byPerson.get(person)?.push(read)) byPerson.set(person, [read]);
+  }
+  const rows = [...byPerson].flatMap(([person, reads]) =>
+    reads.slice(-1).map((last) => ({
+      Person: last.personName ?? person,
+      As: [...new Set(reads.map(({ principal = "" }) => principal))],
+      Reads: reads.reduce((sum, { count }) => sum + count, 0),
+      LastRead: isoTime(last.lastDate),
+      VersionId: last.id ?? "",
+      Stale: !reads.some((each) => isCurrent(each) && each.lastDate > last.lastDate - togetherMs),
+      Regions: [...new Set(reads.map(({ region }) => region))],
+    })),
+  );
+  rows.sort((one, other) => (one.LastRead < other.LastRead ? 1 : -1));
+  return inquiry.report([{ name: "Readers", title: `Readers of ${name}`, rows }], rows.length);
+}
+
+export async function suggest(inquiry: Inquiry, who: string, since: number): Promise<Report> {
+  const { statements } = await inquiry.call("", "TracePermissions", { who });
+  const unused = new Set(statements.map(({ name = "" }) => name));
+  const activities = await inquiry.activities({ who, since, view: "calls" });
+  const resources = new Map<string, Set<string>>();
+  await inquiry.inEachRegion(async (region) => {
+    const made = activities
+      .filter((each) => each.region === region)
+      .map(({ operation = "", request }) => ({ operation, request }));
+    for (const calls of batchesOf(made, 100)) {
+      const traced = await inquiry.call(region, "TracePermissions", { who, calls });
+      for (const { name = "", isUsed } of traced.statements) if (isUsed) unused.delete(name);
+      for (const { action = "", resource = "" } of traced.permissions) {
+        // A policy that names its region stops working after a failover.
+        const anywhere = resource.replace(`:${region}:`, ":*:");
+        resources.set(action, (resources.get(action) ?? new Set<string>()).add(anywhere));
+      }
+    }
+  });
+  inquiry.notes.add(
+    resources.size === 0
+      ? `${who} made no call that needs a permission.`
+      : "The policy has none of the conditions and Deny statements that apply today. Keep those.",
+  );
+  // A replay cannot repeat a call that depended on its time, such as one through a stand-in.
+  const recorded = new Set(activities.map(({ id }) => id));
+  const rows = [...unused]
+    .filter((name) => !recorded.has(name.replace(/^policy (\S+) of \S+ statement/, "identity $1")))
+    .map((Statement) => ({ Statement }));
+  const policy = resources.size === 0 ? undefined : policyOf(resources);
+  return {
+    ...inquiry.report([{ name: "Unused", title: "Never used", rows }], rows.length),
+    policy,
+  };
+}
+
+/** One statement for the actions that have the same resources. */
+function policyOf(resources: ReadonlyMap<string, ReadonlySet<string>>): object {
+  const statements = new Map<string, { Effect: string; Action: string[]; Resource: string[] }>();
+  for (const [action, arns] of [...resources].sort()) {
+    const Resource = arns.has("*") ? ["*"] : [...arns].sort();
+    const Action = [...(statements.get(Resource.join())?.Action ?? []), action];
+    statements.set(Resource.join(), { Effect: "Allow", Action, Resource });
+  }
+  return { Version: "2012-10-17", Statement: [...statements.values()] };
+}

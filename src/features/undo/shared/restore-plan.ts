@@ -1,0 +1,240 @@
+// Plans the return of secrets to an earlier time, for the command line and the console. An old
+// value comes back as a new version. Nothing is written here.
+import type {
+  ChangeSecretsRequest,
+  PurgedSecret,
+  SecretListEntry,
+} from "../../../generated/public-contract.ts";
+import { isLeased, leasedReason } from "../../../contract/skip-leased.ts";
+import { EarlierValues } from "./earlier-values.ts";
+import { isSameValue, type History, type UndoSource } from "./values.ts";
+import { labelsOf } from "../../../contract/version-labels.ts";
+import { quotedCommand } from "../../../contract/commands/remedy.ts";
+
+type Change = NonNullable<ChangeSecretsRequest["changes"]>[number];
+
+export interface RestoreTarget {
+  readonly at: number;
+  /** The region that makes the changes. */
+  readonly region: string | undefined;
+  readonly skipRotated?: boolean;
+  readonly deleteNew?: boolean;
+}
+
+/** One line of a plan. Only `change` may hold a value. */
+export interface RestoreItem {
+  readonly name: string;
+  /** `keep` leaves a secret alone on purpose. */
+  readonly action: "delete" | "restore" | "keep" | "cannot";
+  readonly detail: string;
+  readonly change?: Change;
+  readonly warning?: string | undefined;
+}
+
+type ListedSecret = SecretListEntry & { readonly name: string };
+type Rotated = Pick<ListedSecret, "name" | "rotationEnabled" | "lastRotatedDate">;
+
+const current = "AWSCURRENT";
+
+export async function planRestore(
+  source: UndoSource,
+  secret: ListedSecret,
+  target: RestoreTarget,
+): Promise<readonly RestoreItem[]> {
+  const { name, primaryRegion = target.region, owningService } = secret;
+  if (isLeased(secret)) return [{ name, action: "keep", detail: leasedReason }];
+  if (owningService !== undefined) {
+    return [{ name, action: "keep", detail: `managed by ${owningService}` }];
+  }
+  if (primaryRegion !== target.region) {
+    return [{ name, action: "keep", detail: `a replica; restore it in ${primaryRegion}` }];
+  }
+  return planSecret(source, secret, target).catch((error: unknown) => [
+    { name, action: "cannot", detail: source.problem(error) },
+  ]);
+}
+
+/** The secrets that existed at that time, and were deleted permanently since. */
+export function planPurged(purged: readonly PurgedSecret[], at: number): readonly RestoreItem[] {
+  return purged
+    .filter(({ createdDate = 0, deletedDate = 0 }) => createdDate <= at && at < deletedDate)
+    .map(({ name = "", deletedDate = 0 }) => ({
+      name,
+      action: "cannot",
+      detail: `deleted permanently (${new Date(deletedDate).toISOString()}); try ${quotedCommand("backup restore-secret")}`,
+    }));
+}
+
+export function unknown(reason: string): string {
+  return `its state at that time is unknown, because ${reason}`;
+}
+
+export function joined(...warnings: readonly (string | undefined)[]): string | undefined {
+  return warnings.filter((warning) => warning !== undefined).join(" ") || undefined;
+}
+
+export function estimateNote({ stateAt }: History): string {
+  return stateAt?.isEstimate === true ? " (inferred from the dates of the versions)" : "";
+}
+
+export function rotationWarning({
+  name,
+  rotationEnabled,
+  lastRotatedDate,
+}: Rotated): string | undefined {
+  if (rotationEnabled !== true && lastRotatedDate === undefined) return undefined;
+  return `${name} is rotated. Its database or service is not changed, and may no longer accept the old password.`;
+}
+
+async function planSecret(
+  source: UndoSource,
+  secret: ListedSecret,
+  options: RestoreTarget,
+): Promise<readonly RestoreItem[]> {
+  const { name, arn } = secret;
+  const past = await source.history(arn ?? name, options.at);
+  const { existed, unknownReason } = past.stateAt ?? {};
+  if (unknownReason !== undefined) {
+    const detail = `${unknown(unknownReason)}; use ${quotedCommand("secret rollback", "SECRET", { to: "VERSION" })}`;
+    return [{ name, action: "cannot", detail }];
+  }
+  if (existed !== true) return planNewer(secret, options);
+  const missing = missingValue(secret, past);
+  if (missing !== undefined) return [missing];
+  return [...(await planReturn(source, secret, past, options)), ...leftOut(name, past, options.at)];
+}
+
+function missingValue(
+  { name, secretVersionsToStages }: ListedSecret,
+  { stateAt, versionIds }: History,
+): RestoreItem | undefined {
+  const then = stateAt?.labels[current];
+  const hasValue = labelsOf(secretVersionsToStages).has(current);
+  if (then === undefined ? !hasValue : versionIds.includes(then)) return undefined;
+  return then !== undefined || stateAt?.isEstimate === true
+    ? { name, action: "cannot", detail: "its value at that time is no longer stored" }
+    : { name, action: "keep", detail: "it had no value at that time" };
+}
+
+export const didNotExist = "it did not exist at that time";
+
+function planNewer(
+  { name, deletedDate, lastChangedDate }: ListedSecret,
+  { deleteNew }: RestoreTarget,
+): readonly RestoreItem[] {
+  const detail = didNotExist;
+  if (deletedDate !== undefined) return [];
+  if (deleteNew !== true) return [{ name, action: "keep", detail }];
+  const change = { name, action: "delete", expectedLastChangedDate: lastChangedDate };
+  return [{ name, action: "delete", detail: `${detail}; recoverable for 30 days`, change }];
+}
+
+async function planReturn(
+  source: UndoSource,
+  secret: ListedSecret,
+  past: History,
+  { skipRotated }: RestoreTarget,
+): Promise<readonly RestoreItem[]> {
+  const { name } = secret;
+  const isDeleted = secret.deletedDate !== undefined;
+  const { versions, labels, repeated } = await valueAndLabels(source, secret, past);
+  const changesValue = versions.length > 0 || labels.some(({ label }) => label === current);
+  const implied = changesValue ? [current, "AWSPREVIOUS"] : [];
+  const moved = labels.map(({ label }) => label).filter((label) => !implied.includes(label));
+  const parts = Object.entries({
+    "cancel the deletion": isDeleted,
+    [`value${estimateNote(past)}`]: changesValue,
+    [`labels ${moved.join(", ")}`]: moved.length > 0,
+  }).flatMap(([part, isNeeded]) => (isNeeded ? [part] : []));
+  if (parts.length === 0) return [];
+  const rotated = changesValue ? rotationWarning(secret) : undefined;
+  if (rotated !== undefined && skipRotated === true) {
+    return [{ name, action: "keep", detail: "it is rotated" }];
+  }
+  const change: Change = {
+    name,
+    action: "update",
+    expectedVersionId: labelsOf(secret.secretVersionsToStages).get(current) ?? "",
+    expectedLastChangedDate: secret.lastChangedDate,
+    restore: isDeleted,
+    versions,
+    labels,
+  };
+  return [
+    {
+      name,
+      action: "restore",
+      detail: parts.join("; "),
+      change,
+      warning: joined(repeated, rotated),
+    },
+  ];
+}
+
+/** A deleted secret cannot be read, so its labels return to the old versions instead. */
+async function valueAndLabels(source: UndoSource, secret: ListedSecret, past: History) {
+  const now = labelsOf(secret.secretVersionsToStages);
+  const then = new Map(Object.entries(past.stateAt?.labels ?? {}));
+  const [oldId = "", nowId = ""] = [then.get(current), now.get(current)];
+  if (oldId === nowId || secret.deletedDate !== undefined) {
+    return { versions: [], labels: labelMoves(past, now, then) };
+  }
+  const values = new EarlierValues(source, past, now);
+  const [value, present] = await Promise.all([values.read(oldId), values.read(nowId)]);
+  // The present version stands for the old one if it has its value, as after an earlier restore.
+  const versionId = isSameValue(value, present) ? nowId : crypto.randomUUID();
+  const wanted = new Map([...then].map(([label, id]) => [label, id === oldId ? versionId : id]));
+  const kept = { ...past, versionIds: [...past.versionIds, versionId] };
+  if (versionId === nowId) return { versions: [], labels: labelMoves(kept, now, wanted) };
+  const written = new Map([...now, [current, versionId], ["AWSPREVIOUS", nowId]]);
+  const repeated = await values.repeatWarning(oldId);
+  return {
+    versions: [{ ...value, versionId }],
+    labels: labelMoves(kept, written, wanted),
+    repeated,
+  };
+}
+
+/** AWSPENDING belongs to rotation. An estimate knows nothing of labels other than AWSCURRENT. */
+function labelMoves(
+  { stateAt, versionIds }: History,
+  now: ReadonlyMap<string, string>,
+  wanted: ReadonlyMap<string, string>,
+): readonly { readonly label: string; readonly versionId: string | undefined }[] {
+  const labels =
+    stateAt?.isEstimate === true
+      ? [...wanted.keys()]
+      : [...new Set([...now.keys(), ...wanted.keys()])];
+  // Moving AWSCURRENT displaces AWSPREVIOUS, even if that is where it belongs.
+  const isDisplaced = (label: string): boolean =>
+    label === "AWSPREVIOUS" && now.get(current) !== wanted.get(current);
+  return labels
+    .filter(
+      (label) =>
+        label !== "AWSPENDING" && (now.get(label) !== wanted.get(label) || isDisplaced(label)),
+    )
+    .sort()
+    .map((label) => ({ label, versionId: wanted.get(label) }))
+    .filter(({ versionId }) => versionId === undefined || versionIds.includes(versionId));
+}
+
+const settings = ["description", "tags", "policy", "key", "type", "rotation"];
+
+/** Plan items for what cannot be restored: labels of pruned versions, and changed settings. */
+function leftOut(
+  name: string,
+  { stateAt, versionIds, entries }: History,
+  at: number,
+): readonly RestoreItem[] {
+  const items: RestoreItem[] = Object.entries(stateAt?.labels ?? {})
+    .filter(([label, id]) => label !== "AWSPENDING" && !versionIds.includes(id))
+    .map(([label]) => ({
+      name,
+      action: "cannot",
+      detail: `the version that had the label ${label} is no longer stored`,
+    }));
+  const later = entries.filter(({ date = 0 }) => date > at).flatMap(({ changes }) => changes);
+  const changed = settings.filter((setting) => later.includes(setting));
+  const detail = `changed since, and not restored: ${changed.join(", ")}`;
+  return changed.length === 0 ? items : [...items, { name, action: "keep", detail }];
+}

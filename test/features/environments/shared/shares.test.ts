@@ -1,0 +1,139 @@
+// How the command line and the console offer, make and end the shares of an environment.
+import assert from "node:assert/strict";
+import { beforeEach, describe, it } from "mocha";
+import type { HoldfastClient } from "../../../../src/client/client.ts";
+import { emptyDefinition } from "../../../../src/features/environments/shared/read-definitions.ts";
+import {
+  obsoleteShares,
+  planShares,
+  sharesAround,
+  withShares,
+} from "../../../../src/features/environments/shared/shares.ts";
+import { FleetInProcess } from "../../replication/fleet-in-process.ts";
+import { clientOf } from "../../replication/oracle/clients.ts";
+
+const folder = "app/prod/";
+const share = { folder, source: "shared/" };
+const grant = { holder: "readers/app/prod/", level: "read", prefix: "shared/" } as const;
+
+describe("the shares of an environment", () => {
+  let client: HoldfastClient;
+  const stored = async () => (await client.listGrants({ readersOf: "*" })).grants;
+  const levels = async () => (await stored()).map(({ level }) => level);
+  const define = (home: string, definition: object) =>
+    client.createSecret({
+      name: `${home}.environment`,
+      secretString: JSON.stringify(definition),
+      tags: [{ key: "holdfast:environment", value: "" }],
+    });
+
+  beforeEach(async () => {
+    const fleet = await FleetInProcess.open("us-east-1");
+    // The client computes a share's remaining time from the real clock.
+    fleet.clock.leap(Date.now() - fleet.clock.now());
+    client = clientOf(fleet.region("us-east-1"));
+  });
+
+  describe("in a plan", () => {
+    it("are not made yet", async () => {
+      assert.equal((await planShares(client, [share])).possible.length, 1);
+      assert.deepEqual(await stored(), []);
+    });
+
+    it("are rejected if the source has another environment inside it", async () => {
+      await define("shared/eu/", {});
+      const { rejected } = await planShares(client, [share]);
+      assert.match(String(rejected[0]?.message), /also open the environment shared\/eu\//);
+    });
+
+    it("open a used secret, and not the folder of the same name", async () => {
+      for (const name of ["keys", "keys/ROOT"]) await client.createSecret({ name });
+      const { possible } = await planShares(client, [{ folder, source: "keys" }]);
+      const [made] = await withShares(client, possible, stored);
+      assert.equal(made?.prefix, "keys");
+    });
+  });
+
+  describe("that come with a change", () => {
+    const possible = [{ ...share, target: "shared/", warnings: [] }];
+    const failWith = (code: string) =>
+      withShares(client, possible, () => Promise.reject(Object.assign(new Error(code), { code })));
+
+    it("are made before the change", async () => {
+      assert.deepEqual(await withShares(client, possible, levels), ["read"]);
+    });
+
+    it("are revoked if the change fails", async () => {
+      await assert.rejects(failWith("access_denied"), { message: "access_denied" });
+      assert.deepEqual(await stored(), []);
+    });
+
+    it("return to their earlier level if the change fails", async () => {
+      await client.putGrant({ ...grant, level: "list" });
+      await assert.rejects(failWith("access_denied"));
+      assert.deepEqual(await levels(), ["list"]);
+    });
+
+    it("become temporary again if the change fails", async () => {
+      await client.putGrant({ ...grant, durationSeconds: 3_600 });
+      await assert.rejects(failWith("access_denied"));
+      const [restored] = await stored();
+      assert.ok(Number(restored?.expiresDate) <= Date.now() + 3_600_000);
+    });
+
+    it("are revoked after a failure although another source was shared before", async () => {
+      await client.putGrant({ ...grant, prefix: "other/" });
+      await assert.rejects(failWith("access_denied"));
+      const sources = (await stored()).map(({ prefix }) => prefix);
+      assert.deepEqual(sources, ["other/"]);
+    });
+
+    it("stay, with a warning, if the change may have been applied", async () => {
+      await assert.rejects(failWith("outcome_unknown"), /A new share may remain/);
+      assert.deepEqual(await levels(), ["read"]);
+    });
+  });
+
+  describe("after its definition changes", () => {
+    const before = { ...emptyDefinition, include: ["shared/"] };
+
+    it("are obsolete only if the change removed their source", async () => {
+      for (const prefix of ["shared/", "kept/", "unrelated/"]) {
+        await client.putGrant({ ...grant, prefix });
+      }
+      const both = { ...emptyDefinition, include: ["shared/", "kept/"] };
+      const after = { ...emptyDefinition, include: ["kept/"] };
+      const obsolete = await obsoleteShares(client, folder, both, after);
+      assert.deepEqual(obsolete, [{ ...share, mayEnd: true }]);
+    });
+
+    it("are not obsolete while another preview needs the source", async () => {
+      await client.putGrant({ ...grant, holder: "readers/app/previews/" });
+      const obsolete = () => obsoleteShares(client, "app/previews/1/", before, undefined);
+      assert.equal((await obsolete()).length, 1);
+      await define("app/previews/2/", { include: ["shared/"] });
+      assert.deepEqual(await obsolete(), []);
+    });
+
+    it("are not obsolete while an included environment uses the source", async () => {
+      await client.createSecret({ name: "shared/KEY", secretString: "1" });
+      await define("base/", { uses: ["shared/KEY"] });
+      await client.putGrant(grant);
+      const after = { ...emptyDefinition, include: ["base/"] };
+      assert.deepEqual(await obsoleteShares(client, folder, before, after), []);
+    });
+  });
+
+  describe("that exist before it is created", () => {
+    beforeEach(() => client.putGrant(grant));
+
+    it("are reported if they give its readers another folder", async () => {
+      assert.match(String(await sharesAround(client, folder)), /can also read shared\/ through/);
+    });
+
+    it("are reported if they open it to the readers of another folder", async () => {
+      const messages = await sharesAround(client, "shared/eu/");
+      assert.match(String(messages), /readers of app\/prod\/ can also read shared\/eu\//);
+    });
+  });
+});

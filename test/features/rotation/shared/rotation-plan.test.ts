@@ -1,0 +1,328 @@
+// What a rotation set-up converts, rejects and takes back, without a server or a database.
+import assert from "node:assert/strict";
+import { describe, it } from "mocha";
+import {
+  rotationPlan,
+  type RotationChoices,
+  type RotationPlan,
+} from "../../../../src/features/rotation/shared/rotation-setup.ts";
+import { setUp } from "../../../../src/features/rotation/shared/apply-setup.ts";
+import type { Reader } from "../../../../src/features/rotation/shared/surroundings.ts";
+import type { RotationFinding } from "../../../../src/generated/public-contract.ts";
+
+const password = "first-password";
+const urlOf = (pair = `app:${password}`, at = "127.0.0.1/shop") => `postgres://${pair}@${at}`;
+const to = (name: string) => `{{holdfast:./${name}}}`;
+const loginOf = (fields = {}) =>
+  JSON.stringify({ engine: "postgres", host: "127.0.0.1", username: "app", password, ...fields });
+const parts = { DB_NAME: "shop", DB_HOST: "127.0.0.1", DB_USER: "app", DB_PASSWORD: password };
+const keywords = (written: string) => `host=127.0.0.1 user=app password=${written}`;
+const [elsewhere, alternating] = ["127.0.0.2/reports", { superuser: "admin" }];
+
+type Values = Record<string, string>;
+type Choices = RotationChoices & { shared?: Values; reader?: Partial<Reader> };
+
+function folderOf(prefix: string, values: Values) {
+  const secrets = Object.entries(values).map(([word, value]) => ({
+    name: prefix + word,
+    versionId: "1",
+    value,
+    isRotated: word === "ROTATED",
+  }));
+  return { prefix, secrets, definition: { include: [], uses: [], allow: [] } };
+}
+
+/** Plans for DB_URL in app/, which includes shared/. Only a secret named ROTATED is rotated. */
+function planFor(
+  values: Values,
+  { shared = {}, reader, ...choices }: Choices = {},
+  name = "DB_URL",
+) {
+  const folders = [folderOf("shared/", shared), folderOf("app/", { DB_URL: urlOf(), ...values })];
+  const empty = () => Promise.resolve({ environments: [] });
+  const usual = { listEnvironments: empty, describeSecret: empty, getResourcePolicy: empty };
+  return rotationPlan({ folders, used: [] }, name, choices, {
+    reader: { ...usual, ...reader } as Reader,
+    lists: [],
+    dryRun: () => Promise.resolve(0),
+  });
+}
+
+describe("the plan of a rotation set-up", () => {
+  const rejected: [what: string, reason: RegExp, Values, Choices?, name?: string][] = [
+    ["an inherited variable", /shared folder/, {}, { shared: { URL: urlOf() } }, "URL"],
+    ["a broken reference", /does not resolve/, { DB_URL: to("DB_URL") }],
+    ["an unread secret", /does not resolve/, { DB_URL: urlOf("app:{{holdfast:far/KEY}}") }],
+    ["a password without a host", /no database login/, { PASS: "other" }, {}, "PASS"],
+    ["a URL without a password", /lacks a user or a password/, { DB_URL: urlOf("app") }],
+    ["PGPASSWORD for MySQL", /lacks a user/, { DB_URL: "mysql://app@127.0.0.1", PGPASSWORD: "a" }],
+    ["an unknown engine", /which database/, parts, {}, "DB_PASSWORD"],
+    ["new fields for a rotated login", /already rotated/, { ROTATED: loginOf() }, alternating],
+    [
+      "an inherited password",
+      /comes from shared\/KEY/,
+      { DB_URL: urlOf(`app:${to("KEY")}`) },
+      { shared: { KEY: password } },
+    ],
+    [
+      "a rotated password",
+      /comes from app\/ROTATED/,
+      { DB_URL: urlOf(`app:${to("ROTATED")}`), ROTATED: password },
+    ],
+    ["a login that is too large", /DB_LOGIN: /, {}, { trust: "a".repeat(70_000) }],
+    ["two passwords of one user", /another password/, { URL: urlOf("app:other") }],
+    ["a copy in a rotated secret", /would not get the new/, { ROTATED: urlOf() }],
+    ["an inherited copy", /would not get the new/, {}, { shared: { URL: urlOf() } }],
+    [
+      "a reference to both user and password",
+      /would not get the new/,
+      { DB_URL: urlOf(to("PAIR")), PAIR: "app:a" },
+    ],
+    [
+      "an inherited user",
+      /would not get the new/,
+      { DB_PASSWORD: password },
+      { ...alternating, shared: parts },
+    ],
+    [
+      "an implied user",
+      /not keep its value/,
+      { DB_HOST: "127.0.0.1", DB_PASSWORD: password },
+      alternating,
+    ],
+    [
+      "a form that the next password breaks",
+      /would not get the new/,
+      { ROTATED: loginOf({ excludeCharacters: "" }), DSN: keywords(password) },
+    ],
+    ["a lost escape", /not keep its value/, { DB_URL: keywords("a\\\\b") }],
+    ["a changed spelling", /not keep its value/, { DB_URL: keywords("a\\b") }],
+    [
+      "a change to another variable",
+      /NOTE .* not keep its value/,
+      { DB_URL: urlOf("app:%61"), NOTE: to("DB_URL|base64") },
+    ],
+    [
+      "a database named after the user",
+      /another database/,
+      { DB_URL: urlOf(undefined, "127.0.0.1") },
+      alternating,
+    ],
+    ["a possible pooler", /another address/, { URL: urlOf(undefined, "127.0.0.1:9/shop") }],
+    [
+      "a password that another server takes",
+      /would change too/,
+      { ...parts, URL: urlOf(`app:${to("DB_PASSWORD")}`, elsewhere) },
+    ],
+    [
+      "a user that another server takes",
+      /would change too/,
+      { ...parts, URL: urlOf(`${to("DB_USER")}:other`, elsewhere) },
+      alternating,
+    ],
+    ["a password of no known login", /for which server/, { KEY: password }],
+    [
+      "a password of two servers",
+      /for which server/,
+      { DB_PASSWORD: password, URL: urlOf(undefined, elsewhere) },
+    ],
+    ["a password without its user", /for which server/, { DB_PASSWORD: password }, alternating],
+    [
+      "a password beside an unknown URL",
+      /for which server/,
+      { PG_PASSWORD: password, PG_URL: "?" },
+    ],
+    ["a password in a text", /not supported/, { JOB: `dump ${password}` }],
+    [
+      "an encoded password",
+      /not supported/,
+      { DB_URL: urlOf("app:a%40b"), JOB: "127.0.0.1 a%40b" },
+    ],
+    ["a short password", /not supported/, { DB_URL: urlOf("app:word"), JOB: "127.0.0.1 word" }],
+    [
+      "a password in a flag",
+      /not supported/,
+      { DB_URL: urlOf("app:word"), JOB: "127.0.0.1 -pword" },
+    ],
+    ["a user in a text", /not supported/, { JOB: "127.0.0.1 app" }, alternating],
+    ["a second stored login", /not supported/, { A: loginOf(), B: loginOf() }],
+    [
+      "another use of the password",
+      /change with each rotation/,
+      { ...parts, SALT: `a${to("DB_PASSWORD")}` },
+    ],
+  ];
+  for (const [what, message, ...input] of rejected) {
+    it(`rejects ${what}`, () =>
+      assert.rejects(planFor(...input), { name: "SetupRejected", message }));
+  }
+
+  const untouched: [what: string, Values, note?: RegExp][] = [
+    ["another server", { URL: urlOf(undefined, elsewhere) }, /URL .* same password for another/],
+    ["another user", { URL: urlOf(`app_clone:${password}`), DB_USER: "b", DB_PASSWORD: password }],
+    ["another service on the host", { MAIL_HOST: "127.0.0.1", MAIL_USER: "app", MAIL_PASS: "b" }],
+    [
+      "an earlier version",
+      { OLD: "{{resolve:secretsmanager:app/DB_URL:SecretString::AWSPREVIOUS}}" },
+    ],
+    ["another password", { DB_PASSWORD: "other" }],
+    ["a variable with the login's name", { db: '{"login":"a"}' }],
+    ["an unknown user", { PGHOST: "127.0.0.1", PGPASSWORD: "other" }],
+    [
+      "a password that two servers take",
+      {
+        PASS: password,
+        DB_URL: urlOf(`app:${to("PASS")}`),
+        URL: urlOf(`app:${to("PASS")}`, elsewhere),
+      },
+    ],
+    [
+      "other stored logins",
+      {
+        DB_LOGIN: loginOf({ port: 9 }),
+        A: loginOf({ username: "b" }),
+        B: loginOf({ password: "old" }),
+      },
+    ],
+    [
+      "a word that contains the password",
+      { DB_URL: urlOf("app:word"), A: "127.0.0.1/words", B: "word" },
+    ],
+    [
+      "unknown values",
+      { A: to("A"), B: "{{holdfast:far/KEY}}" },
+      /Not checked in app\/: A, far\/KEY/,
+    ],
+  ];
+  for (const [what, values, note = /every 30 days/] of untouched) {
+    it(`creates a login, and leaves ${what} alone`, async () => {
+      const { steps, notes } = await planFor(values);
+      assert.match(
+        steps.map(({ action, name }) => `${action} ${name}`).join(),
+        /^create \w+,update DB_URL$/,
+      );
+      assert.match(notes.join(), note);
+    });
+  }
+
+  it("encodes the password where drivers decode it, and keeps existing references", async () => {
+    const query = "postgres://localhost/shop?user=app&password=";
+    const { ofVariables } = await planFor({
+      DB_URL: urlOf("app:a:b"),
+      QUERY: `${query}a:b`,
+      URL: urlOf(`app:${to("PASS")}`),
+      PASS: "a:b",
+    });
+    const written = ofVariables.map(
+      ({ versions }) => /#password[|\w]*|PASS/.exec(JSON.stringify(versions))?.[0],
+    );
+    assert.deepEqual(written, ["#password|url", "#password", "PASS", "#password"]);
+  });
+
+  it("reports a stale password, and what it could not check", async () => {
+    const values = {
+      ROTATED: loginOf({ password: "new" }),
+      SALT: `a${to("ROTATED#password")}`,
+      URL: urlOf("app"),
+    };
+    const reader = { listEnvironments: () => Promise.reject(new Error("denied")) };
+    const { notes, days } = await planFor(values, { reader });
+    assert.match(
+      notes.join(),
+      /DB_URL .* old password.*where URL gets.*how SALT uses.*could not be listed/,
+    );
+    assert.equal(days, undefined);
+  });
+
+  it("turns TLS off only if it is told to, or a new login's application has it off", async () => {
+    const plain = { DB_URL: `${urlOf()}?sslmode=disable` };
+    const plans = [
+      planFor({}),
+      planFor({ ...plain, A: loginOf() }),
+      planFor(plain),
+      planFor({}, { withoutTls: true }),
+    ];
+    const isOff = ({ ofLogin }: RotationPlan) => JSON.stringify(ofLogin).includes("ssl");
+    assert.deepEqual((await Promise.all(plans)).map(isOff), [false, false, true, true]);
+  });
+
+  it("updates only the version of a login that it has read, and can put that back", async () => {
+    const { ofLogin, undo } = await planFor({ db: loginOf() }, alternating);
+    assert.deepEqual(
+      [ofLogin.map((each) => each.expectedVersionId), undo.versions],
+      [["1"], [{ secretString: loginOf() }]],
+    );
+  });
+});
+
+describe("carrying out a rotation set-up", () => {
+  const copy = (verdict: string, name = "job/URL") => [{ verdict, copy: name }];
+  const cases: [what: string, RotationFinding[], calls: string, Choices?][] = [
+    ["a converted copy", copy("fails", "app/DB_URL"), "update?, schedule: passed"],
+    ["a failed check", [{ verdict: "fails" }], "erase: failed"],
+    ["a copy elsewhere", copy("fails"), "erase: has risks"],
+    ["a possible copy", copy("untried"), "update?, schedule: passed"],
+    [
+      "a possible copy behind a pooler",
+      copy("untried"),
+      "erase: has risks",
+      { sameServer: ["DB_URL"] },
+    ],
+  ];
+
+  /** Returns the calls and the outcome. `erase` allows no recovery, and `?` expects a version. */
+  async function trace(
+    findings: RotationFinding[],
+    failing: string[],
+    choices?: Choices,
+    { values = {}, isForSetup = false } = {},
+  ) {
+    const calls: string[] = [];
+    const call = (name: string) => {
+      calls.push(name);
+      return failing.includes(name)
+        ? Promise.reject(new Error(name))
+        : Promise.resolve({ findings, isForSetup });
+    };
+    const { outcome } = await setUp(await planFor(values, choices), {
+      change: (changes) =>
+        call(
+          changes
+            .map((each) =>
+              each.forceDeleteWithoutRecovery
+                ? "erase"
+                : each.action + (each.expectedVersionId ? "?" : ""),
+            )
+            .join("+"),
+        ),
+      check: ({ setup }) =>
+        setup && !isForSetup ? Promise.resolve({ findings: [] }) : call("check"),
+      schedule: (request: { rotateImmediately: boolean }) =>
+        call(request.rotateImmediately ? "rotate" : "schedule"),
+    }).catch(() => ({ outcome: "error" }));
+    return `${calls.join(", ")}: ${outcome}`;
+  }
+
+  for (const [what, findings, calls, choices] of cases) {
+    it(`follows ${what} with ${calls}`, async () => {
+      assert.equal(await trace(findings, [], choices), `create, check, ${calls}`);
+    });
+  }
+
+  it("writes one batch after the check, if the server takes an unsaved login", async () => {
+    const current = (findings: RotationFinding[]) => trace(findings, [], {}, { isForSetup: true });
+    assert.equal(await current([]), "check, create+update?, schedule: passed");
+    assert.equal(await current(copy("fails")), "check: has risks");
+  });
+
+  it("takes the login back after an error, on condition that no variable has changed", async () => {
+    assert.equal(await trace([], ["check", "erase"]), "create, check, erase, delete: error");
+    assert.equal(await trace([], ["update?"]), "create, check, update?, update?+erase: error");
+  });
+
+  it("neither rewrites nor reschedules a login that is already rotated", async () => {
+    const values = { ROTATED: loginOf() };
+    assert.equal(await trace([], [], {}, { values }), "check, update?: passed");
+    assert.equal(await trace([], ["check"], {}, { values }), "check: error");
+  });
+});
