@@ -1,6 +1,6 @@
 // What the features of a node add to the core, as the services see it. The core reads it at the
 // time of a call, and names no feature. core/feature/feature.ts is the features' side.
-import type { CallName, OperationName, ResponseOf } from "../../contract/operations.ts";
+import type { CallName, OperationName, ResponseOf, RequestOf } from "../../contract/operations.ts";
 import type {
   RequirementTable,
   PendingRequirements,
@@ -49,17 +49,6 @@ export type CallersAround = (folder: string) => Promise<
   | undefined
 >;
 
-export type Effect = NonNullable<ResponseOf<"ChangeSecrets">["effect"]>;
-
-export interface EffectOptions {
-  /** The environments without a definition. */
-  readonly lists: readonly (readonly string[])[];
-  /** With `skip`, not even a break depends on a value that the caller may not read. */
-  readonly unreadable?: "peek" | "skip";
-  /** Who wrote the batch's values. */
-  readonly author?: "caller" | "proposer";
-}
-
 /** What a command or a batch is about to do to one secret. */
 export interface PlannedSecret {
   readonly before: SecretRecord | undefined;
@@ -86,24 +75,14 @@ export interface Environments {
     call: Omit<OperationCall, "keyring">,
     command: SecretCommand,
   ) => Promise<Reply | undefined>;
-  /** Returns how many environments it did not check, because the caller may not describe them. */
-  readonly checkBatch: (
+  /** Makes the checks that a batch requests, and returns their fields of its response. */
+  readonly reviewBatch: (
     call: OperationCall,
+    request: RequestOf<"ChangeSecrets">,
     planned: ReadonlyMap<string, PlannedSecret>,
-    folderLists: readonly (readonly string[])[],
-  ) => Promise<number>;
-  readonly effectOf: (
-    call: OperationCall,
-    planned: ReadonlyMap<string, PlannedSecret>,
-    options: EffectOptions,
-  ) => Promise<Effect>;
+  ) => Promise<Omit<ResponseOf<"ChangeSecrets">, "results">>;
   /** Returns undefined if the folder is no environment, or exceeds a limit. */
   readonly needsOf: (call: OperationCall, folder: string) => Promise<Needs | undefined>;
-  readonly plannedSources: (
-    call: OperationCall,
-    planned: ReadonlyMap<string, PlannedSecret>,
-    folder: string,
-  ) => Promise<ResponseOf<"ChangeSecrets">["sources"]>;
   readonly readAsSecret: (
     call: OperationCall,
     environment: SecretTarget,

@@ -2,7 +2,7 @@
 // values that the caller may read.
 import { unmintedArn } from "../../base/arn.ts";
 import { definitionName } from "../../contract/environment-definition.ts";
-import type { Effect, EffectOptions, PlannedSecret } from "../../core/services/extensions.ts";
+import type { PlannedSecret } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { isProblem, newProblems } from "./check-batch.ts";
 import { LockOuts } from "./lock-outs.ts";
@@ -12,6 +12,18 @@ import { PlannedBatch } from "./planned-batch.ts";
 import type { Link } from "./resolution.ts";
 import type { Target } from "./snapshot.ts";
 import { variableEffects } from "./variable-effects.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
+
+export type Effect = NonNullable<ResponseOf<"ChangeSecrets">["effect"]>;
+
+export interface EffectOptions {
+  /** The environments without a definition. */
+  readonly lists: readonly (readonly string[])[];
+  /** With `skip`, not even a break depends on a value that the caller may not read. */
+  readonly unreadable?: "peek" | "skip";
+  /** Who wrote the batch's values. */
+  readonly author?: "caller" | "proposer";
+}
 
 type EnvironmentEffect = NonNullable<Effect["environments"]>[number];
 

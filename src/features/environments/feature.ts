@@ -4,12 +4,11 @@ import { handlersIn } from "../../core/services/handlers-in.ts";
 import { onListing } from "../../core/services/requirements.ts";
 import { acceptanceOf, proposeChecked } from "./accept-definitions.ts";
 import { describeAsSecret, readAsSecret } from "./as-secret.ts";
-import { checkBatch } from "./check-batch.ts";
 import { getEnvironment, toGetEnvironment } from "./get-environment.ts";
 import { listEnvironments } from "./list-environments.ts";
-import { needsOf, plannedSources } from "./needs.ts";
-import { effectOf } from "./effect.ts";
+import { needsOf } from "./needs.ts";
 import { readMetrics } from "./cached-reads.ts";
+import { reviewBatch } from "./review-batch.ts";
 
 export const environmentHandlers = handlersIn({ getEnvironment, listEnvironments });
 
@@ -19,10 +18,8 @@ export const environments = defineFeature({
   environments: {
     acceptanceOf,
     proposeChecked,
-    checkBatch,
-    effectOf,
+    reviewBatch,
     needsOf,
-    plannedSources,
     readAsSecret,
     describeAsSecret,
   },

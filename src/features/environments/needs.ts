@@ -5,13 +5,14 @@ import { RefusedError } from "../../contract/errors/errors.ts";
 import { ResolveError } from "../../contract/references.ts";
 import { sharedFolderOf } from "../../base/share-holders.ts";
 import { sourcePrefix } from "../../core/access/grant-scope.ts";
-import type { Environments, Needs } from "../../core/services/extensions.ts";
+import type { Environments, Needs, PlannedSecret } from "../../core/services/extensions.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { maySeeDefinition, toReadEnvironment } from "./definitions.ts";
 import { PlannedBatch } from "./planned-batch.ts";
 import { Resolution, type Link } from "./resolution.ts";
 import { takeSnapshot, type Snapshot } from "./snapshot.ts";
 import { toRead } from "./sources.ts";
+import type { ResponseOf } from "../../contract/operations.ts";
 
 export const needsOf: Environments["needsOf"] = (call, folder) =>
   takeSnapshot(call, folder)
@@ -48,7 +49,11 @@ async function needsIn(
 }
 
 /** Only the writer of a definition learns which of its `uses` the values need. */
-export const plannedSources: Environments["plannedSources"] = async (call, planned, folder) => {
+export async function plannedSources(
+  call: OperationCall,
+  planned: ReadonlyMap<string, PlannedSecret>,
+  folder: string,
+): Promise<ResponseOf<"ChangeSecrets">["sources"]> {
   if (!planned.has(definitionName(folder))) return undefined;
   const { after } = new PlannedBatch(call, planned);
   const finding = after.snapshot(folder).then(async (snapshot) => {
@@ -59,7 +64,7 @@ export const plannedSources: Environments["plannedSources"] = async (call, plann
     return { unshared: sources.filter(isUnshared), unused: unused.filter(isUnshared) };
   });
   return (await finding.catch(ignoreProblem)) ?? {};
-};
+}
 
 /** The `uses` of the definitions that the caller may see. */
 export function visibleUses(call: OperationCall, { folders }: Snapshot): readonly string[] {

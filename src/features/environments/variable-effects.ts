@@ -1,6 +1,6 @@
 // Compares two outlines of an environment by their versions and references, never by their values.
 import { originOf, type Variable } from "./shared/variables.ts";
-import type { Effect } from "../../core/services/extensions.ts";
+import type { Effect } from "./effect.ts";
 import type { Outline } from "./outline.ts";
 import type { Link } from "./resolution.ts";
 import { givesVariables } from "./snapshot.ts";

@@ -13,12 +13,8 @@ import {
   isSessionRevoked,
   sessionsEndedOf,
 } from "../../core/services/authorization/effective-policies.ts";
-import type {
-  Environments,
-  Effect,
-  EffectOptions,
-  PlannedSecret,
-} from "../../core/services/extensions.ts";
+import type { Environments, PlannedSecret } from "../../core/services/extensions.ts";
+import { type Effect, type EffectOptions, effectOf } from "../environments/effect.ts";
 import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
 import { hasWayIn } from "../../core/services/prediction/callers.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
@@ -34,7 +30,6 @@ import type { Target } from "../environments/snapshot.ts";
 import { isDescribable } from "../environments/sources.ts";
 import { environmentAround, invalidChange, requireProposable, type Batch } from "./batch.ts";
 import { toPropose, writeGrant } from "./requirements.ts";
-import { effectOf } from "../environments/effect.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 
 type Plan = readonly PlannedChange[];

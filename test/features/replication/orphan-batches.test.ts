@@ -228,11 +228,11 @@ describe("an adoption during a switchover", () => {
     await save(regions, { "app/NEW": "lost" });
     await failOverAndBack(regions);
     const { extensions } = america.parts;
-    // The check of environments is the last step that waits before the batch is proposed.
-    const checkBatch = async () => {
+    // The check of a definition is the last step in planning a change.
+    const acceptanceOf = async () => {
       while (!(await america.call("SwitchOver", { to })).complete) await regions.settle();
     };
-    Object.assign(extensions, { environments: { ...extensions.environments, checkBatch } });
+    Object.assign(extensions, { environments: { ...extensions.environments, acceptanceOf } });
 
     await assertRefused(america.call("AdoptOrphan", { prefixes: ["app/"] }), "orphans_of_replica");
   });

@@ -6,13 +6,14 @@ import { decodeResponse, encodeRequest, encodeResponse } from "../../../contract
 import { aboutSecret, refuseCall, RefusedError } from "../../../contract/errors/errors.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
 import { receiptTable, type ChangeSecrets } from "../../machine/change-secrets.ts";
-import { requireSupport, supports } from "../../machine/feature-level.ts";
+import { requireSupport } from "../../machine/feature-level.ts";
 import { planUntilApplied, PlannedRecords } from "../change-records.ts";
 import { propose, requireToken, type Handler, type OperationCall } from "../operation-call.ts";
 import { activeRegion } from "../regions/new-secrets.ts";
 import { WorkSlices } from "../work-slices.ts";
 import { planChange, type Change, type PlannedChange } from "./batch-steps.ts";
 import { currentLabel } from "../../secrets/secret.ts";
+import type { PlannedSecret } from "../extensions.ts";
 
 /** Throws `upgrade_under_way`, `batch_token_in_use`, and the error of the first failing change. */
 export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => {
@@ -46,7 +47,11 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
     });
     const response = {
       results: planned.map(({ result }) => result),
-      ...(await checkEnvironments(call, request, planned)),
+      ...(await call.deps.extensions.environments?.reviewBatch(
+        call,
+        request,
+        plannedByName(planned),
+      )),
     };
     if (dryRun) return response;
     // Planning yields, and a move that has ended meanwhile would leave the new secrets behind.
@@ -61,30 +66,8 @@ export const changeSecrets: Handler<"ChangeSecrets"> = async (call, request) => 
   });
 };
 
-async function checkEnvironments(
-  call: OperationCall,
-  {
-    checkEnvironments: isWanted,
-    plainEnvironments = [],
-    dryRun,
-    sourcesOf,
-    withEffect,
-  }: RequestOf<"ChangeSecrets">,
-  planned: readonly PlannedChange[],
-): Promise<Omit<ResponseOf<"ChangeSecrets">, "results">> {
-  const { environments } = call.deps.extensions;
-  const secrets = new Map(planned.map(({ batched, secret }) => [batched.name, secret]));
-  const lists = plainEnvironments.map(({ folders = [] }) => folders);
-  return {
-    ...(isWanted && { hiddenEnvironments: await environments?.checkBatch(call, secrets, lists) }),
-    ...(dryRun &&
-      withEffect &&
-      supports(call.deps.group.view, "effects") && {
-        effect: await environments?.effectOf(call, secrets, { lists }),
-      }),
-    ...(dryRun &&
-      sourcesOf && { sources: await environments?.plannedSources(call, secrets, sourcesOf) }),
-  };
+function plannedByName(planned: readonly PlannedChange[]): ReadonlyMap<string, PlannedSecret> {
+  return new Map(planned.map(({ batched, secret }) => [batched.name, secret]));
 }
 
 export const receiptDigestBytes = 32;

@@ -34,6 +34,8 @@ import { decryptOrphan, needOrphan } from "./read-orphan.ts";
 import { textOf } from "../../../base/bytes.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";
 import type { PlannedSecret } from "../../../core/services/extensions.ts";
+import { effectOf } from "../../environments/effect.ts";
+import { checkBatch } from "../../environments/check-batch.ts";
 
 const { orphan: table } = recordTables;
 /** Listed in docs/reference/limits.md. */
@@ -108,7 +110,7 @@ export function adoptFolders(
   call: AuthorizedCall,
   { prefixes = [], forced = [], dryRun }: RequestOf<"AdoptOrphan">,
 ): Promise<Adoption> {
-  const { group, extensions, entropy } = call.deps;
+  const { group, entropy } = call.deps;
   return planUntilApplied(call, async () => {
     const active = activeRegion(group.view);
     const orphans = await orphansIn(call, "AdoptOrphan", prefixes);
@@ -123,9 +125,9 @@ export function adoptFolders(
     for (const [name, { after }] of secrets) requireSamePrincipals(states.get(name), after);
     if (dryRun === true) {
       const options = { lists: [], author: "proposer" } as const;
-      return { ...report, effect: await extensions.environments?.effectOf(call, secrets, options) };
+      return { ...report, effect: await effectOf(call, secrets, options) };
     }
-    await extensions.environments?.checkBatch(call, secrets, []);
+    await checkBatch(call, secrets, []);
     await recordExposed(call, batch.exposedIn(secrets));
     const records = new PlannedRecords(group.view);
     for (const { id } of orphans.filter(({ name }) => !states.get(name)?.obstacle)) {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "mocha";
-import type { Effect } from "../../../../src/core/services/extensions.ts";
+import type { Effect } from "../../../../src/features/environments/effect.ts";
 import { startDevNode } from "../../../cli/dev-node.ts";
 import { runHoldfast } from "../../../cli/run-holdfast.ts";
 import { temporaryFolder } from "../../../support/temporary-folder.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { inspect, isDeepStrictEqual } from "node:util";
 import type { ResponseOf } from "../../../../src/contract/operations.ts";
-import type { Effect } from "../../../../src/core/services/extensions.ts";
+import type { Effect } from "../../../../src/features/environments/effect.ts";
 import { Reading, type Rights, type Store } from "./model.ts";
 
 type EnvironmentEffect = NonNullable<Effect["environments"]>[number];

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { RefusedError } from "../../../../src/contract/errors/errors.ts";
 import type { Principal } from "../../../../src/core/access/principal.ts";
 import type { RequestSubject } from "../../../../src/core/services/authorization/caller.ts";
-import type { Effect } from "../../../../src/core/services/extensions.ts";
+import type { Effect } from "../../../../src/features/environments/effect.ts";
 import { addUser } from "../../../core/services/access/known-user.ts";
 import { administrator, callerOf } from "../../../core/services/service-node.ts";
 import { deny } from "../../replication/protected-fleet.ts";
