@@ -140,6 +140,10 @@ function inputOptions() {
       (name === "@grpc/proto-loader" && importer.includes("grpc-js")),
     // The health and reflection packages would each load a copy of their own.
     resolve: { alias: { "@grpc/proto-loader": resolve("node_modules/@grpc/proto-loader") } },
+    // A program that needs one export of a feature's entrance must not load all the others.
+    treeshake: {
+      moduleSideEffects: [{ test: /src.features.[\w-]+.api\.js$/, sideEffects: false }],
+    },
     checks: { eval: false, bundlerTimings: false },
     plugins: [
       withSourceMaps(),

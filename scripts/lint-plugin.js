@@ -19,7 +19,7 @@ const layers = [
   ...["storage", "consensus", "services", "health", "api", "transport", "feature"].map((name) => [
     inCore(name),
   ]),
-  // Each of these may import only the features that it declares as `needs`.
+  // Each of these may import only the features that it declares as `needs`, by their api.ts.
   ["features"],
   ["node"],
   // Only the entry point that installed service units name.
@@ -100,36 +100,21 @@ export default {
           up: "src/{{from}} may not import src/{{to}}.",
           unknown: "src/{{from}} is not on the map of layers.",
           undeclared: "src/features/{{from}} imports {{to}}, which is not among its `needs`.",
+          internal: "Import it from src/features/{{to}}/api.ts, the entrance of that feature.",
+          portable: "Shared code also runs in a browser, so it may not import {{name}}.",
           owned: "Only src/{{owner}} may import {{name}}.",
         },
       },
       create(context) {
         const from = folderOf(context.filename);
-        const allowed = importableFrom(from);
         /** @param {any} node an import, or an export from another file */
         function check(node) {
           const specifier = node.source?.value;
           if (typeof specifier !== "string") return;
-          if (!specifier.startsWith(".")) {
-            const owner = packageOwners.get(specifier);
-            if (owner !== undefined && owner !== from) {
-              context.report({ node, messageId: "owned", data: { owner, name: specifier } });
-            }
-            return;
-          }
-          const target = resolve(dirname(context.filename), specifier);
-          const [own, other] = [featureOf(context.filename), featureOf(target)];
-          if (
-            folderOf(target) !== shared &&
-            own &&
-            other &&
-            own !== other &&
-            !needsOf(own).includes(other)
-          ) {
-            context.report({ node, messageId: "undeclared", data: { from: own, to: other } });
-          }
-          const to = folderOf(target);
-          if (!allowed.includes(to)) context.report({ node, messageId: "up", data: { from, to } });
+          const problem = specifier.startsWith(".")
+            ? findFileProblem(context.filename, resolve(dirname(context.filename), specifier))
+            : findPackageProblem(from, specifier);
+          if (problem !== undefined) context.report({ node, ...problem });
         }
         return {
           Program(node) {
@@ -257,6 +242,35 @@ function nameOf(node) {
   if (node.type === "ChainExpression") return nameOf(node.expression);
   if (node.type === "MemberExpression") return nameOf(node.property);
   return node.type === "Identifier" || node.type === "PrivateIdentifier" ? node.name : "";
+}
+
+/** @typedef {{ messageId: string, data: Record<string, string> }} ImportProblem */
+
+/** @param {string} from @param {string} name @returns {ImportProblem | undefined} */
+function findPackageProblem(from, name) {
+  if (from === shared) return { messageId: "portable", data: { name } };
+  const owner = packageOwners.get(name);
+  if (owner === undefined || owner === from) return undefined;
+  return { messageId: "owned", data: { owner, name } };
+}
+
+/** @param {string} file @param {string} target @returns {ImportProblem | undefined} */
+function findFileProblem(file, target) {
+  const from = folderOf(file);
+  const to = folderOf(target);
+  const own = featureOf(file);
+  const other = featureOf(target);
+  const isServerCode = from === "features" || from === "node";
+  if (isServerCode && other !== undefined && other !== own) {
+    if (own !== undefined && !needsOf(own).includes(other)) {
+      return { messageId: "undeclared", data: { from: own, to: other } };
+    }
+    const entrance = relative(resolve(src, "features", other), target);
+    if (entrance !== "api.ts" && entrance !== "feature.ts") {
+      return { messageId: "internal", data: { to: other } };
+    }
+  }
+  return importableFrom(from).includes(to) ? undefined : { messageId: "up", data: { from, to } };
 }
 
 /** @param {string} folder */

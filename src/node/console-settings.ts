@@ -2,7 +2,7 @@
 import { loadAdministrator, type Configuration } from "./config/config.ts";
 import { textIn } from "../base/system-cas.ts";
 import { parseAddress } from "../base/host-and-port.ts";
-import type { ConsoleSettings } from "../features/sign-in/console-credentials.ts";
+import type { ConsoleSettings } from "../features/sign-in/api.ts";
 
 export function consoleSettingsOf(configuration: Configuration): ConsoleSettings {
   const { enabled, idleMinutes, sessionHours } = configuration.console;

@@ -2,7 +2,7 @@
 import type { Log } from "../core/observability/log.ts";
 import type { Clock, Later } from "../base/clock.ts";
 import type { ServiceDeps } from "../core/services/deps.ts";
-import type { LinkCallReceived } from "../features/replication/receiving/serve-link-call.ts";
+import type { LinkCallReceived } from "../features/replication/api.ts";
 import type { PortRoute } from "../features/replication/feature.ts";
 import type { Configuration } from "./config/config.ts";
 import type { NodeCertificates } from "./certificates/live-certificates.ts";
@@ -11,7 +11,7 @@ import { BackgroundJob } from "../core/services/background-job.ts";
 import type { NodeParts } from "../core/feature/feature.ts";
 import { KeyringService } from "../core/services/unsealing/keyring-service.ts";
 import type { NodeAudit } from "./node-audit.ts";
-import type { ConsoleSettings } from "../features/sign-in/console-credentials.ts";
+import type { ConsoleSettings } from "../features/sign-in/api.ts";
 
 /** What a node takes from the process that runs it. */
 export interface NodeHost {

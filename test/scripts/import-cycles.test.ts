@@ -18,8 +18,9 @@ function importsIn(root: string): Import[] {
     );
 }
 
-/** A feature's declaration lies above all of its folder. The lint rule checks its imports. */
+/** A feature's declaration and entrance lie above all of its folder. The lint rule checks them. */
 function isDeclaration(file: string): boolean {
+  if (/^features\/[^/]+\/api\.ts$/.test(file)) return true;
   return posix.basename(file) === "feature.ts" && !file.startsWith("core/");
 }
 

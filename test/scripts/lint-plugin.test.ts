@@ -74,15 +74,52 @@ describe("the linter", () => {
   });
 
   it("lets a feature import the core, and only the features that it needs", async () => {
-    const undeclared = ['import "../webhooks/events.ts";', 'import "../../node/features.ts";'];
+    const undeclared = ['import "../webhooks/api.ts";', 'import "../../node/features.ts";'];
     const lines = [
       ...undeclared,
       'import "../../core/services/deps.ts";',
-      'import "../audit-shipping/shipper.ts";',
+      'import "../audit-shipping/api.ts";',
       "export const own = defineFeature({ needs: [auditShipping] });",
     ];
 
     assert.deepEqual(await reported("layers", "features/own/feature.ts", lines), undeclared);
+  });
+
+  it("lets a feature import another only through its entrance", async () => {
+    const internal = ['import "../grants/folders.ts";', 'import "../grants/shared/levels.ts";'];
+    const lines = [
+      ...internal,
+      'import "../grants/api.ts";',
+      'import "./shared/rules.ts";',
+      "export const own = defineFeature({ needs: [grants] });",
+    ];
+
+    assert.deepEqual(await reported("layers", "features/own/feature.ts", lines), internal);
+  });
+
+  for (const client of ["cli", "console"]) {
+    it(`lets src/${client} import only the shared code of a feature`, async () => {
+      const server = ['import "../features/undo/api.ts";', 'import "../features/undo/a.ts";'];
+      const lines = [...server, 'import "../features/undo/shared/plan.ts";'];
+
+      assert.deepEqual(await reported("layers", `${client}/page.ts`, lines), server);
+    });
+  }
+
+  it("lets shared code import nothing of the server or of Node.js", async () => {
+    const server = [
+      'import "../handlers.ts";',
+      'import "../../undo/api.ts";',
+      'import "../../../core/secrets/secret.ts";',
+      'import "node:fs";',
+    ];
+    const lines = [
+      ...server,
+      'import "../../undo/shared/a.ts";',
+      'import "../../../contract/a.ts";',
+    ];
+
+    assert.deepEqual(await reported("layers", "features/own/shared/rules.ts", lines), server);
   });
 
   it("reports a second HTTP client, but not a server", async () => {

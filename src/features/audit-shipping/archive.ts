@@ -9,9 +9,8 @@ import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { firstLink, lastLink } from "../../core/audit/chain.ts";
 import { durationMs } from "../../base/time-text.ts";
-import { openStore } from "../backups/open-store.ts";
+import { openStore, type ArchiveSettings } from "../backups/api.ts";
 import type { Destination } from "./shipper.ts";
-import type { ArchiveSettings } from "../backups/settings.ts";
 
 export const archiveFolder = "audit-archive";
 

@@ -1,5 +1,5 @@
 // Each node copies its audit records to a collector and to an archive.
-import type { ArchiveSettings, BackupSettings } from "../backups/settings.ts";
+import type { ArchiveSettings, BackupSettings } from "../backups/api.ts";
 import { type NodeParts, defineFeature } from "../../core/feature/feature.ts";
 import { type ShipperDeps, Shipper } from "./shipper.ts";
 import type { ServiceEventDeps } from "../../core/audit/audit-event.ts";

@@ -1,7 +1,7 @@
 // CompareVersions and FindCopies: whether what a person saw is still in use, in its own secret and
 // in any other. The first returns keyed digests of what was seen, and the second looks for them.
 import { refuseCall } from "../../contract/errors/errors.ts";
-import { referencesIn } from "../environments/shared/links.ts";
+import { referencesIn } from "../environments/api.ts";
 import type { VersionState } from "../../contract/audit-activity.ts";
 import { parseLeaseVersion } from "../../contract/leases.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
@@ -26,7 +26,7 @@ import { resourceNamed } from "../../core/services/secrets/find-secret.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { recordsIn } from "../../core/storage/codecs/record-table.ts";
 import { EvidenceReader } from "./version-evidence.ts";
-import { environmentAround } from "../proposals/batch.ts";
+import { environmentAround } from "../proposals/api.ts";
 
 type Compared = NonNullable<ResponseOf<"CompareVersions">["versions"]>[number];
 

@@ -14,6 +14,7 @@ import { startRecordingStolenValues } from "./record-stolen-values.ts";
 import { knownCallers } from "./known-callers.ts";
 import { proposals } from "../proposals/feature.ts";
 import { rotation } from "../rotation/feature.ts";
+import { environments } from "../environments/feature.ts";
 
 export const incidentHandlers = handlersIn(
   compareVersions,
@@ -26,7 +27,7 @@ export const incidentHandlers = handlersIn(
 
 export const incidents = defineFeature({
   name: "incidents",
-  needs: [grants, proposals, rotation],
+  needs: [environments, grants, proposals, rotation],
   knownCallers,
   requirements: incidentRequirements,
   start(node: NodeParts) {

@@ -3,7 +3,7 @@ import type { Holding } from "../../generated/public-contract.ts";
 import { prefixText } from "../../core/access/grant-scope.ts";
 import { holdersNamed } from "../../core/services/authorization/grant-holders.ts";
 import { commandWithout } from "../../core/services/regions/access-changes.ts";
-import { mayOnFolder } from "../grants/folders.ts";
+import { mayOnFolder, givenBy } from "../grants/api.ts";
 import type { ApprovalRule, IdentityProvider, Person } from "../../generated/record-types.ts";
 import { maySeePeople } from "../../core/services/access/unmatched-names.ts";
 import { allOf, contentsOf } from "../../core/services/all-records.ts";
@@ -14,7 +14,6 @@ import {
   personHolder,
   shownPerson,
 } from "../../core/services/authorization/persons.ts";
-import { givenBy } from "../grants/given-grants.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { allowSources } from "../../core/services/prediction/allow-sources.ts";
 import { callersOfPerson } from "../../core/services/prediction/callers.ts";

@@ -26,7 +26,7 @@ import {
 import { changeRecords, PlannedRecords } from "../../core/services/change-records.ts";
 import { revokeJoinToken, tokensCreatedBy } from "../../core/services/cluster/join-tokens.ts";
 import { needPrincipal } from "../../core/services/entity-names.ts";
-import { isDeniedSecret } from "../grants/folders.ts";
+import { isDeniedSecret } from "../grants/api.ts";
 import {
   allTables,
   closeRequest,

@@ -12,7 +12,7 @@ import {
 import { wasRevealed } from "../../core/services/exposure/key-replacement.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { environmentAround } from "../proposals/batch.ts";
+import { environmentAround } from "../proposals/api.ts";
 import { EvidenceReader, type Evidence } from "./version-evidence.ts";
 
 const { exposedValue: table } = recordTables;

@@ -1,8 +1,8 @@
 // What this region knows about a version that a leaver or a thief has, for its row of a checklist.
-import { outcomeOf } from "../proposals/records.ts";
+import { outcomeOf, environmentAround, proposalTables } from "../proposals/api.ts";
 import { mayRead, valueOf, type OpenedValue } from "../../core/services/exposure/stored-parts.ts";
 import { type SecretRecord, currentLabel } from "../../core/secrets/secret.ts";
-import { referencesIn } from "../environments/shared/links.ts";
+import { referencesIn } from "../environments/api.ts";
 import type { ResponseOf } from "../../contract/operations.ts";
 import { plainTag, autoMark, markIn } from "../../contract/sensitive.ts";
 import { concernsDefinition, isMarkedAsDefinition } from "../../contract/environment-definition.ts";
@@ -13,10 +13,7 @@ import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { absoluteId, folderOf } from "../../contract/references.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { readToken } from "../../core/crypto/credential-text.ts";
-import { RetiredLogins } from "../rotation/retired-logins.ts";
-import { environmentAround } from "../proposals/batch.ts";
-import { proposalTables } from "../proposals/tables.ts";
-import { setupVersionPrefix } from "../rotation/shared/setup-version.ts";
+import { RetiredLogins, setupVersionPrefix } from "../rotation/api.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { parseLeaseVersion } from "../../contract/leases.ts";
 

@@ -4,10 +4,13 @@ import { textOf } from "../../base/bytes.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { withoutPeriod } from "../../contract/health/finding.ts";
 import { leaseService } from "../../contract/leases.ts";
-import type { SecretMembers } from "../rotation/functions/login.ts";
-import { evenPassword } from "../rotation/functions/new-password.ts";
-import { misconfigured, RotationError } from "../rotation/functions/rotation-function.ts";
-import type { Credential } from "../rotation/strategies/database-engine.ts";
+import {
+  type SecretMembers,
+  evenPassword,
+  misconfigured,
+  RotationError,
+  type Credential,
+} from "../rotation/api.ts";
 import { isHiddenTombstone } from "../../core/secrets/placement.ts";
 import { currentLabel } from "../../core/secrets/secret.ts";
 import { invalid } from "../../core/services/access/provider-check.ts";

@@ -1,6 +1,6 @@
 // What a database does differently from what a leased secret promises. The check reports it when
 // the secret is defined, and the sweep whenever it appears later.
-import { quoted } from "../rotation/functions/login.ts";
+import { quoted } from "../rotation/api.ts";
 import type { LeasedUsers, Survey } from "./engines/leased-users.ts";
 import { inBatches, type LeaseStore } from "./lease-store.ts";
 import { problemOf, type SuperuserSession } from "./superuser.ts";

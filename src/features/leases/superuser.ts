@@ -7,13 +7,11 @@ import {
   requireText,
   type Login,
   type SecretMembers,
-} from "../rotation/functions/login.ts";
-import {
   isLoginRejection,
   misconfigured,
   RotationError,
-} from "../rotation/functions/rotation-function.ts";
-import { connectTo } from "../rotation/functions/target-stream.ts";
+  connectTo,
+} from "../rotation/api.ts";
 import type { LeasedUsers } from "./engines/leased-users.ts";
 import { currentLabel, pendingLabel, previousLabel } from "../../core/secrets/secret.ts";
 import { jobCall, type ServiceJobDeps } from "../../core/services/background-job.ts";

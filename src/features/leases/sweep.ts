@@ -1,6 +1,6 @@
 // Brings the records of one secret in line with its database's users: those that have expired, are
 // gone, were created by another region, or have come back with an older copy of the database.
-import { RotationError } from "../rotation/functions/rotation-function.ts";
+import { RotationError } from "../rotation/api.ts";
 import { isReplica } from "../../core/secrets/placement.ts";
 import { keyReplacement } from "../../core/services/exposure/key-replacement.ts";
 import { expiryIn, isLeasedName, wasGranted } from "./lease-names.ts";

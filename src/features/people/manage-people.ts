@@ -20,9 +20,7 @@ import {
   type NamedPerson,
 } from "../../core/services/authorization/persons.ts";
 import { notFound } from "../../core/services/entity-names.ts";
-import { isInForce } from "../grants/folders.ts";
-import { maySeeGrant } from "../grants/given-grants.ts";
-import { grantView } from "../grants/list-grants.ts";
+import { isInForce, maySeeGrant, grantView } from "../grants/api.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { callersOfPerson } from "../../core/services/prediction/callers.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";

@@ -29,8 +29,7 @@ import type { PlannedRecords } from "../../core/services/change-records.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { commandWithout } from "../../core/services/regions/access-changes.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
-import { addGrant, folderResource, isInForce, mayOnFolder } from "../grants/folders.ts";
-import { maySeeGrant } from "../grants/given-grants.ts";
+import { addGrant, folderResource, isInForce, mayOnFolder, maySeeGrant } from "../grants/api.ts";
 import { needPerson } from "./manage-people.ts";
 import { mergePerson } from "./merge-persons.ts";
 

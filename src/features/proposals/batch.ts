@@ -19,7 +19,7 @@ import type { Change } from "../../core/services/secrets/batch-steps.ts";
 import { lookUpSecret } from "../../core/services/secrets/find-secret.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { ProposalTarget } from "../../generated/record-types.ts";
-import { findDefinition } from "../environments/definitions.ts";
+import { findDefinition } from "../environments/api.ts";
 import { pinOf } from "./records.ts";
 import { proposalTables } from "./tables.ts";
 

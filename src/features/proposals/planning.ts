@@ -1,7 +1,18 @@
 // Plans a proposal's batch as its proposer plus `write`, and as its approver. See DESIGN.md.
 import { assert } from "../../base/assert.ts";
-import { contentOf } from "../environments/shared/evaluator.ts";
-import { sourcesIn, type Source } from "../environments/shared/variables.ts";
+import {
+  contentOf,
+  sourcesIn,
+  type Source,
+  type Effect,
+  type EffectOptions,
+  effectOf,
+  checkBatch,
+  Resolution,
+  withSnapshot,
+  type Target,
+  isDescribable,
+} from "../environments/api.ts";
 import { concernsDefinition } from "../../contract/environment-definition.ts";
 import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { policyAction } from "../../contract/operations.ts";
@@ -14,7 +25,6 @@ import {
   sessionsEndedOf,
 } from "../../core/services/authorization/effective-policies.ts";
 import type { Environments, PlannedSecret } from "../../core/services/extensions.ts";
-import { type Effect, type EffectOptions, effectOf } from "../environments/effect.ts";
 import { callWith, type OperationCall } from "../../core/services/operation-call.ts";
 import { hasWayIn } from "../../core/services/prediction/callers.ts";
 import { decodeOrigin, decodePrincipal } from "../../core/services/principal-codec.ts";
@@ -24,10 +34,6 @@ import { isDenial, isMet, own } from "../../core/services/requirements.ts";
 import { planAll } from "../../core/services/secrets/batch-change.ts";
 import type { Change, PlannedChange } from "../../core/services/secrets/batch-steps.ts";
 import type { StoredProposal } from "../../generated/record-types.ts";
-import { checkBatch } from "../environments/check-batch.ts";
-import { Resolution, withSnapshot } from "../environments/resolution.ts";
-import type { Target } from "../environments/snapshot.ts";
-import { isDescribable } from "../environments/sources.ts";
 import { environmentAround, invalidChange, requireProposable, type Batch } from "./batch.ts";
 import { toPropose, writeGrant } from "./requirements.ts";
 import { supports } from "../../core/machine/feature-level.ts";

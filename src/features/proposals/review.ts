@@ -5,10 +5,20 @@ import {
   definitionText,
   parseDefinition,
 } from "../../contract/environment-definition.ts";
-import { contentOf } from "../environments/shared/evaluator.ts";
-import { isReservedInProject, powerOf } from "../environments/shared/guarded-names.ts";
-import { referencesIn } from "../environments/shared/links.ts";
-import { isNamedByValue } from "../environments/shared/variables.ts";
+import {
+  contentOf,
+  isReservedInProject,
+  powerOf,
+  referencesIn,
+  isNamedByValue,
+  reachedBy,
+  maySeeDefinition,
+  readDefinition,
+  decrypted,
+  withSnapshot,
+  isDescribable,
+  versionIdOf,
+} from "../environments/api.ts";
 import { markFor } from "../../contract/value-marks.ts";
 import { RefusedError } from "../../contract/errors/errors.ts";
 import type { ResponseOf, RequestOf } from "../../contract/operations.ts";
@@ -25,11 +35,7 @@ import { lookUpSecret } from "../../core/services/secrets/find-secret.ts";
 import { readVersion } from "../../core/services/secrets/read-secret.ts";
 import { secretRequirements } from "../../core/services/secrets/requirements.ts";
 import type { StoredProposal } from "../../generated/record-types.ts";
-import { reachedBy } from "../environments/planned-batch.ts";
-import { maySeeDefinition, readDefinition, decrypted } from "../environments/definitions.ts";
-import { withSnapshot } from "../environments/resolution.ts";
 import { partialNotice } from "../../core/services/listing/visible-secrets.ts";
-import { isDescribable, versionIdOf } from "../environments/sources.ts";
 import { environmentAround, openBatch } from "./batch.ts";
 import {
   environmentOf,

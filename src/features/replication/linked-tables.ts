@@ -10,7 +10,7 @@ import { defaultKeyAlias } from "../../core/keys/keyring-record.ts";
 import { isDisabledEverywhere, mayDo, withStateCount } from "../../core/keys/key-states.ts";
 import type { PlannedRecords } from "../../core/services/change-records.ts";
 import { putKey } from "../../core/services/keys/change-key.ts";
-import { isSameRecord, mergePerson } from "../people/merge-persons.ts";
+import { isSameRecord, mergePerson } from "../people/api.ts";
 import { distrustStolen } from "../../core/services/regions/distrust.ts";
 import { MalformedBytesError } from "../../core/storage/codecs/internal-codec.ts";
 import type { RecordTable } from "../../core/storage/codecs/record-table.ts";

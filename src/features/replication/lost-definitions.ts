@@ -1,7 +1,7 @@
 // The definitions that this region created, and that no other region had when it was replaced. The
 // active region does not know their environments, so this region helps it to keep them whole.
 import { definedFolder } from "../../contract/environment-definition.ts";
-import { reachedFolders } from "../environments/shared/reach.ts";
+import { reachedFolders, definitionsReached } from "../environments/api.ts";
 import { folderOf } from "../../contract/references.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
@@ -10,7 +10,6 @@ import type { SecretRecord } from "../../core/secrets/secret.ts";
 import { contentsOf } from "../../core/services/all-records.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import { decodeSecret } from "../../core/storage/codecs/row-codec.ts";
-import { definitionsReached } from "../environments/planned-batch.ts";
 
 /** Whether the replica's region may lack the secret altogether. */
 export function isUnreceived({ answered, failure }: RegionCopy): boolean {

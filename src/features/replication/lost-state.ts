@@ -18,7 +18,7 @@ import { recordsOf } from "../../core/services/all-records.ts";
 import type { Change } from "../../core/services/secrets/batch-steps.ts";
 import { standbyStatus } from "../../core/services/regions/new-secrets.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
-import { invalidChange } from "../proposals/batch.ts";
+import { invalidChange } from "../proposals/api.ts";
 
 /** An orphan without its value, which is read only if it is adopted. */
 export type ListedOrphan = Omit<Orphan, "sealedValue"> & { readonly id: string };

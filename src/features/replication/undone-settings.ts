@@ -15,7 +15,7 @@ import type { FoundRecord } from "../../core/machine/record-place.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { LostDefinitions } from "./lost-definitions.ts";
 import { isExempt } from "./orphans.ts";
-import { definitionsReached } from "../environments/planned-batch.ts";
+import { definitionsReached } from "../environments/api.ts";
 import { folderOf } from "../../contract/references.ts";
 
 const { orphan: table } = recordTables;

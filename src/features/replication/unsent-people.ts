@@ -3,7 +3,7 @@
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { ProposingCall } from "../../core/services/operation-call.ts";
-import { mergePerson } from "../people/merge-persons.ts";
+import { mergePerson } from "../people/api.ts";
 import { peopleFormat } from "./linked-tables.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 

@@ -2,20 +2,23 @@
 // application one that the new server rejects.
 import { quotedCommand } from "../../contract/commands/remedy.ts";
 import { warningOf, type Problem } from "../../contract/health/finding.ts";
-import { storedAccount } from "../environments/shared/login-account.ts";
+import {
+  storedAccount,
+  findDefinition,
+  toReadEnvironment,
+  movesIn,
+  Outline,
+  reachedBy,
+} from "../environments/api.ts";
 import { folderOf } from "../../contract/references.ts";
 import { currentLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { valueOf } from "../../core/services/exposure/stored-parts.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
 import { principalIn } from "../../core/services/principal-codec.ts";
 import { isMet } from "../../core/services/requirements.ts";
-import { findDefinition, toReadEnvironment } from "../environments/definitions.ts";
-import { movesIn } from "../environments/logins.ts";
-import { Outline } from "../environments/outline.ts";
 import { membersIfAny } from "./functions/login.ts";
 import type { Finding } from "./functions/rotation-function.ts";
 import { inNameOf } from "./hosted-secrets.ts";
-import { reachedBy } from "../environments/planned-batch.ts";
 
 /** Names a variable of the login's own environment that has moved, if the caller may read both. */
 async function movedDatabase(

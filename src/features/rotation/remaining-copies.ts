@@ -2,20 +2,23 @@
 // a database's login, in the whole region. If users alternate, a fixed user name is one too.
 import { jsonFields, plainValue } from "../../base/json-object.ts";
 import { parseDefinition, type Definition } from "../../contract/environment-definition.ts";
-import { engineAt } from "../environments/shared/engines.ts";
+import {
+  engineAt,
+  canonicalHost,
+  minDistinctLength,
+  loginsOf,
+  type FolderLogin,
+  Outline,
+  reachedAmong,
+} from "../environments/api.ts";
 import { connectionIn } from "../../contract/login-grammar.ts";
-import { canonicalHost } from "../environments/shared/login-account.ts";
-import { minDistinctLength } from "../environments/shared/login-variables.ts";
 import { folderOf, nameOf } from "../../contract/references.ts";
 import { definesEnvironment } from "../../core/secrets/commands/accept-definition.ts";
 import { currentLabel, previousLabel, type SecretRecord } from "../../core/secrets/secret.ts";
 import { currentValues, type CurrentValue } from "../../core/services/exposure/current-values.ts";
 import { mayRead, valueOf, type OpenedValue } from "../../core/services/exposure/stored-parts.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";
-import { loginsOf, type FolderLogin } from "../environments/logins.ts";
-import { Outline } from "../environments/outline.ts";
 import type { Finding } from "./functions/rotation-function.ts";
-import { reachedAmong } from "../environments/shared/reach.ts";
 
 export interface CopyFinding extends Finding {
   /** The secret that has the copy. */

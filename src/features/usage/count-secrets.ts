@@ -8,7 +8,7 @@ import { historyTable } from "../../core/machine/history-records.ts";
 import type { QueryView } from "../../core/machine/state-view.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
-import { namesInOrder } from "../search/search-walks.ts";
+import { namesInOrder } from "../search/api.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import {
   BackgroundJob,

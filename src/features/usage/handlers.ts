@@ -9,7 +9,7 @@ import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import type { Handler, OperationCall } from "../../core/services/operation-call.ts";
 import { openPosition, sealPosition } from "../../core/services/page-token.ts";
-import type { SecretPosition, SortedSearch } from "../search/sorted-search.ts";
+import { type SecretPosition, type SortedSearch, searchVisible } from "../search/api.ts";
 import { WorkSlices } from "../../core/services/work-slices.ts";
 import { dayToTime } from "../../core/services/secrets/secret-view.ts";
 import { countSecrets, retainedMonths } from "./count-secrets.ts";
@@ -21,7 +21,6 @@ import {
   monthOf,
   UsageTally,
 } from "../../core/services/notes/call-counts.ts";
-import { searchVisible } from "../search/search-visible.ts";
 import { usageTables } from "./tables.ts";
 
 const { usageCalls, usageSecrets } = usageTables;

@@ -4,7 +4,7 @@ import type { RegionIdentity } from "../../base/arn.ts";
 import { digestOf } from "../../core/crypto/digest.ts";
 import type { Webhook } from "../../generated/record-types.ts";
 import type { EventPage } from "../../core/machine/state-view.ts";
-import type { PrimaryState } from "../replication/primary-states.ts";
+import type { PrimaryState } from "../replication/api.ts";
 import type { SecretEvent, SecretEventKind } from "../../core/secrets/secret-event.ts";
 import { currentLabel } from "../../core/secrets/secret.ts";
 import { type EventType, detailTypes } from "../../contract/webhook-events.ts";

@@ -7,8 +7,8 @@ import {
   primaryStateOf,
   RemotePrimaries,
   type PrimaryState,
-} from "../replication/primary-states.ts";
-import type { RegionWire } from "../replication/region-wire.ts";
+  type RegionWire,
+} from "../replication/api.ts";
 import { decodePurged, purgedTable } from "../../core/machine/history.ts";
 import { recordsOf } from "../../core/services/all-records.ts";
 import { dayMs } from "../../core/secrets/limits.ts";

@@ -9,14 +9,13 @@ import { isMet, required, toList } from "../../core/services/requirements.ts";
 import { resourceOfEvent } from "../../core/services/secrets/find-secret.ts";
 import { toSeeEvent } from "../../core/services/secrets/requirements.ts";
 import { overlaps } from "../../core/access/grant-scope.ts";
-import { mayOnFolder } from "../grants/folders.ts";
+import { mayOnFolder } from "../grants/api.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 import type { WebhookEvent } from "../../core/services/conditions.ts";
 import { webhookNames } from "../../core/services/cluster/webhook-names.ts";
 import { webhookRequirements } from "./requirements.ts";
-import { regionRequirements } from "../replication/operations/requirements.ts";
-import { maySeeDefinition } from "../environments/definitions.ts";
-import { reachedBy } from "../environments/planned-batch.ts";
+import { regionRequirements } from "../replication/api.ts";
+import { maySeeDefinition, reachedBy } from "../environments/api.ts";
 
 export function allWebhooks(view: Pick<StateView, "record">): readonly Webhook[] {
   return webhookNames(view).flatMap((name) => readRecord(view, recordTables.webhook, name) ?? []);

@@ -6,8 +6,7 @@ import { isIP } from "node:net";
 import { decryptCredentials } from "../../core/services/cluster/webhook-credentials.ts";
 import { signatureHeaders } from "../../core/crypto/webhook-signature.ts";
 import type { Webhook } from "../../generated/record-types.ts";
-import { allowedAddresses, post } from "../rotation/external/post.ts";
-import { RotationError } from "../rotation/functions/rotation-function.ts";
+import { allowedAddresses, post, RotationError } from "../rotation/api.ts";
 import {
   isAllowedHost,
   urlAddress,

@@ -7,7 +7,7 @@ import { digestOf } from "../../core/crypto/digest.ts";
 import type { Webhook, WebhookProgress } from "../../generated/record-types.ts";
 import type { EventPage, IndexedEvent, QueryView } from "../../core/machine/state-view.ts";
 import type { Log } from "../../core/observability/log.ts";
-import type { RegionWire } from "../replication/region-wire.ts";
+import type { RegionWire } from "../replication/api.ts";
 import { dayMs } from "../../core/secrets/limits.ts";
 import { isMove, type SecretEvent } from "../../core/secrets/secret-event.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";

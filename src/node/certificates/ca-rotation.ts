@@ -15,8 +15,12 @@ import { refuseCall, RefusedError } from "../../contract/errors/errors.ts";
 import { withoutPeriod } from "../../contract/health/finding.ts";
 import type { CaLaggard } from "../../generated/public-contract.ts";
 import type { KnownRegion, RegionAuthority } from "../../generated/record-types.ts";
-import { knownRegions, requireKnown } from "../../features/replication/known-regions.ts";
-import { isLinkError, type RegionWire } from "../../features/replication/region-wire.ts";
+import {
+  knownRegions,
+  requireKnown,
+  isLinkError,
+  type RegionWire,
+} from "../../features/replication/api.ts";
 import {
   BackgroundJob,
   jobCall,

@@ -20,7 +20,7 @@ import { loadUnsealKeyFile, UnsealKeyFileError } from "../../core/crypto/unseal-
 import type { KeyringRecord } from "../../core/keys/keyring-record.ts";
 import type { JoinTokenRecord } from "../../core/machine/member-record.ts";
 import type { StateView } from "../../core/machine/state-view.ts";
-import type { LinkCallReceived } from "../../features/replication/receiving/serve-link-call.ts";
+import type { LinkCallReceived } from "../../features/replication/api.ts";
 import { changeRecords } from "../../core/services/change-records.ts";
 import { readRecord } from "../../core/storage/codecs/record-table.ts";
 import type { OperationCall } from "../../core/services/operation-call.ts";

@@ -1,7 +1,7 @@
 // The `audit` section of a node's configuration.
 import * as z from "zod";
 import { filePath, wholeNumber } from "../../core/feature/setting-fields.ts";
-import { archiveSection, withBackupPaths } from "../../features/backups/settings.ts";
+import { archiveSection, withBackupPaths } from "../../features/backups/api.ts";
 
 export const auditSection = z.strictObject({
   enabled: z.boolean().default(true).describe("Whether to write an audit log."),

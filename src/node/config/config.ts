@@ -15,7 +15,7 @@ import { trustedProxiesSection } from "../../core/api/auth/client-address.ts";
 import { memorySetting } from "../../base/memory-plan.ts";
 import { readText, readOwnersText, parseFile, parsedFile, jsonOf, yamlOf } from "./checked-file.ts";
 import { auditSection, withSeenPaths } from "./audit-section.ts";
-import { backupSection, withBackupPaths } from "../../features/backups/settings.ts";
+import { backupSection, withBackupPaths } from "../../features/backups/api.ts";
 import { parseAddress } from "../../base/host-and-port.ts";
 import { wholeNumber } from "../../core/feature/setting-fields.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";

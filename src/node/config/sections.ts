@@ -7,9 +7,9 @@ import type { ServiceLimits } from "../../core/services/deps.ts";
 import { defaultRequestRates } from "../../core/services/rate-limits.ts";
 import { defaultThrottle } from "../../core/api/auth/login-throttle.ts";
 import { defaultConnectionLimits } from "../../core/transport/tls-connections.ts";
-import { builtInFunctionNames } from "../../features/rotation/function-at.ts";
+import { builtInFunctionNames } from "../../features/rotation/api.ts";
 import type { FunctionRules, HostRules } from "../../core/services/outbound-hosts.ts";
-import { usualWatchLimits } from "../../features/watch/watch-secrets.ts";
+import { usualWatchLimits } from "../../features/watch/api.ts";
 import { wholeNumber, filePath } from "../../core/feature/setting-fields.ts";
 import { commandLine } from "../../contract/commands/remedy.ts";
 

@@ -14,7 +14,7 @@ import { hostAndPort } from "../../base/host-and-port.ts";
 import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts";
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { ClusterSecret, minClusterSecretLength } from "../../core/crypto/cluster-secret.ts";
-import type { LinkCallReceived } from "../../features/replication/receiving/serve-link-call.ts";
+import type { LinkCallReceived } from "../../features/replication/api.ts";
 import { addressesAt } from "../config/node-directory.ts";
 import { post, RejectedCall, trustingNodesOf } from "./region-port.ts";
 import { quotedCommand } from "../../contract/commands/remedy.ts";

@@ -11,7 +11,7 @@ import type { AutoOrder } from "../../contract/local/launch-order.ts";
 import type { ClusterSecret } from "../../core/crypto/cluster-secret.ts";
 import { isUsed } from "../../core/machine/membership.ts";
 import type { Log } from "../../core/observability/log.ts";
-import type { LinkCallReceived } from "../../features/replication/receiving/serve-link-call.ts";
+import type { LinkCallReceived } from "../../features/replication/api.ts";
 import type { ServiceDeps } from "../../core/services/deps.ts";
 import { bundleOf, readAuthority } from "../../core/services/cluster/region-authority.ts";
 import type { Configuration } from "../config/config.ts";

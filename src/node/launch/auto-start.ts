@@ -9,7 +9,7 @@ import { maxFileBytes, readFailure, readTextFile } from "../../base/text-file.ts
 import { refuseCall } from "../../contract/errors/errors.ts";
 import { withAddresses } from "../../contract/join-token.ts";
 import type { AutoOrder } from "../../contract/local/launch-order.ts";
-import { listenForRegions } from "../../features/replication/transport/listen-regions.ts";
+import { listenForRegions } from "../../features/replication/api.ts";
 import { checkConfiguration, type ConfigurationFile } from "../config/config.ts";
 import {
   addressesAt,

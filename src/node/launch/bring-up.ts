@@ -7,7 +7,7 @@ import { RefusedError } from "../../contract/errors/errors.ts";
 import type { LaunchEvent, ReadyEvent } from "../../contract/local/launch-order.ts";
 import { writeDurableFile } from "../../base/whole-file.ts";
 import { members } from "../../core/raft/configuration.ts";
-import { ownAddresses } from "../../features/replication/known-regions.ts";
+import { ownAddresses } from "../../features/replication/api.ts";
 import { invite } from "../../core/services/cluster/change-members.ts";
 import { supports } from "../../core/machine/feature-level.ts";
 import { changeRecords } from "../../core/services/change-records.ts";

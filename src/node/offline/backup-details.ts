@@ -22,13 +22,15 @@ import {
   parseBackupName,
   type BackupName,
   type BackupStore,
-} from "../../features/backups/backup-store.ts";
-import { checkChunks, openStore, type CheckedBytes } from "../../features/backups/open-store.ts";
+  checkChunks,
+  openStore,
+  type CheckedBytes,
+  type S3Settings,
+} from "../../features/backups/api.ts";
 import { loadConfiguration } from "../config/config.ts";
 import { decodeSettings, type RecordedSettings } from "../config/region-settings.ts";
 import { OfflineRefusal, time, type Fact } from "./report.ts";
 import { parseS3Url, type S3Url } from "../../core/storage/backups/s3-url.ts";
-import type { S3Settings } from "../../features/backups/s3-store.ts";
 import { recordTables } from "../../core/storage/codecs/record-tables.ts";
 
 export interface CheckedBackup extends CheckedBytes {

@@ -4,8 +4,7 @@ import { gunzipSync } from "node:zlib";
 import { recordLines } from "../../core/audit/chain.ts";
 import type { TrailText } from "../../core/audit/verify-trail.ts";
 import { messageOf } from "../../base/errors.ts";
-import type { BackupStore } from "../../features/backups/backup-store.ts";
-import { openStore } from "../../features/backups/open-store.ts";
+import { type BackupStore, openStore } from "../../features/backups/api.ts";
 import { OfflineRefusal } from "./report.ts";
 import {
   archiveFolder,
@@ -13,8 +12,8 @@ import {
   segmentName,
   segmentTime,
   subfolder,
-} from "../../features/audit-shipping/archive.ts";
-import type { Segment } from "../../features/audit-shipping/archive.ts";
+  type Segment,
+} from "../../features/audit-shipping/api.ts";
 
 export interface ArchivedChain {
   readonly folder: string;

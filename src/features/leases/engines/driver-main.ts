@@ -1,5 +1,5 @@
 // The driver program of leases.
-import { serveTarget } from "../../rotation/engines/serve-target.ts";
+import { serveTarget } from "../../rotation/api.ts";
 import { leasingEngines } from "./leasing-engines.ts";
 
 serveTarget(leasingEngines, (session) => session.leased);

@@ -1,5 +1,5 @@
 // What leases need of a session with a database. Every method is safe to repeat.
-import type { Credential } from "../../rotation/strategies/database-engine.ts";
+import type { Credential } from "../../rotation/api.ts";
 
 export interface LeasedUser extends Credential {
   /** In epoch milliseconds. */

@@ -1,15 +1,23 @@
 // The engines of rotation that also create leased users.
-import type { Session, DatabaseEngine } from "../../rotation/strategies/database-engine.ts";
+import {
+  type Session,
+  type DatabaseEngine,
+  type Login,
+  postgres,
+  openPostgresSession,
+  openMysql,
+  requireWritable,
+  mysqlSession,
+  mariadb,
+  mysql,
+  misconfigured,
+  openInProcess,
+  type RemoteSession,
+} from "../../rotation/api.ts";
 import type { LeasedUsers } from "./leased-users.ts";
-import type { Login } from "../../rotation/functions/login.ts";
-import { postgres, openPostgresSession } from "../../rotation/engines/postgres.ts";
 import { PostgresLeasedUsers } from "./postgres-leased-users.ts";
-import { openMysql } from "../../rotation/engines/mysql-client.ts";
 import { MysqlLeasedUsers } from "./mysql-leased-users.ts";
-import { requireWritable, mysqlSession, mariadb, mysql } from "../../rotation/engines/mysql.ts";
 import { compiledProgram } from "../../../base/package-folder.ts";
-import { misconfigured } from "../../rotation/functions/rotation-function.ts";
-import { openInProcess, type RemoteSession } from "../../rotation/engines/target-process.ts";
 
 export interface LeasingSession extends Session {
   readonly leased: LeasedUsers;

@@ -1,21 +1,19 @@
 // The role of a leased secret in MySQL and MariaDB: what it lets a holder do, and what its members
 // need besides their membership.
-import { quoted } from "../../rotation/functions/login.ts";
 import {
+  quoted,
   ignoreLasting,
   isLasting,
   misconfigured,
-} from "../../rotation/functions/rotation-function.ts";
-import { displayText } from "../../rotation/functions/target-failure.ts";
-import type { Definer } from "./leased-users.ts";
-import {
+  displayText,
   definitionOf,
   itemsOf,
   masked,
   quotedAccount,
   setGrants,
-} from "../../rotation/engines/mysql-accounts.ts";
-import type { MysqlClient } from "../../rotation/engines/mysql-client.ts";
+  type MysqlClient,
+} from "../../rotation/api.ts";
+import type { Definer } from "./leased-users.ts";
 import { quotedCommand } from "../../../contract/commands/remedy.ts";
 
 /** A line of `SHOW GRANTS` with privileges. A REVOKE is an exception to a global privilege. */

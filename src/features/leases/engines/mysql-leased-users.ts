@@ -1,11 +1,13 @@
 // Creates and drops the users of leases in MySQL and MariaDB. Each has one account, for any host.
-import { RotationError } from "../../rotation/functions/rotation-function.ts";
-import { displayText } from "../../rotation/functions/target-failure.ts";
+import {
+  RotationError,
+  displayText,
+  quotedAccount,
+  type MysqlClient,
+  defaultIdentification,
+} from "../../rotation/api.ts";
 import type { LeasedUser, LeasedUsers, Survey } from "./leased-users.ts";
-import { quotedAccount } from "../../rotation/engines/mysql-accounts.ts";
-import type { MysqlClient } from "../../rotation/engines/mysql-client.ts";
 import { alignWithRole, checkLeasedRole, definersAmong } from "./mysql-leased-role.ts";
-import { defaultIdentification } from "../../rotation/engines/mysql-passwords.ts";
 import { disguisedSession, endSessions } from "./mysql-sessions.ts";
 import { maxWaitMs, UserRemoval } from "./user-removal.ts";
 

@@ -1,7 +1,6 @@
 // Finds and ends the sessions of users in MySQL and MariaDB. While a session runs a routine or a
 // trigger, the process list shows it as the definer's. Only the Performance Schema knows better.
-import { isLasting } from "../../rotation/functions/rotation-function.ts";
-import type { MysqlClient } from "../../rotation/engines/mysql-client.ts";
+import { isLasting, type MysqlClient } from "../../rotation/api.ts";
 import { schemaTest } from "./mysql-leased-role.ts";
 import { problemOf, untilNone, type UserRemoval } from "./user-removal.ts";
 

@@ -1,8 +1,5 @@
 // Judges the role of a leased secret in PostgreSQL by everything that a member can do with it.
-import { quoted } from "../../rotation/functions/login.ts";
-import { misconfigured } from "../../rotation/functions/rotation-function.ts";
-import type { PostgresClient } from "../../rotation/engines/postgres-client.ts";
-import { roleOf, untimed } from "../../rotation/engines/postgres-roles.ts";
+import { quoted, misconfigured, type PostgresClient, roleOf, untimed } from "../../rotation/api.ts";
 
 /** They can become a superuser, or are the administrators of a managed service. */
 const administrators = `'pg_execute_server_program', 'pg_write_server_files', 'pg_read_server_files',

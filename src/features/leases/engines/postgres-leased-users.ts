@@ -1,16 +1,17 @@
 // Creates and drops the users of leases in PostgreSQL, as a superuser or with CREATEROLE.
-import { quoted, type Login } from "../../rotation/functions/login.ts";
-import { misconfigured } from "../../rotation/functions/rotation-function.ts";
-import type { LeasedUser, LeasedUsers, Survey } from "./leased-users.ts";
-import type { PostgresClient } from "../../rotation/engines/postgres-client.ts";
-import { ownsDatabase, requireSafeRole } from "./postgres-leased-role.ts";
-import { rollBackRoleChanges } from "./postgres-prepared.ts";
 import {
+  quoted,
+  type Login,
+  misconfigured,
+  type PostgresClient,
   missingClauses,
   transactionSettings,
   untimed,
   verifierMaker,
-} from "../../rotation/engines/postgres-roles.ts";
+} from "../../rotation/api.ts";
+import type { LeasedUser, LeasedUsers, Survey } from "./leased-users.ts";
+import { ownsDatabase, requireSafeRole } from "./postgres-leased-role.ts";
+import { rollBackRoleChanges } from "./postgres-prepared.ts";
 import { maxWaitMs, problemOf, untilNone, UserRemoval } from "./user-removal.ts";
 
 type Owners = readonly [dbname: string | null, owners: string[]][];

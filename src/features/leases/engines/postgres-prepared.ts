@@ -1,7 +1,6 @@
 // A prepared transaction keeps its locks after its session has ended. One in which a user has set
 // its own password would keep that user from being locked out.
-import type { PostgresClient } from "../../rotation/engines/postgres-client.ts";
-import { untimed } from "../../rotation/engines/postgres-roles.ts";
+import { type PostgresClient, untimed } from "../../rotation/api.ts";
 
 /**
  * Those that have written to pg_authid, and whose owner is one of `members` or a role that they can

@@ -2,7 +2,7 @@
 // later ones, and does not hold up the others.
 import { setTimeout as pause } from "node:timers/promises";
 import { sharedMonotonicMs } from "../../../base/clock.ts";
-import { RotationError } from "../../rotation/functions/rotation-function.ts";
+import { RotationError } from "../../rotation/api.ts";
 
 /** How long one step waits for locks, or for sessions to end. */
 export const maxWaitMs = 2_000;

@@ -10,7 +10,7 @@ import { isInScope, type Handover, type MoveOptions } from "../move-primaries.ts
 import { requireNotRebuilt } from "../peer-gaps.ts";
 import { probe, reached, type RegionWire } from "../region-wire.ts";
 import { since } from "../../../contract/feature-levels.ts";
-import { cancelledBy } from "../../proposals/move-plan.ts";
+import { cancelledBy } from "../../proposals/api.ts";
 import { identityHome } from "../identity-source.ts";
 import { failedReplicas } from "../sending/failed-replicas.ts";
 import { isTooNewFor } from "../sending/packed-item.ts";

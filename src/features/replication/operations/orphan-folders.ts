@@ -1,6 +1,6 @@
 // Adopts or discards all the orphans of some folders. An adoption is one batch, which also removes
 // the orphans, so an environment gets its lost state completely or not at all.
-import { invalidChange, environmentAround } from "../../proposals/batch.ts";
+import { invalidChange, environmentAround } from "../../proposals/api.ts";
 import { requireBatchSize } from "../../../contract/batch.ts";
 import { enforce, type Requirement, required } from "../../../core/services/requirements.ts";
 import type { RequestOf, ResponseOf } from "../../../contract/operations.ts";
@@ -34,8 +34,7 @@ import { decryptOrphan, needOrphan } from "./read-orphan.ts";
 import { textOf } from "../../../base/bytes.ts";
 import { contentsOf } from "../../../core/services/all-records.ts";
 import type { PlannedSecret } from "../../../core/services/extensions.ts";
-import { effectOf } from "../../environments/effect.ts";
-import { checkBatch } from "../../environments/check-batch.ts";
+import { effectOf, checkBatch } from "../../environments/api.ts";
 
 const { orphan: table } = recordTables;
 /** Listed in docs/reference/limits.md. */

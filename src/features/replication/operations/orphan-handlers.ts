@@ -32,7 +32,7 @@ import { sealFor } from "../../../core/services/secrets/request-value.ts";
 import { internal } from "../../../core/storage/codecs/internal-codec.ts";
 import { decodeSecret } from "../../../core/storage/codecs/row-codec.ts";
 import { isEmptied } from "../../../core/secrets/commands/delete-secret.ts";
-import type { LoginChecks } from "../../rotation/login-checks.ts";
+import type { LoginChecks } from "../../rotation/api.ts";
 import { adoptionWarnings } from "../undone-settings.ts";
 import { recordTables } from "../../../core/storage/codecs/record-tables.ts";
 import { decryptOrphan, kindOf, needOrphan } from "./read-orphan.ts";

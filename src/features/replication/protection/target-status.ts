@@ -12,10 +12,7 @@ import { findKey, keySearch } from "../../../core/services/keys/find-key.ts";
 import type { OperationCall } from "../../../core/services/operation-call.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";
 import { functionAddress } from "../../../core/services/outbound-hosts.ts";
-import {
-  findRotationFunction,
-  rotationFunctionArn,
-} from "../../rotation/operations/rotation-functions.ts";
+import { findRotationFunction, rotationFunctionArn } from "../../rotation/api.ts";
 import { counterOf, type Fields } from "../../../core/storage/codecs/internal-codec.ts";
 import { sharedSecrets } from "../../../core/services/walk-secrets.ts";
 import { identityHome } from "../identity-source.ts";

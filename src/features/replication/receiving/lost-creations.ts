@@ -16,7 +16,7 @@ import { activeRegion } from "../../../core/services/regions/new-secrets.ts";
 import { incomingDocument, type Receiver } from "./take-document.ts";
 import type { SecretRecord } from "../../../core/secrets/secret.ts";
 import { PlannedRecords } from "../../../core/services/change-records.ts";
-import { definitionsReached } from "../../environments/planned-batch.ts";
+import { definitionsReached } from "../../environments/api.ts";
 
 /** A failover takes over all secrets of a folder, so the first few show whether there was one. */
 const maxExamined = 20;

@@ -21,7 +21,7 @@ import { isOfForgottenTime } from "../forgotten-times.ts";
 import { isExempt } from "../orphans.ts";
 import type { ServiceDeps } from "../../../core/services/deps.ts";
 import { LostDefinitions } from "../lost-definitions.ts";
-import { definitionsReached } from "../../environments/planned-batch.ts";
+import { definitionsReached } from "../../environments/api.ts";
 
 /** Returns undefined if there is nothing to change. */
 type Repeat = (secret: SecretRecord, lost: LostRestriction) => PlacementChange | undefined;

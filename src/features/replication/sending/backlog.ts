@@ -10,7 +10,7 @@ import type { ResponseOf } from "../../../contract/operations.ts";
 import type { RegionCopy } from "../../../core/secrets/placement.ts";
 import { failedReplicas, maxNamedFailures } from "./failed-replicas.ts";
 import { definedFolder } from "../../../contract/environment-definition.ts";
-import { definitionsReached } from "../../environments/planned-batch.ts";
+import { definitionsReached } from "../../environments/api.ts";
 
 /** The most pending secrets that `backlogFor` returns. */
 const maxListed = 1_000;

@@ -6,7 +6,7 @@ import { readFailure } from "../../../base/text-file.ts";
 import { misconfigured } from "./rotation-function.ts";
 import { jsonIfAny } from "../../../base/json-object.ts";
 import { reservedUserReason } from "../../../contract/secret-kinds.ts";
-import { splitEntry } from "../../environments/shared/login-account.ts";
+import { splitEntry } from "../../environments/api.ts";
 
 /** Connection settings. Invariant: no string has a NUL, which would truncate it in the protocol. */
 export interface Login {
